@@ -171,6 +171,7 @@ internal static class SiloApplication
                         clustering.ConnectionStrings.Add(database);
                     }
 
+                    clustering.ClusterId = options.ClusteringDatabases.Count == 0 ? registers.ClusterId : null;
                     clustering.StartTimeout = registers.StartTimeout;
                     clustering.AllowSharedServer = registers.AllowSharedServer;
                 });

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
@@ -31,10 +30,21 @@ internal static class ClusterCommand
         Description = "How many slots must accept. Default: a majority.",
     };
 
-    private static readonly Option<int> Rate = new("--rate")
+    private static readonly Option<int?> Rate = new("--rate")
     {
-        Description = "Most registers that are copied in a second. Default 2000.",
-        DefaultValueFactory = static _ => 2000,
+        Description = "Most registers that are copied in a second. Default 2000, or what the change began with.",
+    };
+
+    private static readonly Option<string?> Reason = new("--reason") { Description = "Why, for the history." };
+
+    private static readonly Option<long?> IfEpoch = new("--if-epoch")
+    {
+        Description = "Refuses the change if the cluster has another epoch.",
+    };
+
+    private static readonly Option<bool> Detach = new("--detach")
+    {
+        Description = "Only begins the change. A silo continues it about a minute later.",
     };
 
     private static readonly Option<bool> DryRun = new("--dry-run")
@@ -47,41 +57,46 @@ internal static class ClusterCommand
         Description = "Begins the change although some of the slots that stay do not answer. A quorum must answer.",
     };
 
+    private static string Operator => $"{Environment.UserName} on {Environment.MachineName}";
+
     public static Command Create()
     {
+        Option[] ofChanges = [Rate, DryRun, AllowDegraded, Reason, IfEpoch, Detach];
         var command = new Command(
             "cluster",
             "Shows and changes the members of a cluster. Needs --direct with the address of a node, or the " +
             "connection string of a database.")
         {
             Of("show", "Shows the members and the change under way.", ShowAsync),
+            Of("history", "Shows who has changed the members, when and why.", HistoryAsync),
+            Of("watch", "Shows the progress of the change under way until it has ended.", WatchAsync),
             Of(
                 "replace",
                 "Replaces a slot by an empty store. The old store may be lost. Clients continue to work.",
                 context => ChangeAsync(context, Required(context, Slot), RequiredText(context, With)),
-                Slot, With, Rate, DryRun, AllowDegraded),
+                [Slot, With, .. ofChanges]),
             Of(
                 "add",
                 "Adds a slot.",
                 context => ChangeAsync(context, removed: null, RequiredText(context, With)),
-                With, Prepare, Accept, Rate, DryRun, AllowDegraded),
+                [With, Prepare, Accept, .. ofChanges]),
             Of(
                 "remove",
                 "Removes a slot.",
                 context => ChangeAsync(context, Required(context, Slot), added: null),
-                Slot, Prepare, Accept, Rate, DryRun, AllowDegraded),
+                [Slot, Prepare, Accept, .. ofChanges]),
             Of(
                 "quorums",
                 "Changes the sizes of the quorums.",
                 context => ChangeAsync(context, removed: null, added: null),
-                Prepare, Accept, Rate, DryRun, AllowDegraded),
+                [Prepare, Accept, .. ofChanges]),
             Of(
                 "readdress",
                 "Records the new address of a slot whose store has moved with all its data.",
                 ReaddressAsync,
                 Slot, To),
             Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate),
-            Of("abort", "Takes the change under way back. The members stay as they were before it.", AbortAsync),
+            Of("abort", "Takes the change under way back. The members are then those before it.", AbortAsync, Reason),
         };
         return command;
     }
@@ -99,29 +114,86 @@ internal static class ClusterCommand
         return command;
     }
 
-    private static async Task<int> ShowAsync(CommandContext context)
+    private static Task<int> ShowAsync(CommandContext context) => RunAsync(
+        context, async (_, changes, report) => report.Members(await changes.ReadAsync(context.Token)));
+
+    private static Task<int> HistoryAsync(CommandContext context) => RunAsync(
+        context, async (_, changes, report) => report.History(await changes.ReadAsync(context.Token)));
+
+    private static Task<int> WatchAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
     {
+        ConfigurationRecord record;
+        while ((record = await changes.ReadAsync(context.Token)).Change is not null)
+        {
+            report.Report(record);
+            await Task.Delay(ClusterReport.Interval, context.Token);
+        }
+
+        report.End(record);
+    });
+
+    private static Task<int> ChangeAsync(CommandContext context, int? removed, string? added) =>
+        RunAsync(context, async (service, changes, report) =>
+        {
+            using var joining = added is null ? null : service.FindNewMember(added);
+            var change = new MemberChange(removed, added)
+            {
+                PrepareQuorum = context.Get(Prepare),
+                AcceptQuorum = context.Get(Accept),
+                AllowDegraded = context.Get(AllowDegraded),
+                By = Operator,
+                Reason = context.Get(Reason),
+                RegistersPerSecond = context.Get(Rate),
+                IfEpoch = context.Get(IfEpoch),
+            };
+            var begun = await DecideAsync(changes.BeginAsync(change, joining, context.Get(DryRun), context.Token));
+            if (context.Get(DryRun))
+            {
+                report.Plan(begun);
+            }
+            else if (context.Get(Detach))
+            {
+                report.Members(begun);
+            }
+            else
+            {
+                report.Report(begun);
+                await FinishAsync(context, changes, report);
+            }
+        });
+
+    private static Task<int> ResumeAsync(CommandContext context) =>
+        RunAsync(context, (_, changes, report) => FinishAsync(context, changes, report));
+
+    private static Task<int> AbortAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
+        report.Members(await DecideAsync(changes.AbortAsync(Operator, context.Get(Reason), context.Token))));
+
+    private static Task<int> ReaddressAsync(CommandContext context)
+    {
+        var (slot, address) = (Required(context, Slot), RequiredText(context, To));
+        return RunAsync(context, async (service, changes, report) =>
+        {
+            using var moved = service.FindNewMember(address);
+            report.Members(
+                await DecideAsync(changes.ReaddressAsync(slot, moved.Address, moved, Operator, context.Token)));
+        });
+    }
+
+    private static async Task<int> RunAsync(
+        CommandContext context, Func<DirectService, MembershipChanges, ClusterReport, Task> run)
+    {
+        var options = OptionsOf(context);
         await using var service = await ConnectAsync(context);
-        var record = await service.ChangesOf(new MembershipOptions()).ReadAsync(context.Token);
-        Show(context.Printer, record);
+        await run(service, service.ChangesOf(options), new ClusterReport(context.Printer));
         return ExitCodes.Applied;
     }
 
-    private static async Task<int> ChangeAsync(CommandContext context, int? removed, string? added)
+    /// <summary>Waits for a write of the configuration register, and gives its failures their exit codes.</summary>
+    internal static async Task<ConfigurationRecord> DecideAsync(Task<ConfigurationRecord> write)
     {
-        await using var service = await ConnectAsync(context);
-        var changes = service.ChangesOf(OptionsOf(context));
-        using var joining = added is null ? null : service.FindNewMember(added);
-        var change = new MemberChange(removed, added)
-        {
-            PrepareQuorum = context.Get(Prepare),
-            AcceptQuorum = context.Get(Accept),
-            AllowDegraded = context.Get(AllowDegraded),
-            By = $"{Environment.UserName} on {Environment.MachineName}",
-        };
         try
         {
-            await changes.BeginAsync(change, joining, context.Get(DryRun), context.Token);
+            return await write;
         }
         catch (Exception refused)
             when (refused is MemberRefusedException or InvalidOperationException or ArgumentException)
@@ -129,58 +201,20 @@ internal static class ClusterCommand
             throw new CommandFailedException(
                 ExitCodes.Refused, $"Refused, nothing was changed. {CommandRunner.Sentence(refused)}");
         }
-
-        if (!context.Get(DryRun))
+        catch (Exception unknown) when (unknown is RegisterOutcomeUnknownException or OperationCanceledException)
         {
-            return await FinishAsync(context, changes);
-        }
-
-        context.Printer.Line("The change is possible. Nothing was changed.");
-        return ExitCodes.Applied;
-    }
-
-    private static async Task<int> ResumeAsync(CommandContext context)
-    {
-        await using var service = await ConnectAsync(context);
-        return await FinishAsync(context, service.ChangesOf(OptionsOf(context)));
-    }
-
-    private static Task<int> AbortAsync(CommandContext context) => WriteAsync(
-        context, (_, changes) => changes.WriteAsync(static record => record.Abort(), context.Token));
-
-    private static Task<int> ReaddressAsync(CommandContext context)
-    {
-        var (slot, address) = (Required(context, Slot), RequiredText(context, To));
-        return WriteAsync(context, async (service, changes) =>
-        {
-            using var moved = service.FindNewMember(address);
-            return await changes.ReaddressAsync(slot, moved.Address, moved, context.Token);
-        });
-    }
-
-    private static async Task<int> WriteAsync(
-        CommandContext context, Func<DirectService, MembershipChanges, Task<ConfigurationRecord>> write)
-    {
-        await using var service = await ConnectAsync(context);
-        try
-        {
-            Show(context.Printer, await write(service, service.ChangesOf(new MembershipOptions())));
-            return ExitCodes.Applied;
-        }
-        catch (Exception refused)
-            when (refused is MemberRefusedException or InvalidOperationException or ArgumentException)
-        {
-            throw new CommandFailedException(ExitCodes.Refused, CommandRunner.Sentence(refused));
+            throw new CommandFailedException(
+                unknown is OperationCanceledException ? ExitCodes.Interrupted : ExitCodes.Unknown,
+                "The command may have taken effect or not. Look with 'caspaxos cluster show', and continue a change " +
+                $"with 'caspaxos cluster resume'. {CommandRunner.Sentence(unknown)}");
         }
     }
 
-    private static async Task<int> FinishAsync(CommandContext context, MembershipChanges changes)
+    private static async Task FinishAsync(CommandContext context, MembershipChanges changes, ClusterReport report)
     {
         try
         {
-            var record = await changes.FinishAsync(new Progress(context.Printer), context.Token);
-            Show(context.Printer, record);
-            return ExitCodes.Applied;
+            report.End(await changes.FinishAsync(report, context.Token));
         }
         catch (Exception failure) when (failure is RegisterException or Registers.Acceptors.AcceptorUnavailableException
             or InvalidOperationException or OperationCanceledException)
@@ -193,35 +227,6 @@ internal static class ClusterCommand
         }
     }
 
-    private static void Show(Printer printer, ConfigurationRecord record)
-    {
-        var cluster = ClusterMembers.Of(record);
-        var slots = cluster.Members.Count(member => member.State != MemberState.Leaves);
-        printer.Line(string.Create(
-            CultureInfo.InvariantCulture,
-            $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}; prepare needs {cluster.PrepareQuorum}, accept " +
-            $"{cluster.AcceptQuorum} of {slots} slots"));
-        var table = new TextTable("SLOT", "ADDRESS", "STATE");
-        foreach (var member in cluster.Members)
-        {
-            var state = member.State.ToString().ToLowerInvariant();
-            table.Add(member.Slot.ToString(CultureInfo.InvariantCulture), member.Address ?? "-", state);
-        }
-
-        foreach (var line in table.Lines())
-        {
-            printer.Line(line);
-        }
-
-        if (cluster.Change is { } change)
-        {
-            printer.Line(string.Create(
-                CultureInfo.InvariantCulture,
-                $"A change is under way, begun by {change.By}: {change.Registers} registers are copied. Continue it " +
-                $"with 'caspaxos cluster resume', or take it back with 'caspaxos cluster abort'."));
-        }
-    }
-
     private static async Task<DirectService> ConnectAsync(CommandContext context) =>
         context.Settings is ConnectionSettings.Direct direct
             ? await DirectService.OpenAsync(direct, context.Token)
@@ -229,7 +234,7 @@ internal static class ClusterCommand
                 "This command talks to the stores themselves. Name one or more of them with --direct: the address of " +
                 "a node, or the connection string of a database.");
 
-    private static MembershipOptions OptionsOf(CommandContext context) => context.Get(Rate) is >= 1 and var rate
+    private static MembershipOptions OptionsOf(CommandContext context) => context.Get(Rate) is not < 1 and var rate
         ? new MembershipOptions { RegistersPerSecond = rate }
         : throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.");
 
@@ -238,16 +243,4 @@ internal static class ClusterCommand
 
     private static string RequiredText(CommandContext context, Option<string?> option) =>
         context.Get(option) ?? throw CommandFailedException.Usage($"{option.Name} is missing.");
-
-    /// <summary>Prints how many registers are copied, each time the cluster records it.</summary>
-    private sealed class Progress(Printer printer) : IProgress<ConfigurationRecord>
-    {
-        public void Report(ConfigurationRecord value)
-        {
-            if (value.Change is { Rewritten: > 0 } change)
-            {
-                printer.Line($"{change.Rewritten} registers copied");
-            }
-        }
-    }
 }

@@ -80,6 +80,7 @@ internal static partial class CommandRunner
     /// </summary>
     public static (int ExitCode, string Message) Explain(Exception failure, bool interrupted) => failure switch
     {
+        CommandFailedException { ExitCode: ExitCodes.Interrupted } => (ExitCodes.Interrupted, failure.Message),
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Nothing was changed."),
         CommandFailedException known => (known.ExitCode, known.Message),
         OutputFailedException lost => (lost.ExitCode, lost.Message),

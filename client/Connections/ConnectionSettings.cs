@@ -23,6 +23,9 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         ConnectionOrigin Origin,
         TimeSpan Timeout) : ConnectionSettings(Origin, Timeout)
     {
+        /// <summary>The cluster that is meant; null for that of most slots.</summary>
+        public Guid? ClusterId { get; init; }
+
         /// <summary>The slots that are databases.</summary>
         public IEnumerable<string> Databases => Slots.Where(static slot => !NodeAccess.IsAddress(slot));
     }
@@ -85,6 +88,11 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             : null;
         return kind == "--direct"
             ? new Direct(values, nodes, parsed.GetValue(GlobalOptions.SharedServer), origin, timeout)
+            {
+                ClusterId = parsed.GetValue(GlobalOptions.ExpectCluster),
+            }
+            : parsed.GetValue(GlobalOptions.ExpectCluster) is not null
+            ? throw CommandFailedException.Usage("--expect-cluster works only with --direct.")
             : new Silos(
                 kind == "--gateway" ? values : [],
                 nodes,

@@ -61,7 +61,8 @@ internal sealed class DirectService : IRegisterService
                     ? FindStore(settings, address, slot)
                     : PostgresSlotStore.Find(given, address, slot),
                 settings.AllowSharedServer,
-                cancellationToken);
+                cancellationToken,
+                settings.ClusterId);
             return new DirectService(cluster, settings, catalog);
         }
         catch (ClusterException failure)

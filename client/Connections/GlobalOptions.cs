@@ -61,6 +61,13 @@ internal static class GlobalOptions
         Recursive = true,
     };
 
+    public static readonly Option<Guid?> ExpectCluster = new("--expect-cluster")
+    {
+        Description = "With --direct: uses only stores of the cluster with this id, as 'cluster show' prints it.",
+        HelpName = "ID",
+        Recursive = true,
+    };
+
     public static readonly Option<FileInfo?> SecretFile = new("--secret-file")
     {
         Description = "A file with the secret that nodes require: the client secret with --nodes, the cluster secret " +
@@ -142,6 +149,6 @@ internal static class GlobalOptions
     public static IEnumerable<Option> All =>
     [
         Gateway, Nodes, ClusterId, ServiceId, Clustering, ClusteringDatabase, TokenFile, SecretFile, TlsCertificate,
-        TlsPassword, TlsAuthority, TlsInsecure, TlsHost, Direct, SharedServer, Timeout, Json, Verbose,
+        TlsPassword, TlsAuthority, TlsInsecure, TlsHost, Direct, ExpectCluster, SharedServer, Timeout, Json, Verbose,
     ];
 }

@@ -25,7 +25,7 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
     {
         routes.MapMethods(Members, [HttpMethods.Get, HttpMethods.Head], Of(ShowAsync));
         routes.MapPost(Change, Of(BeginAsync));
-        routes.MapDelete(Change, Of(context => RecordAsync(context, "abort", cluster.AbortAsync)));
+        routes.MapDelete(Change, Of(AbortAsync));
         routes.MapPost($"{Change}/resume", Of(context => RecordAsync(context, "resume", cluster.ResumeAsync)));
         routes.MapPut($"{Members}/members/{{slot:int}}", Of(ReaddressAsync));
     }
@@ -57,6 +57,14 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
 
     private static Caller CallerOf(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
 
+    private static string NameOf(HttpContext context) => CallerOf(context).Name ?? "HTTP";
+
+    private Task AbortAsync(HttpContext context)
+    {
+        var reason = QueryReader.Text(context.Request, "reason");
+        return RecordAsync(context, "abort", stop => cluster.AbortAsync(NameOf(context), reason, stop));
+    }
+
     private async Task ShowAsync(HttpContext context) =>
         await AnswerAsync(context, StatusCodes.Status200OK, await cluster.ReadAsync(context.RequestAborted));
 
@@ -68,7 +76,10 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
             PrepareQuorum = request.PrepareQuorum,
             AcceptQuorum = request.AcceptQuorum,
             AllowDegraded = request.AllowDegraded,
-            By = CallerOf(context).Name ?? "HTTP",
+            By = NameOf(context),
+            Reason = request.Reason,
+            RegistersPerSecond = request.Rate,
+            IfEpoch = request.IfEpoch,
         };
         if (request.DryRun)
         {
@@ -87,7 +98,9 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
         var slot = int.Parse((string)context.GetRouteValue("slot")!, CultureInfo.InvariantCulture);
         var request = await ReadAsync<AddressRequest>(context);
         await RecordAsync(
-            context, $"slot {slot} {request}", stop => cluster.ReaddressAsync(slot, request.Address, stop));
+            context,
+            $"slot {slot} {request}",
+            stop => cluster.ReaddressAsync(slot, request.Address, NameOf(context), stop));
     }
 
     private Task RecordAsync(
@@ -148,22 +161,7 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
     }
 
     private static Task AnswerAsync(HttpContext context, int status, ClusterMembers members) =>
-        Answers.WriteAsync(context, status, new
-        {
-            clusterId = members.ClusterId,
-            epoch = members.Epoch,
-            prepareQuorum = members.PrepareQuorum,
-            acceptQuorum = members.AcceptQuorum,
-            members = members.Members.Select(static member => new
-            {
-                slot = member.Slot,
-                address = member.Address,
-                state = member.State.ToString().ToLowerInvariant(),
-            }),
-            change = members.Change is { } change
-                ? new { id = change.Id, by = change.By, registers = change.Registers }
-                : null,
-        });
+        Answers.WriteAsync(context, status, members.ToDocument());
 
     /// <summary>The body of a request for a change.</summary>
     private sealed record ChangeRequest(
@@ -172,7 +170,10 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
         int? PrepareQuorum = null,
         int? AcceptQuorum = null,
         bool AllowDegraded = false,
-        bool DryRun = false);
+        bool DryRun = false,
+        string? Reason = null,
+        int? Rate = null,
+        long? IfEpoch = null);
 
     /// <summary>The body of a request for another address.</summary>
     private sealed record AddressRequest([property: JsonRequired] string Address);

@@ -6,12 +6,16 @@ namespace CasPaxos.Grpc;
 
 /// <summary>
 /// Asks the nodes of a cluster for the gateways of the application. It needs only the credentials of a client, which
-/// allow nothing else. Safe for concurrent use.
+/// allow nothing else. The answers name the current nodes, so the client follows changes of the members.
+/// Safe for concurrent use.
 /// </summary>
 public sealed class GatewayClient : IDisposable
 {
     private readonly PeerOptions _options;
-    private readonly Peer[] _peers;
+    private readonly Lock _gate = new();
+    private readonly Uri[] _given;
+    private Peer[] _peers;
+    private long _epoch; // Of the configuration whose nodes are among the peers.
 
     /// <summary>Makes a client. The first request connects to the nodes.</summary>
     /// <param name="nodes">The addresses of some or all nodes, in any order.</param>
@@ -29,7 +33,8 @@ public sealed class GatewayClient : IDisposable
         }
 
         _options = options;
-        _peers = [.. nodes.Select(node => Peer.Rent(node, PeerService.Gateways, options))];
+        _given = [.. nodes];
+        _peers = Rent(_given);
     }
 
     /// <summary>Asks all nodes at the same time.</summary>
@@ -64,11 +69,21 @@ public sealed class GatewayClient : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose()
+    public void Dispose() => Use([], long.MaxValue);
+
+    private Peer[] Rent(IEnumerable<Uri> nodes) =>
+        [.. nodes.Distinct().Select(node => Peer.Rent(node, PeerService.Gateways, _options))];
+
+    /// <summary>Asks other nodes from now on, if their epoch is newer. Nodes that stay keep their sessions.</summary>
+    private void Use(IEnumerable<Uri> nodes, long epoch)
     {
-        foreach (var peer in _peers)
+        lock (_gate)
         {
-            peer.Dispose();
+            if (epoch > _epoch)
+            {
+                (var before, _peers, _epoch) = (_peers, Rent(nodes), epoch);
+                Array.ForEach(before, static peer => peer.Dispose());
+            }
         }
     }
 
@@ -76,6 +91,11 @@ public sealed class GatewayClient : IDisposable
     {
         var request = new Request { ListGateways = new ListGateways() };
         var replies = await peer.AskAsync(request, _options.AnswerTimeout, cancellationToken);
-        return [.. (replies[0].Gateways?.Uris ?? []).Select(uri => new Uri(uri))];
+        var list = replies[0].Gateways ?? new GatewayList();
+
+        // The given nodes stay, because this client may reach them only by these addresses.
+        var members = list.Nodes.Where(node => _options.FindProblem(node) is null).Select(node => new Uri(node));
+        Use(_given.Concat(members), list.Epoch);
+        return [.. list.Uris.Select(uri => new Uri(uri))];
     }
 }

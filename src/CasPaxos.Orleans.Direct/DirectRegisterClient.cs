@@ -38,6 +38,7 @@ internal sealed partial class DirectRegisterClient(
     private readonly SemaphoreSlim _opening = new(1);
     private OpenedCluster? _cluster;
     private RegisterClient? _client;
+    private IDisposable? _following;
     private volatile bool _disposed;
 
     public TimeProvider Time => TimeProvider.System;
@@ -116,6 +117,7 @@ internal sealed partial class DirectRegisterClient(
     {
         _disposed = true;
         _health?.Remove(this);
+        _following?.Dispose();
         _cluster?.Dispose(); // If OpenAsync is running, it closes the cluster itself.
     }
 
@@ -174,8 +176,7 @@ internal sealed partial class DirectRegisterClient(
         {
             if (_client is null)
             {
-                var cluster = await ClusterSlots.OpenAsync(
-                    options.FindStores(services), services.FindStore, options.AllowSharedServer, cancellationToken);
+                var cluster = await options.OpenAsync(services, cancellationToken);
                 _cluster = cluster;
                 if (_disposed)
                 {
@@ -201,6 +202,11 @@ internal sealed partial class DirectRegisterClient(
                     limits?.Invoke(defaults) ?? defaults);
                 logger.LogAlarmsOf(client);
                 Volatile.Write(ref _client, client);
+                Interlocked.Exchange(ref _following, client.Configurations.Follow());
+                if (_disposed)
+                {
+                    _following.Dispose();
+                }
             }
 
             return _client;

@@ -64,6 +64,13 @@ public abstract class DirectRegisterOptions
     public int ConnectionsMax { get; set; } = 2;
 
     /// <summary>
+    /// The id of the cluster of registers, as <c>caspaxos cluster show</c> prints it. Stores of other clusters are then
+    /// never used, even if they have taken over all addresses in these settings. Default null: the cluster of most of
+    /// the stores.
+    /// </summary>
+    public Guid? ClusterId { get; set; }
+
+    /// <summary>
     /// For development only: allows several slots on one server, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>
@@ -120,6 +127,11 @@ public abstract class DirectRegisterOptions
         errors.Within(StartTimeout, TimeSpan.Zero, TimeSpan.FromHours(1), nameof(StartTimeout));
         errors.Within(ConnectionsMax, 1, 100, nameof(ConnectionsMax));
     }
+
+    /// <summary>Opens the cluster; see <see cref="ClusterSlots.OpenAsync"/>.</summary>
+    internal Task<OpenedCluster> OpenAsync(IServiceProvider services, CancellationToken cancellationToken) =>
+        ClusterSlots.OpenAsync(
+            FindStores(services), services.FindStore, AllowSharedServer, cancellationToken, ClusterId);
 
     /// <summary>Returns the stores.</summary>
     /// <exception cref="ArgumentException">A name or a key does not exist, or cannot be used.</exception>

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
@@ -55,8 +54,7 @@ internal sealed partial class StartGate(CasPaxosClusterOptions cluster, IService
         {
             // Open the slots with the options of the membership, which will do the same after this wait.
             var membership = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value;
-            using var opened = await ClusterSlots.OpenAsync(
-                membership.FindStores(services), services.FindStore, membership.AllowSharedServer, cancellationToken);
+            using var opened = await membership.OpenAsync(services, cancellationToken);
             return null;
         }
         catch (ClusterException refused)

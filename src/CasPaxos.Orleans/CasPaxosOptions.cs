@@ -123,6 +123,13 @@ public sealed class CasPaxosOptions
     public bool ClientsMayUseReservedKeys { get; set; }
 
     /// <summary>
+    /// The id of the cluster of registers, as <c>caspaxos cluster show</c> prints it. Stores of other clusters are then
+    /// never used, even if they have taken over all addresses in these settings. Default null: the cluster of most of
+    /// the stores.
+    /// </summary>
+    public Guid? ClusterId { get; set; }
+
+    /// <summary>
     /// For development only: allows several slots on one server, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>

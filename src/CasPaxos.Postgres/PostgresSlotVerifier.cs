@@ -76,7 +76,7 @@ internal sealed class PostgresSlotVerifier(
             var server = await ServerFacts.ReadAsync(connection, deadline.Token);
             var database = server.Problem is null ? await DatabaseFacts.ReadAsync(connection, deadline.Token) : null;
             problem = server.Problem ?? FindProblem(database, expected) ?? FindTwin(server.Name)
-                ?? await admitAsync(connection, database!.Identity.Configuration, deadline.Token);
+                ?? await admitAsync(connection, database!.Identity.Configuration ?? FindNewest(), deadline.Token);
         }
         catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
         {
@@ -92,6 +92,18 @@ internal sealed class PostgresSlotVerifier(
     /// <summary>Returns why a database is not the expected acceptor; null if it is.</summary>
     public static string? FindProblem(DatabaseFacts? database, SlotIdentity expected) =>
         StoredIdentity.FindProblem(database?.Identity, expected.ClusterId, expected.Incarnation);
+
+    /// <summary>
+    /// Returns the configuration by which a database without one is admitted. Such a database may be an old copy of a
+    /// member, made before it joined.
+    /// </summary>
+    private Configuration? FindNewest()
+    {
+        lock (_gate)
+        {
+            return _servers.Select(seen => seen.Configuration).MaxBy(configuration => configuration?.Epoch);
+        }
+    }
 
     private string? FindTwin(string server)
     {

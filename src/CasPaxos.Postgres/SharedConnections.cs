@@ -135,7 +135,7 @@ internal sealed class SharedConnections
         NpgsqlConnection connection, Configuration? configuration, CancellationToken deadline) =>
         Marks.AdmitAsync(
             new PostgresMarks(connection, _key.Identity.Incarnation, deadline),
-            configuration is null ? 0 : Openings.AnswersNeeded(configuration)); // A new store has promised nothing.
+            configuration is null ? 0 : Openings.AnswersNeeded(configuration)); // No other slot is known.
 
     private async Task UseStoreAsync(Func<IMarkedStore, Task> use)
     {

@@ -55,6 +55,12 @@ public static class Telemetry
     /// <summary>Attempts that failed because acceptors hold two different values for one ballot. Tag: hop.</summary>
     public const string Contradictions = "caspaxos.contradictions";
 
+    /// <summary>The epoch of the configuration that this process has learned last.</summary>
+    public const string ConfigurationEpoch = "caspaxos.configuration.epoch";
+
+    /// <summary>Registers that this process has copied for changes of the members.</summary>
+    public const string CopiedRegisters = "caspaxos.change.copied";
+
     internal static readonly ActivitySource Source = new(Name);
 
     private static readonly Meter Meter = new(Name);
@@ -70,6 +76,12 @@ public static class Telemetry
     private static readonly UpDownCounter<int> Unreachable = Meter.CreateUpDownCounter<int>(SlotUnreachable);
     private static readonly Counter<long> Damage = Meter.CreateCounter<long>(DamagedValues);
     private static readonly Counter<long> Contradiction = Meter.CreateCounter<long>(Contradictions);
+    private static readonly Gauge<long> Epoch = Meter.CreateGauge<long>(ConfigurationEpoch);
+    private static readonly Counter<long> Copy = Meter.CreateCounter<long>(CopiedRegisters);
+
+    internal static void Configured(long epoch) => Epoch.Record(epoch);
+
+    internal static void Copied(int registers) => Copy.Add(registers);
 
     internal static void FoundDamaged(int slot, string hop) => Damage.Add(
         1, new KeyValuePair<string, object?>("slot", slot), new KeyValuePair<string, object?>("hop", hop));

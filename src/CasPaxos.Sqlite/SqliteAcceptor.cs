@@ -57,6 +57,11 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         return RunAsync<IReadOnlyList<AcceptorReply>>(
             async store =>
             {
+                if (!store.Serves)
+                {
+                    return [.. batch.Select(static _ => new AcceptorReply.Behind(Epoch: 0))];
+                }
+
                 if (lane == Lane.Read)
                 {
                     return await ReadAsync(store, batch);
@@ -81,7 +86,9 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(request);
         ArgumentOutOfRangeException.ThrowIfLessThan(request.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(request.Limit, 10_000);
-        return RunAsync(store => store.ScanAsync(request), cancellationToken);
+        return RunAsync(
+            store => store.Serves ? store.ScanAsync(request) : throw new StoreException("it is no member yet."),
+            cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -120,7 +127,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                 async serving =>
                 {
                     store = serving;
-                    var mark = await new StoreMarks(serving).RaiseAsync();
+                    var mark = serving.Serves ? await new StoreMarks(serving).RaiseAsync() : default;
                     var state = serving.Recent.State;
                     return new SlotStatus(Problem: null, state.Epoch, state.Floor, state.VersionFloor)
                     {
@@ -199,12 +206,6 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
             return (before.Configuration, alarm.Message);
         }
     }
-
-    /// <summary>
-    /// A store that joins a cluster has no configuration yet. It has promised nothing, so it cannot have lost anything.
-    /// </summary>
-    private static int AnswersNeeded(Store store) =>
-        store.Identity.Configuration is { } configuration ? Openings.AnswersNeeded(configuration) : 0;
 
     /// <summary>Decides all calls of a batch in one transaction.</summary>
     private static AcceptorReply[] Decide(StoreTransaction transaction, IReadOnlyList<AcceptorCall> batch)
@@ -317,6 +318,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         {
             var opening = _shared.OpenAsync();
             var store = opening.IsCompletedSuccessfully && opening.Result.Serves
+                && opening.Result.Identity.Incarnation == Incarnation // The file may hold the successor of this slot.
                 ? opening.Result
                 : await AdmitAsync().WaitAsync(cancellationToken);
             asked = true;
@@ -342,7 +344,9 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens the store if necessary, and lets it serve if it has all marks that the other slots know (rule 5).
+    /// Opens the store if necessary, and lets it serve if it has all marks that the other slots know (rule 5). A
+    /// store without a configuration is returned, but does not serve. It may be an old copy of a member, and does not
+    /// know yet whom to ask.
     /// </summary>
     private async Task<Store> AdmitAsync()
     {
@@ -352,8 +356,14 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
             var store = await _shared.OpenAsync();
             store.Health.Check();
             _who.Check(store);
+            if (store.Identity.Configuration is not { } configuration)
+            {
+                return store;
+            }
+
             return store.Serves
-                || await _marks.AdmitAsync(new StoreMarks(store), AnswersNeeded(store)) is not { } reason
+                || await _marks.AdmitAsync(new StoreMarks(store), Openings.AnswersNeeded(configuration))
+                    is not { } reason
                 ? store
                 : throw new StoreException(reason);
         }

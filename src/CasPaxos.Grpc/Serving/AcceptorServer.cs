@@ -69,6 +69,7 @@ internal sealed class AcceptorServer : IAsyncDisposable
                 options,
                 log,
                 _stopping.Token),
+            slot,
             options.Gateways));
 
         _application = builder.Build();
@@ -167,7 +168,7 @@ internal sealed class AcceptorService(SessionServer sessions, Func<IRequests> ne
 
 /// <summary>Serves the sessions of clients that look for gateways. These clients can request nothing else.</summary>
 internal sealed class GatewayService(
-    SessionServer sessions, Func<CancellationToken, Task<IReadOnlyList<Uri>>>? gateways)
+    SessionServer sessions, HostedSlot slot, Func<CancellationToken, Task<IReadOnlyList<Uri>>>? gateways)
     : Gateways.GatewaysBase, IRequests
 {
     public override Task Talk(
@@ -184,9 +185,15 @@ internal sealed class GatewayService(
         }
 
         var found = await gateways!(cancellationToken);
-        await reply.EndAsync(new Reply
+        var list = new GatewayList { Uris = { found.Select(uri => uri.AbsoluteUri) } };
+        if ((await slot.Store.ProbeAsync(cancellationToken)).Identity?.Configuration is { } configuration)
         {
-            Gateways = new GatewayList { Uris = { found.Select(uri => uri.AbsoluteUri) } },
-        });
+            // Clients do not learn where databases are.
+            list.Epoch = configuration.Epoch;
+            list.Nodes.AddRange(configuration.Members.Select(member => member.Address)
+                .Where(address => address?.Split("://") is ["http" or "https", _]));
+        }
+
+        await reply.EndAsync(new Reply { Gateways = list });
     }
 }

@@ -46,9 +46,10 @@ internal sealed class HostedSlot(ISlotStore store, OpenedMembers members) : IAsy
     {
         var acceptor = await FindAcceptorAsync(incarnation, cancellationToken);
         var before = await acceptor.ConfigureAsync(configuration, cancellationToken);
-        if (before is null || before.Epoch < configuration.Epoch)
+        if (before is null || before.Epoch <= configuration.Epoch)
         {
-            members.Open(configuration); // New members confirm the data of this store after its next start.
+            // The members confirm the data of this store. A caller that was faster may not have opened them yet.
+            members.Open(configuration);
         }
 
         return before;

@@ -132,6 +132,12 @@ internal sealed class Peer : IDisposable
     {
         lock (_gate)
         {
+            if (Volatile.Read(ref _users) == 0)
+            {
+                // Nobody would close a new session.
+                throw new AcceptorUnavailableException($"{Place}: the connection is closed", mayHaveTakenEffect: false);
+            }
+
             if (_next is { IsCompleted: true })
             {
                 // If the new session could not be opened, continue with the old one. The next call tries again.

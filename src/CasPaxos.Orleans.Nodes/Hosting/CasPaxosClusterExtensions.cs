@@ -70,6 +70,7 @@ public static class CasPaxosClusterExtensions
                 {
                     clustering.Slots = [.. registers.Value.Slots.SelectMany((slot, number) => slot.Databases(number))];
                     clustering.AllowSharedServer = registers.Value.AllowSharedServer;
+                    clustering.ClusterId = registers.Value.ClusterId;
                     clustering.ConfigureDataSource = registers.Value.ConfigureDataSource;
                 }))
             .AddCasPaxosGrainStorageAsDefault()

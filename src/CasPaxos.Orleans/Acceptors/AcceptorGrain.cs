@@ -35,6 +35,7 @@ internal sealed class AcceptorGrain(
         }
 
         // If the slot's own silo has returned, this activation ends, and the next call activates the acceptor there.
+        // It also ends if the slot has left the cluster.
         this.RegisterGrainTimer(
             static self => self.GoHome(),
             this,
@@ -79,6 +80,13 @@ internal sealed class AcceptorGrain(
         stores.Use(given);
         if (Find(incarnation) is not { } served)
         {
+            if (_served?.Store.Incarnation == incarnation)
+            {
+                // The store has left. If it knows the members, processes with its address still find the cluster.
+                var left = _served.Store.Acceptor;
+                Task.Run(() => left.ConfigureAsync(stores.Configuration, CancellationToken.None)).Ignore();
+            }
+
             return new(nonce, ConfiguredMessage.From(stores.Configuration));
         }
 
@@ -121,15 +129,20 @@ internal sealed class AcceptorGrain(
     /// <summary>Returns the store with an incarnation; null if it is no member, as far as this silo knows.</summary>
     private Served? Find(Guid incarnation)
     {
+        if (stores.Find(_address.Slot, incarnation) is not { } store)
+        {
+            return null;
+        }
+
         // A store that has moved is opened again at its new address.
-        if (stores.Find(_address.Slot, incarnation) is { } store && !ReferenceEquals(store, _served?.Store))
+        if (!ReferenceEquals(store, _served?.Store))
         {
             _served?.Queue.Close();
             _served = new Served(
                 store, new AcceptorQueue(_address.Slot, store.Acceptor, stores.ClientOptions, TimeProvider.System));
         }
 
-        return _served?.Store.Incarnation == incarnation ? _served : null;
+        return _served;
     }
 
     /// <summary>
@@ -146,7 +159,8 @@ internal sealed class AcceptorGrain(
 
     private Task GoHome()
     {
-        if (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress))
+        if (!stores.All.Contains(_address.Slot)
+            || (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress)))
         {
             DeactivateOnIdle();
         }

@@ -23,7 +23,9 @@ internal sealed class AcceptorMap(
 {
     /// <summary>Returns the silo of an acceptor; null if no silo may host it now.</summary>
     public SiloAddress? Place(AcceptorAddress acceptor) =>
-        Place(acceptor, stores.All, options.Value.Placement, Silos());
+        stores.IsOpen && stores.Configuration.Halves is [var before, var after]
+            ? Place(acceptor, before.Slots, after.Slots, options.Value.Placement, Silos())
+            : Place(acceptor, stores.All, options.Value.Placement, Silos());
 
     /// <summary>
     /// Returns the silo that does the background work of the cluster: that of the first acceptor, or another one if
@@ -100,6 +102,32 @@ internal sealed class AcceptorMap(
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Does the same during a change of the members. No quorum needs both a slot and the one that replaces it, so these
+    /// two share a silo if there are too few. Any other pair on one silo would stop the cluster when this silo dies.
+    /// </summary>
+    internal static SiloAddress? Place(
+        AcceptorAddress acceptor,
+        SlotSet before,
+        SlotSet after,
+        AcceptorPlacementPolicy policy,
+        IReadOnlyList<LabelledSilo> silos)
+    {
+        if (policy == AcceptorPlacementPolicy.Strict || before == after || before.Count != after.Count
+            || silos.Count > before.Count || silos.Any(silo => silo.Slot == acceptor.Slot))
+        {
+            return Place(acceptor, before.Union(after), policy, silos);
+        }
+
+        var leaves = int.TrailingZeroCount(before.Except(after).Bits);
+        var joins = int.TrailingZeroCount(after.Except(before).Bits);
+        return Place(
+            acceptor.Slot == joins ? acceptor with { Slot = leaves } : acceptor,
+            before,
+            policy,
+            [.. silos.Select(silo => silo.Slot == joins ? silo with { Slot = leaves } : silo)]);
     }
 
     private static SiloAddress? Best(IEnumerable<LabelledSilo> silos, AcceptorAddress acceptor) =>

@@ -61,13 +61,14 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         return members;
     }
 
-    public async Task<ClusterMembers> AbortAsync(CancellationToken cancellationToken) =>
-        ClusterMembers.Of(await Changes.WriteAsync(static record => record.Abort(), cancellationToken));
+    public async Task<ClusterMembers> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
+        ClusterMembers.Of(await Changes.AbortAsync(by, reason, cancellationToken));
 
-    public async Task<ClusterMembers> ReaddressAsync(int slot, string address, CancellationToken cancellationToken)
+    public async Task<ClusterMembers> ReaddressAsync(
+        int slot, string address, string? by, CancellationToken cancellationToken)
     {
         using var moved = Find(address);
-        return ClusterMembers.Of(await Changes.ReaddressAsync(slot, address, moved, cancellationToken));
+        return ClusterMembers.Of(await Changes.ReaddressAsync(slot, address, moved, by, cancellationToken));
     }
 
     public void Participate(ISiloLifecycle lifecycle)
@@ -99,7 +100,8 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
 
     private NewMember Find(string address) => _stores.FindNewMember(address) ?? throw new MemberRefusedException(
         $"This silo cannot reach '{address}'. Use the address of a node, such as http://db3:7070, or of a database, " +
-        "such as db3:5432/registers. A silo uses the login of the databases in its options.");
+        "such as db3:5432/registers. A silo uses the login of the databases in its options. A slot in grain " +
+        "storage must be in the options itself.");
 
     /// <summary>Continues a change if nobody has done anything for it since the last look.</summary>
     private async Task ContinueRestingAsync(CancellationToken cancellationToken)
@@ -132,7 +134,13 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     {
         lock (_gate)
         {
-            return _work = _work.IsCompleted ? Task.Run(FinishAsync) : _work;
+            // The work before may have seen the end of the last change already, and would miss a new one.
+            var before = _work;
+            return _work = Task.Run(async () =>
+            {
+                await before;
+                await FinishAsync();
+            });
         }
     }
 

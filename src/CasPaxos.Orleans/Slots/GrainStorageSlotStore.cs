@@ -22,7 +22,7 @@ internal sealed class GrainStorageSlotStore(
     public Guid? Incarnation => storage.Incarnation;
 
     /// <summary>Returns the address of the slot in a grain storage.</summary>
-    public static string AddressOf(string storage) => $"grain storage {storage}";
+    public static string AddressOf(string storage) => ISlotStore.GrainStorage + storage;
 
     private string OtherWriter => $"{storage.Place}: somebody else wrote the slot's record just now.";
 

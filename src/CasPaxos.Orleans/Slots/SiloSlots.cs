@@ -114,7 +114,11 @@ internal sealed partial class SiloSlots(
         var slots = cluster.Open(configuration);
         var listing = slots.Index().Where(slot => slot.Item is { CanList: true })
             .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Index));
-        return new View(configuration, slots, listing, ToLabels(slots.Select(slot => slot?.Address)));
+
+        // If a store is replaced at its own address, the silo there belongs to the new one.
+        var addresses = slots.Select((slot, number) => configuration.Halves[^1].Slots.Contains(number)
+            || slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
+        return new View(configuration, slots, listing, ToLabels(addresses));
     }
 
     /// <summary>Returns the slots by the labels of the silos next to them.</summary>

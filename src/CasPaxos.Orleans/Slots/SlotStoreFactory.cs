@@ -70,7 +70,7 @@ internal static class SlotStoreFactory
         try
         {
             return await ClusterSlots.OpenAsync(
-                stores, services.FindStore, options.AllowSharedServer, cancellationToken);
+                stores, services.FindStore, options.AllowSharedServer, cancellationToken, options.ClusterId);
         }
         catch (ClusterException refused)
         {

@@ -18,6 +18,9 @@ public sealed record ClusterMembers(
     IReadOnlyList<ClusterMember> Members,
     MemberChangeProgress? Change)
 {
+    /// <summary>Who has changed the members, when and why: up to 64 events, the oldest first.</summary>
+    public IReadOnlyList<ConfigurationEvent> History { get; init; } = [];
+
     internal static ClusterMembers Of(ConfigurationRecord record)
     {
         var configuration = record.Configuration;
@@ -37,6 +40,46 @@ public sealed record ClusterMembers(
             configuration.PrepareQuorum,
             configuration.AcceptQuorum,
             members.ToImmutable(),
-            record.Change is { } change ? new MemberChangeProgress(change.Id, change.By, change.Rewritten) : null);
+            record.Change is { } change ? ProgressOf(change, record.History.LastOrDefault()?.At) : null)
+        {
+            History = record.History,
+        };
     }
+
+    /// <summary>Returns what the HTTP API and the command line write as JSON.</summary>
+    internal object ToDocument() => new
+    {
+        clusterId = ClusterId,
+        epoch = Epoch,
+        prepareQuorum = PrepareQuorum,
+        acceptQuorum = AcceptQuorum,
+        members = Members.Select(static member => new
+        {
+            slot = member.Slot,
+            address = member.Address,
+            state = member.State.ToString().ToLowerInvariant(),
+        }),
+        change = Change is null ? null : new
+        {
+            id = Change.Id,
+            by = Change.By,
+            registers = Change.Registers,
+            total = Change.Total,
+            rate = (long?)Change.RegistersPerSecond,
+            secondsLeft = (long?)Change.TimeLeft?.TotalSeconds,
+        },
+        history = History.Select(
+            static one => new { epoch = one.Epoch, at = one.At, by = one.By, what = one.What, reason = one.Reason }),
+    };
+
+    private static MemberChangeProgress ProgressOf(ChangeProgress change, DateTimeOffset? begun) =>
+        new(change.Id, change.By, change.Rewritten)
+        {
+            Total = change.Total,
+
+            // The first step copies only the configuration register.
+            RegistersPerSecond = change.Rewritten > 1 && TimeProvider.System.GetUtcNow() - begun is { Ticks: > 0 } took
+                ? change.Rewritten / took.TotalSeconds
+                : null,
+        };
 }

@@ -7,7 +7,8 @@ namespace CasPaxos.Registers.Membership;
 /// <param name="Removed">The slot that leaves the cluster. Its store may be lost. Null for none.</param>
 /// <param name="Added">
 /// Where the new member is: the address of a node, such as <c>http://db3:7070</c>, or of a database, such as
-/// <c>db3:5432/registers</c>. Its store must be empty. Null for none.
+/// <c>db3:5432/registers</c>. Or <c>grain storage NAME</c> for a slot in the options of all silos. The store
+/// must be empty. Null for none.
 /// </param>
 public sealed record MemberChange(int? Removed = null, string? Added = null)
 {
@@ -22,6 +23,17 @@ public sealed record MemberChange(int? Removed = null, string? Added = null)
     /// </summary>
     public bool AllowDegraded { get; init; }
 
-    /// <summary>Who begins the change. Others see it while the change is under way.</summary>
+    /// <summary>Who begins the change. It is kept in the history; up to 200 characters.</summary>
     public string By { get; init; } = Environment.MachineName;
+
+    /// <summary>Why the change is made. It is kept in the history; up to 200 characters. Default null.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>
+    /// Most registers that are copied in a second, also by a silo that continues the change. Default null: 2,000.
+    /// </summary>
+    public int? RegistersPerSecond { get; init; }
+
+    /// <summary>The change is refused if the cluster has another epoch than this. Default null: any epoch.</summary>
+    public long? IfEpoch { get; init; }
 }

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -12,7 +11,7 @@ namespace CasPaxos.Registers.Membership;
 /// </summary>
 /// <param name="registers">The client that asks the acceptors. It follows the changes.</param>
 /// <param name="options">How fast registers are rewritten.</param>
-internal sealed class MembershipChanges(RegisterClient registers, MembershipOptions options)
+internal sealed partial class MembershipChanges(RegisterClient registers, MembershipOptions options)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
@@ -20,121 +19,6 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     /// <exception cref="RegisterException">The configuration register cannot be read.</exception>
     public async Task<ConfigurationRecord> ReadAsync(CancellationToken cancellationToken) =>
         (await FindAsync(cancellationToken)).Record;
-
-    /// <summary>Checks a change, and begins it.</summary>
-    /// <param name="change">The change.</param>
-    /// <param name="joining">The store of the new member; null for none.</param>
-    /// <param name="onlyCheck">True to write nothing.</param>
-    /// <param name="cancellationToken">Stops waiting. The change may still begin.</param>
-    /// <returns>The value of the configuration register when the change has begun.</returns>
-    /// <exception cref="MemberRefusedException">
-    /// The new store cannot join, or slots that are to stay do not answer.
-    /// </exception>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
-    public async Task<ConfigurationRecord> BeginAsync(
-        MemberChange change, NewMember? joining, bool onlyCheck, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var now = await ReadAsync(cancellationToken);
-            Member? member = joining is null
-                ? null
-                : await joining.CheckAsync(now.Configuration.ClusterId, cancellationToken);
-            var progress = new ChangeProgress(Guid.NewGuid(), change.By);
-            ConfigurationRecord Begin(ConfigurationRecord record) =>
-                record.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum);
-
-            var planned = Begin(now);
-            joining?.CheckServer(planned.Configuration, member!.Value);
-            await CheckMembersAsync(planned.Configuration, change.AllowDegraded, cancellationToken);
-            if (onlyCheck)
-            {
-                return planned;
-            }
-
-            await (joining?.PrepareAsync(now.Configuration.ClusterId, member!.Value, cancellationToken)
-                ?? Task.CompletedTask);
-            return await WriteAsync(Begin, cancellationToken);
-        }
-        catch (ClusterException refused)
-        {
-            throw new MemberRefusedException(refused.Message, refused.MayPass, refused);
-        }
-        catch (AcceptorUnavailableException failure)
-        {
-            throw new MemberRefusedException(failure.Message, mayPass: true, failure);
-        }
-    }
-
-    /// <summary>Records the new address of a slot, after checking that its store is there.</summary>
-    /// <param name="slot">The slot.</param>
-    /// <param name="address">See <see cref="Member.Address"/>.</param>
-    /// <param name="moved">The store at this address.</param>
-    /// <param name="cancellationToken">Stops waiting. The address may still be recorded.</param>
-    /// <exception cref="MemberRefusedException">The store cannot be reached, or is not that of the slot.</exception>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
-    public async Task<ConfigurationRecord> ReaddressAsync(
-        int slot, string address, NewMember moved, CancellationToken cancellationToken)
-    {
-        var now = await ReadAsync(cancellationToken);
-        _ = now.Configuration.Readdress(slot, address);
-        await moved.CheckMovedAsync(slot, now.Configuration.Members[slot], cancellationToken);
-        return await WriteAsync(record => new(record.Configuration.Readdress(slot, address)), cancellationToken);
-    }
-
-    /// <summary>Checks that the members which are to stay answer, so that the change does not cost a quorum.</summary>
-    /// <param name="planned">The joint configuration of the change.</param>
-    /// <param name="allowMissing">True if a quorum of them is enough.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="ClusterException">Members that stay do not answer. The message names them.</exception>
-    private async Task CheckMembersAsync(Configuration planned, bool allowMissing, CancellationToken cancellationToken)
-    {
-        var (answered, _) = await registers.Configurations.ExchangeAsync(cancellationToken);
-        await CheckListingAsync(planned.Halves[0], cancellationToken);
-        var staying = planned.Halves[0].Slots.Intersect(planned.Halves[^1].Slots);
-        var joining = planned.Halves[^1].Slots.Except(staying);
-        var missing = new List<int>();
-        foreach (var slot in staying.Except(answered))
-        {
-            missing.Add(slot);
-        }
-
-        if (missing.Count > 0 && !(allowMissing && planned.IsReadQuorum(answered.Union(joining))))
-        {
-            throw new ClusterException(
-                $"Slots that are to stay do not answer: {string.Join(", ", missing)}. Bring them back first, or " +
-                "replace them first. If a quorum of the slots is enough, use --allow-degraded.",
-                mayPass: true);
-        }
-    }
-
-    /// <summary>Checks that enough slots can list their registers. Otherwise the change could never end.</summary>
-    private async Task CheckListingAsync(Half before, CancellationToken cancellationToken)
-    {
-        var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
-        var failures = new List<string>();
-        await Task.WhenAll(registers.Configurations.Shards[0].Queues.Select(async queue =>
-        {
-            try
-            {
-                await queue.Acceptor.ScanAsync(request, cancellationToken);
-            }
-            catch (AcceptorUnavailableException failure)
-            {
-                lock (failures)
-                {
-                    failures.Add(failure.Message);
-                }
-            }
-        }));
-        if (before.Slots.Count - failures.Count < before.ScanQuorum)
-        {
-            throw new ClusterException(
-                $"{before.ScanQuorum} of the slots must list their registers for a change, but " +
-                $"{before.Slots.Count - failures.Count} can. {string.Join(' ', failures)}",
-                mayPass: true);
-        }
-    }
 
     /// <summary>Begins a change, or takes the one under way back.</summary>
     /// <param name="next">
@@ -151,11 +35,11 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
-            var written = next(record);
+            var (written, before) = (next(record), Acceptors());
             var change = new Change.CompareAndSwap(read, ConfigurationCodec.Encode(written));
             if ((await ExecuteAsync(change, cancellationToken)).IsApplied)
             {
-                await AnnounceAsync(written.Configuration, cancellationToken);
+                await AnnounceAsync(written.Configuration, before, cancellationToken);
                 return written;
             }
         }
@@ -172,10 +56,17 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     public async Task<ConfigurationRecord> FinishAsync(
         IProgress<ConfigurationRecord>? progress, CancellationToken cancellationToken)
     {
+        var (announced, before) = (0L, Acceptors());
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
-            await AnnounceAsync(record.Configuration, cancellationToken);
+            if (record.Configuration.Epoch > announced)
+            {
+                // Not at every step, because it waits for members that hang. Each request tells those that return.
+                await AnnounceAsync(record.Configuration, before, cancellationToken);
+                (announced, before) = (record.Configuration.Epoch, Acceptors());
+            }
+
             progress?.Report(record);
             if (record.Change is null)
             {
@@ -183,11 +74,17 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             }
 
             var step = new ChangeStep(record, read, Ballot.CounterLimit(registers.Time.GetUtcNow()));
+            var rate = options.RegistersPerSecond
+                ?? record.Change.RegistersPerSecond
+                ?? MembershipOptions.RegistersPerSecondDefault;
             try
             {
-                await ListAsync(step, cancellationToken);
-                await RewriteAsync(step, cancellationToken);
-                await ExecuteAsync(step.ToChange(), cancellationToken); // If it is refused, another process was faster.
+                // A step takes about a second at most. Otherwise a slow change would look like one that rests.
+                await ListAsync(step, Math.Min(options.PageSize, rate), cancellationToken);
+                await RewriteAsync(step, rate, cancellationToken);
+
+                // If this is refused, another process was faster.
+                await ExecuteAsync(step.ToChange(registers.Time.GetUtcNow()), cancellationToken);
             }
             catch (AcceptorUnavailableException)
             {
@@ -230,18 +127,22 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         };
     }
 
+    private List<IAcceptor> Acceptors() =>
+        [.. registers.Configurations.Shards[0].Queues.Select(queue => queue.Acceptor)];
+
     /// <summary>Gives a configuration to its members, and to those that leave, as far as they answer.</summary>
-    private async Task AnnounceAsync(Configuration configuration, CancellationToken cancellationToken)
+    private async Task AnnounceAsync(
+        Configuration configuration, List<IAcceptor> before, CancellationToken cancellationToken)
     {
-        var leaving = registers.Configurations.Use(configuration);
+        registers.Configurations.Use(configuration);
         await registers.Configurations.ExchangeAsync(cancellationToken);
-        await Task.WhenAll(leaving.Select(async acceptor =>
+        await Task.WhenAll(before.Except(Acceptors()).Select(async acceptor =>
         {
             try
             {
                 await acceptor.ConfigureAsync(configuration, cancellationToken);
             }
-            catch (AcceptorUnavailableException)
+            catch (Exception failure) when (failure is AcceptorUnavailableException or ObjectDisposedException)
             {
                 // It is probably lost. If it returns, no quorum counts it.
             }
@@ -249,14 +150,14 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     }
 
     /// <summary>Lets the slots list the next registers, until enough of them have done so.</summary>
-    private async Task ListAsync(ChangeStep step, CancellationToken cancellationToken)
+    private async Task ListAsync(ChangeStep step, int limit, CancellationToken cancellationToken)
     {
         if (step.IsListed)
         {
             return;
         }
 
-        var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, options.PageSize);
+        var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, limit);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
             .Select(async queue => (queue.Slot, await queue.Acceptor.ScanAsync(request, enough.Token))).ToList();
@@ -287,19 +188,23 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             mayHaveTakenEffect: false);
     }
 
-    /// <summary>Rewrites the listed registers, not faster than the options allow.</summary>
-    private async Task RewriteAsync(ChangeStep step, CancellationToken cancellationToken)
+    /// <summary>Rewrites the listed registers, not more than so many in a second.</summary>
+    private async Task RewriteAsync(ChangeStep step, int rate, CancellationToken cancellationToken)
     {
-        foreach (var batch in step.Left.ToArray().Chunk(options.Parallel))
+        var (began, done) = (Stopwatch.GetTimestamp(), 0);
+
+        // Users wait behind a batch, so only high rates get large ones.
+        foreach (var batch in step.Left.ToArray().Chunk(Math.Min(options.Parallel, Math.Max(64, rate / 32))))
         {
-            var began = Stopwatch.GetTimestamp();
             await Task.WhenAll(batch.Select(key => RewriteAsync(key, step.Configuration, cancellationToken)));
             foreach (var key in batch)
             {
                 step.Rewritten(key);
             }
 
-            var planned = TimeSpan.FromSeconds((double)batch.Length / options.RegistersPerSecond);
+            Telemetry.Copied(batch.Length);
+            done += batch.Length;
+            var planned = TimeSpan.FromSeconds((double)done / rate);
             var left = planned - Stopwatch.GetElapsedTime(began);
             if (left > TimeSpan.Zero)
             {

@@ -3,11 +3,14 @@ namespace CasPaxos.Registers.Membership;
 /// <summary>How a change of the members uses the cluster.</summary>
 internal sealed record MembershipOptions
 {
-    /// <summary>Most registers that are rewritten in a second. Default 2,000; 1 or more.</summary>
-    public int RegistersPerSecond { get; init; } = 2000;
+    /// <summary>The rate of a change that names none.</summary>
+    public const int RegistersPerSecondDefault = 2000;
 
-    /// <summary>Most registers that are rewritten at the same time. Default 64; 1 or more.</summary>
-    public int Parallel { get; init; } = 64;
+    /// <summary>Most registers that are rewritten in a second; 1 or more. Default null: as the change says.</summary>
+    public int? RegistersPerSecond { get; init; }
+
+    /// <summary>Most registers that are rewritten at the same time. Default 256; 1 or more.</summary>
+    public int Parallel { get; init; } = 256;
 
     /// <summary>Most registers in a step, after which the progress is recorded. Default 1,000; 1 to 10,000.</summary>
     public int PageSize { get; init; } = 1000;

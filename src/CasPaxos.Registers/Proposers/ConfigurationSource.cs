@@ -8,6 +8,9 @@ namespace CasPaxos.Registers.Proposers;
 /// </summary>
 internal sealed class ConfigurationSource
 {
+    /// <summary>See <see cref="Follow"/>.</summary>
+    public static readonly TimeSpan FollowInterval = TimeSpan.FromSeconds(30);
+
     private readonly Lock _gate = new();
     private readonly Func<Configuration, int, IReadOnlyList<IAcceptor?>> _connect;
     private readonly RegisterClientOptions _options;
@@ -15,6 +18,7 @@ internal sealed class ConfigurationSource
     private volatile Configuration _current;
     private long _wanted;
     private Task _search = Task.CompletedTask;
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isSearching;
 
     /// <param name="configuration">The first configuration.</param>
@@ -34,6 +38,7 @@ internal sealed class ConfigurationSource
         (_current, _connect, _options, _time) = (configuration, connect, options, time);
         Shards = [.. Enumerable.Range(0, shards).Select(
             shard => new Shard(configuration, Connect(configuration, shard), options, time))];
+        Telemetry.Configured(configuration.Epoch);
     }
 
     /// <summary>The newest known configuration.</summary>
@@ -43,12 +48,10 @@ internal sealed class ConfigurationSource
     public IReadOnlyList<Shard> Shards { get; }
 
     /// <summary>Uses a configuration from now on, if it is newer. Attempts in flight keep theirs (rule 10).</summary>
-    /// <returns>The acceptors that have left the cluster with it.</returns>
-    public IReadOnlyList<IAcceptor> Use(Configuration configuration)
+    public void Use(Configuration configuration)
     {
         lock (_gate)
         {
-            var before = Shards[0].Queues.ToList();
             if (configuration.Epoch > _current.Epoch)
             {
                 // The queues first: from the next line on, proposers use the configuration.
@@ -58,9 +61,10 @@ internal sealed class ConfigurationSource
                 }
 
                 _current = configuration;
+                _changed.SetResult();
+                _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                Telemetry.Configured(configuration.Epoch);
             }
-
-            return [.. before.Except(Shards[0].Queues).Select(queue => queue.Acceptor)];
         }
     }
 
@@ -109,6 +113,13 @@ internal sealed class ConfigurationSource
         return (answered, differed);
     }
 
+    /// <summary>
+    /// Asks for a newer configuration at regular times, until the result is disposed. Otherwise a client without
+    /// operations could miss so many changes that it knows none of the members.
+    /// </summary>
+    public IDisposable Follow() => _time.CreateTimer(
+        state => _ = TryExchangeAsync(), state: null, FollowInterval, FollowInterval);
+
     private async Task<(int Slot, long Epoch)?> ExchangeAsync(
         AcceptorQueue queue, Configuration known, CancellationToken cancellationToken)
     {
@@ -128,26 +139,34 @@ internal sealed class ConfigurationSource
         }
     }
 
+    /// <returns>False if the acceptors were disposed.</returns>
+    private async Task<bool> TryExchangeAsync()
+    {
+        var known = _current;
+        try
+        {
+            await ExchangeAsync(CancellationToken.None);
+        }
+        catch (ObjectDisposedException) when (known == _current) // Otherwise it may be one that has left.
+        {
+            return false;
+        }
+#pragma warning disable CA1031 // Without the search, this client would stay fenced for ever.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            // The next configuration may be better, for example after a wrong address was corrected.
+        }
+
+        return true;
+    }
+
     private async Task SearchAsync()
     {
         var pause = _options.ReprobeBase;
         while (true)
         {
-            try
-            {
-                await ExchangeAsync(CancellationToken.None);
-            }
-            catch (ObjectDisposedException)
-            {
-                return; // Nobody needs the result.
-            }
-#pragma warning disable CA1031 // Without the search, this client would stay fenced for ever.
-            catch (Exception)
-#pragma warning restore CA1031
-            {
-                // The next configuration may be better, for example after a wrong address was corrected.
-            }
-
+            Task changed;
             lock (_gate)
             {
                 if (_current.Epoch >= _wanted)
@@ -155,10 +174,22 @@ internal sealed class ConfigurationSource
                     _isSearching = false; // Under the lock. Otherwise an epoch that is reported now would not be found.
                     return;
                 }
+
+                changed = _changed.Task;
             }
 
-            await Task.Delay(pause, _time);
-            pause = pause * 2 < _options.Timeout ? pause * 2 : _options.Timeout;
+            // One newer answer is enough. A member that hangs must not delay the search for the next epoch.
+            var exchange = TryExchangeAsync();
+            if (await Task.WhenAny(changed, exchange) == exchange && !await exchange)
+            {
+                return; // Nobody needs the result.
+            }
+
+            if (!changed.IsCompleted)
+            {
+                await Task.WhenAny(changed, Task.Delay(pause, _time));
+                pause = pause * 2 < _options.Timeout ? pause * 2 : _options.Timeout;
+            }
         }
     }
 

@@ -78,11 +78,11 @@ internal static class ClusterDecisions
                 $"{string.Join(", ", found.Select(slot => slot.HowToClear).Distinct())}.");
     }
 
-    /// <summary>Finds the newest configuration that the stores know.</summary>
+    /// <summary>Finds the newest configuration that the stores know, of a certain cluster or of any.</summary>
     /// <exception cref="ClusterException">
     /// No store knows one, or two of them contradict each other.
     /// </exception>
-    public static Configuration FindNewest(IReadOnlyList<SlotFacts> stores)
+    public static Configuration FindNewest(IReadOnlyList<SlotFacts> stores, Guid? clusterId = null)
     {
         var known = stores.Select(store => store.Identity)
             .Where(identity => identity is { Complete: true, Unreadable: null })
@@ -96,6 +96,15 @@ internal static class ClusterDecisions
                 $"No slot says which cluster it belongs to. {Reasons(stores)} A new cluster is made by an init: the " +
                 "silo's command init, InitializeCasPaxosAsync on a silo's host, PostgresCluster.InitializeAsync, or " +
                 "GrpcCluster.InitializeAsync.",
+                mayPass: true);
+        }
+
+        known.RemoveAll(configuration => configuration.ClusterId != (clusterId ?? configuration.ClusterId));
+        if (known.Count == 0)
+        {
+            throw new ClusterException(
+                $"No listed store knows cluster {clusterId}. {Reasons(stores)} List one of its current members, or " +
+                "correct the id of the cluster.",
                 mayPass: true);
         }
 

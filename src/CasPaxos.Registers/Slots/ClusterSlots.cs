@@ -52,6 +52,7 @@ internal static class ClusterSlots
     /// <param name="find">Finds the others.</param>
     /// <param name="allowSharedServer">Slots on one server are a warning.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="clusterId">The cluster that is meant; null for that of most stores.</param>
     /// <exception cref="ClusterException">
     /// See <see cref="ClusterDecisions"/>: no store knows a configuration, too few members can be used, or two slots
     /// share a server.
@@ -60,12 +61,13 @@ internal static class ClusterSlots
         IReadOnlyList<ISlotStore> stores,
         FindSlotStore find,
         bool allowSharedServer,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        Guid? clusterId = null)
     {
         var found = new FoundStores(stores, find);
         try
         {
-            return await FindAsync(found, allowSharedServer, cancellationToken);
+            return await FindAsync(found, allowSharedServer, clusterId, cancellationToken);
         }
         catch
         {
@@ -75,14 +77,14 @@ internal static class ClusterSlots
     }
 
     private static async Task<OpenedCluster> FindAsync(
-        FoundStores stores, bool allowSharedServer, CancellationToken cancellationToken)
+        FoundStores stores, bool allowSharedServer, Guid? clusterId, CancellationToken cancellationToken)
     {
         Configuration configuration;
         Dictionary<int, SlotFacts> members;
         do
         {
             await stores.ProbeAsync(cancellationToken);
-            configuration = ClusterDecisions.FindNewest(stores.Facts);
+            configuration = ClusterDecisions.FindNewest(stores.Facts, clusterId);
             members = stores.FindMembers(configuration);
         }
         while (stores.HasNew); // A store that was found by its address may know a newer configuration.

@@ -18,6 +18,7 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     private readonly List<ISlotStore> _stores = [.. given];
     private readonly List<SlotFacts> _facts = [];
     private readonly HashSet<Member> _sought = [];
+    private readonly HashSet<int> _closed = [];
 
     /// <summary>What is known about the stores that were probed.</summary>
     public IReadOnlyList<SlotFacts> Facts => _facts;
@@ -56,20 +57,40 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     }
 
     /// <summary>Returns the store of a member; null if it cannot be reached from here.</summary>
+    /// <remarks>If its successor has its address, the store there refuses every request for it (rule 5).</remarks>
     public ISlotStore? Find(Configuration configuration, Member member, int slot) =>
-        FindIndex(configuration, member, slot) is { } index ? _stores[index] : null;
+        FindIndex(configuration, member, slot) is { } index ? Use(index, slot)
+        : _stores.FindLastIndex(store => store.Address == member.Address && store.Incarnation is null)
+            is >= 0 and var taken ? Use(taken, slot)
+        : null;
 
     /// <summary>
     /// Returns the store of a member that has moved to another address; null if it cannot be reached from here.
     /// </summary>
     public ISlotStore? FindMoved(Member member, int slot) =>
-        _stores.FindLast(store => store.Address == member.Address)
-        ?? (member.Address is not null && Add(find(given, member.Address, slot)) is { } index ? _stores[index] : null);
+        _stores.FindLastIndex(store => store.Address == member.Address) is >= 0 and var known ? Use(known, slot)
+        : member.Address is not null && Add(find(given, member.Address, slot)) is { } index ? _stores[index]
+        : null;
 
     /// <summary>
     /// Returns the store at an address, which is no member yet; null if it cannot be reached from here.
     /// </summary>
-    public ISlotStore? FindNew(string address) => find(given, address, 0);
+    /// <remarks>A store whose incarnation the operator chooses can be found only in the options.</remarks>
+    public ISlotStore? FindNew(string address) =>
+        given.LastOrDefault(store => store.Incarnation is not null && store.Address == address)
+        ?? find(given, address, 0);
+
+    /// <summary>Closes the connections to an address. They are made again if a later member has this address.</summary>
+    public void Close(string? address)
+    {
+        foreach (var (index, store) in _stores.Index())
+        {
+            if (store.Address == address && store is IDisposable connected && _closed.Add(index))
+            {
+                connected.Dispose();
+            }
+        }
+    }
 
     /// <summary>Returns a warning for each store in the options that is no member.</summary>
     public IEnumerable<string> FindUnused(Configuration configuration)
@@ -86,7 +107,18 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     }
 
     /// <inheritdoc/>
-    public void Dispose() => OpenedCluster.Close(_stores);
+    public void Dispose() => OpenedCluster.Close(_stores.Where((_, index) => _closed.Add(index)));
+
+    private ISlotStore? Use(int index, int slot)
+    {
+        if (_closed.Contains(index) && find(given, _stores[index].Address, slot) is { } again)
+        {
+            _stores[index] = again;
+            _closed.Remove(index);
+        }
+
+        return _closed.Contains(index) ? null : _stores[index];
+    }
 
     private int? FindIndex(Configuration configuration, Member member, int slot)
     {

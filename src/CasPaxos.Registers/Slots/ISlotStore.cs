@@ -7,6 +7,9 @@ namespace CasPaxos.Registers.Slots;
 /// </summary>
 internal interface ISlotStore
 {
+    /// <summary>How the address of a slot in grain storage begins. Such a slot cannot list its registers.</summary>
+    const string GrainStorage = "grain storage ";
+
     /// <summary>
     /// Where others find the store: see <see cref="Member.Address"/>. Without secrets, because the configuration of the
     /// cluster contains it.

@@ -31,22 +31,31 @@ internal sealed record OpenedCluster(
 }
 
 /// <summary>The opened stores of the members of a cluster. Safe for concurrent use.</summary>
-internal sealed class OpenedMembers(FoundStores stores, SlotServers servers) : IDisposable
+internal sealed class OpenedMembers(FoundStores stores, SlotServers servers, TimeProvider? time = null) : IDisposable
 {
+    /// <summary>How long a store stays open after it has left: for requests in flight, and to tell it so.</summary>
+    public static readonly TimeSpan CloseAfter = TimeSpan.FromSeconds(30);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<Member, OpenedSlot> _opened = [];
+    private readonly Dictionary<OpenedSlot, ITimer> _left = [];
+    private Guid? _hosted;
     private long _epoch;
     private bool _isDisposed;
 
     /// <summary>What the members know about each other's servers.</summary>
     public SlotServers Servers => servers;
 
-    /// <summary>Tells which acceptor the first store holds, so that it is found whatever its address is.</summary>
+    /// <summary>
+    /// Tells which acceptor the first store holds, so that it is found whatever its address is. This store stays open
+    /// after it has left the cluster, because it tells its callers who the members are.
+    /// </summary>
     public void Know(SlotFacts first)
     {
         lock (_gate)
         {
             stores.Know(first);
+            _hosted = first.Identity?.Incarnation;
         }
     }
 
@@ -65,9 +74,15 @@ internal sealed class OpenedMembers(FoundStores stores, SlotServers servers) : I
                 servers.Use(newest);
             }
 
-            return [.. newest.Members.Select((member, slot) => newest.All.Contains(slot)
+            ImmutableArray<OpenedSlot?> slots = [.. newest.Members.Select((member, slot) => newest.All.Contains(slot)
                 ? Open(newest, slot, member with { Since = 0 })
                 : null)];
+            if (newest.Epoch == _epoch)
+            {
+                CloseOthersLater(slots);
+            }
+
+            return slots;
         }
     }
 
@@ -90,14 +105,54 @@ internal sealed class OpenedMembers(FoundStores stores, SlotServers servers) : I
             _isDisposed = true;
         }
 
-        OpenedCluster.Close(_opened.Values.Select(slot => slot.Acceptor));
+        OpenedCluster.Close(_left.Values);
+        OpenedCluster.Close(_opened.Values.Concat(_left.Keys).Select(slot => slot.Acceptor));
         stores.Dispose();
+    }
+
+    private void CloseOthersLater(ImmutableArray<OpenedSlot?> members)
+    {
+        foreach (var (member, slot) in _opened)
+        {
+            if (!members.Contains(slot) && member.Incarnation != _hosted)
+            {
+                _opened.Remove(member);
+                _left.Add(slot, (time ?? TimeProvider.System).CreateTimer(
+                    _ => Close(slot), state: null, CloseAfter, Timeout.InfiniteTimeSpan));
+            }
+        }
+    }
+
+    private void Close(OpenedSlot left)
+    {
+        lock (_gate)
+        {
+            if (_isDisposed || !_left.Remove(left, out var timer))
+            {
+                return;
+            }
+
+            timer.Dispose();
+
+            // A new member may have taken over the address.
+            if (!_opened.Values.Concat(_left.Keys).Any(slot => slot.Address == left.Address))
+            {
+                stores.Close(left.Address);
+            }
+        }
+
+        OpenedCluster.Close([left.Acceptor]);
     }
 
     private OpenedSlot Open(Configuration newest, int slot, Member member)
     {
         if (!_opened.TryGetValue(member, out var opened))
         {
+            if (newest.Epoch < _epoch)
+            {
+                return Missing(slot, member); // It has left since, and must not be opened again.
+            }
+
             // An earlier configuration may have had another address for the same store.
             var found = _opened.Keys.Any(known => known.Incarnation == member.Incarnation)
                 ? stores.FindMoved(member, slot)

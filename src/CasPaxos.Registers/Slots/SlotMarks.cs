@@ -28,6 +28,7 @@ internal sealed class SlotMarks(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan IntervalMax = TimeSpan.FromSeconds(10); // While other slots do not answer.
+    private static readonly TimeSpan StragglersMax = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(1);
 
     // What has happened since the last mark was reported.
@@ -53,7 +54,8 @@ internal sealed class SlotMarks(
         var opening = await store.ReadAsync();
         if (opening is { Serves: false, PutBack: null })
         {
-            var answers = await AskAsync(others(), mark: null);
+            // Quorums may need a new member at once, so it does not wait long for a slot that hangs.
+            var answers = await AskAsync(others(), mark: null, enough: opening.Marks.Count == 0 ? needed : null);
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
             switch (Openings.Judge(opening.Marks, [.. answers.Values], needed))
             {
@@ -198,19 +200,26 @@ internal sealed class SlotMarks(
     }
 
     /// <summary>Asks the slots at the same time. The wait for each one is limited.</summary>
+    /// <remarks>After <paramref name="enough"/> answers, the others have only a short time.</remarks>
     private async Task<Dictionary<Guid, IReadOnlyList<OpeningMark>>> AskAsync(
-        IEnumerable<KeyValuePair<Guid, ISlotWitness>> asked, OpeningMark? mark)
+        IEnumerable<KeyValuePair<Guid, ISlotWitness>> asked, OpeningMark? mark, int? enough = null)
     {
         var answers = new ConcurrentDictionary<Guid, IReadOnlyList<OpeningMark>>();
+        using var hurry = new CancellationTokenSource();
         await Task.WhenAll(asked.Select(async other =>
         {
             try
             {
                 // Not cancelled, because a connection that is made late can serve the next request.
                 var answer = Task.Run(() => other.Value.HearAsync(incarnation, mark, CancellationToken.None));
-                answers[other.Key] = await answer.WaitAsync(patience);
+                answers[other.Key] = await answer.WaitAsync(patience, hurry.Token);
+                if (answers.Count >= enough)
+                {
+                    hurry.CancelAfter(StragglersMax);
+                }
             }
-            catch (Exception failure) when (failure is AcceptorUnavailableException or TimeoutException)
+            catch (Exception failure)
+                when (failure is AcceptorUnavailableException or TimeoutException or OperationCanceledException)
             {
                 // The slot counts as not asked.
             }

@@ -17,6 +17,9 @@ internal sealed class SlotServers(bool sharingAllowed)
     /// <summary>The slots that remember the marks of others.</summary>
     public IReadOnlyDictionary<Guid, ISlotWitness> Witnesses => _witnesses;
 
+    /// <summary>The newest configuration that was opened; null if there is none.</summary>
+    public Configuration? Configuration => Volatile.Read(ref _configuration);
+
     /// <summary>Forgets the slots that are no members any more.</summary>
     public void Use(Configuration configuration)
     {

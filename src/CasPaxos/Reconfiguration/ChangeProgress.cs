@@ -7,4 +7,11 @@ namespace CasPaxos.Reconfiguration;
 /// <param name="Rewritten">How many registers that were.</param>
 /// <param name="Floors">The greatest floors of the slots that have listed these registers.</param>
 public sealed record ChangeProgress(
-    Guid Id, string By, RegisterKey? Through = null, long Rewritten = 0, Floors Floors = default);
+    Guid Id, string By, RegisterKey? Through = null, long Rewritten = 0, Floors Floors = default)
+{
+    /// <summary>About how many registers there were when the change began; null if they were not counted.</summary>
+    public long? Total { get; init; }
+
+    /// <summary>Most registers that a controller rewrites in a second; null for its default.</summary>
+    public int? RegistersPerSecond { get; init; }
+}

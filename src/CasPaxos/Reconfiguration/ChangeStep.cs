@@ -90,8 +90,9 @@ public sealed class ChangeStep
     public void Rewritten(RegisterKey register) => _left.Remove(register);
 
     /// <summary>Returns the change of the configuration register that records the step.</summary>
+    /// <param name="now">The time for the history, if the step ends the change.</param>
     /// <exception cref="InvalidOperationException">Registers are still to be listed or rewritten.</exception>
-    public Change ToChange()
+    public Change ToChange(DateTimeOffset now = default)
     {
         if (!IsListed || _left.Count > 0)
         {
@@ -101,6 +102,12 @@ public sealed class ChangeStep
         var next = IsFirst ? _record.Advance(through: null, 1, default)
             : _through is { } through ? _record.Advance(through, _count, _floors)
             : _record.Finish(_floors);
+        if (next.Change is null)
+        {
+            var (by, count) = (_record.Change!.By, _record.Change.Rewritten + _count);
+            next = next.After(_record, new(next.Configuration.Epoch, now, by, $"finished: {count} registers copied"));
+        }
+
         return new Change.CompareAndSwap(_read, ConfigurationCodec.Encode(next));
     }
 }

@@ -27,7 +27,7 @@ public static class ConfigurationCodec
         RespectRequiredConstructorParameters = true,
     };
 
-    /// <summary>Writes a record.</summary>
+    /// <summary>Writes a record. The oldest events of its history are left out if there is no room.</summary>
     /// <exception cref="ArgumentException">
     /// A change that begins makes the record too large. Later steps of a change always have room.
     /// </exception>
@@ -36,6 +36,11 @@ public static class ConfigurationCodec
         ArgumentNullException.ThrowIfNull(record);
         var bytes = JsonSerializer.SerializeToUtf8Bytes(ToDocument(record), Options);
         var most = record.Change is { Rewritten: 0 } ? BytesMax - ProgressMax : BytesMax;
+        if (bytes.Length > most && !record.History.IsEmpty)
+        {
+            return Encode(record with { History = record.History.RemoveAt(0) });
+        }
+
         return bytes.Length <= most ? bytes : throw new ArgumentException(
             $"The configuration has {bytes.Length} bytes. At most {most} are possible: use shorter addresses.");
     }
@@ -73,7 +78,16 @@ public static class ConfigurationCodec
                 [.. numbers.Where(half.Slots.Contains)], half.PrepareQuorum, half.AcceptQuorum))],
             ToDocument(configuration.Floors),
             change is null ? null : new ChangeDocument(
-                change.Id, change.By, change.Rewritten, ToDocument(change.Floors), change.Through?.Text));
+                change.Id,
+                change.By,
+                change.Rewritten,
+                ToDocument(change.Floors),
+                change.Through?.Text,
+                change.Total,
+                change.RegistersPerSecond))
+        {
+            History = record.History.IsEmpty ? null : [.. record.History],
+        };
     }
 
     private static FloorsDocument ToDocument(Floors floors) =>
@@ -87,12 +101,17 @@ public static class ConfigurationCodec
             [.. document.Members.Select(static member => member.GetValueOrDefault())],
             [.. document.Halves.Select(static half => new Half(ToSet(half.Slots), half.Prepare, half.Accept))],
             ToFloors(document.Floors));
-        return new ConfigurationRecord(configuration, document.Change is not { } change ? null : new ChangeProgress(
+        var progress = document.Change is not { } change ? null : new ChangeProgress(
             change.Id,
             change.By,
             change.Through is { } through ? new RegisterKey(through) : null,
             change.Rewritten,
-            ToFloors(change.Floors)));
+            ToFloors(change.Floors))
+        {
+            Total = change.Total,
+            RegistersPerSecond = change.Rate,
+        };
+        return new ConfigurationRecord(configuration, progress) { History = [.. document.History ?? []] };
     }
 
     private static Floors ToFloors(FloorsDocument floors) =>
@@ -113,12 +132,21 @@ public static class ConfigurationCodec
         Member?[] Members, // By the number of their slots; null for a number that no slot has.
         HalfDocument[] Halves,
         FloorsDocument Floors,
-        ChangeDocument? Change = null);
+        ChangeDocument? Change = null)
+    {
+        public ConfigurationEvent[]? History { get; init; }
+    }
 
     private readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept);
 
     private sealed record FloorsDocument(long Counter, Guid Proposer, long Version);
 
     private sealed record ChangeDocument(
-        Guid Id, string By, long Rewritten, FloorsDocument Floors, string? Through = null);
+        Guid Id,
+        string By,
+        long Rewritten,
+        FloorsDocument Floors,
+        string? Through = null,
+        long? Total = null,
+        int? Rate = null);
 }

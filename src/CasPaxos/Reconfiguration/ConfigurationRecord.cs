@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace CasPaxos.Reconfiguration;
 
 /// <summary>
@@ -9,8 +11,20 @@ namespace CasPaxos.Reconfiguration;
 /// <param name="Change">The change under way; null if there is none.</param>
 public sealed record ConfigurationRecord(Configuration Configuration, ChangeProgress? Change = null)
 {
+    private const int HistoryMax = 64;
+
     /// <summary>The key of the register. Applications must not use it.</summary>
     public static RegisterKey Key { get; } = new("\0configuration");
+
+    /// <summary>The latest events, the oldest first: up to 64, as far as the register has room for them.</summary>
+    public ImmutableArray<ConfigurationEvent> History { get; init; } = [];
+
+    /// <summary>Returns this value with the history of the value before it, and with one more event.</summary>
+    public ConfigurationRecord After(ConfigurationRecord before, ConfigurationEvent happened)
+    {
+        ArgumentNullException.ThrowIfNull(before);
+        return this with { History = [.. before.History.TakeLast(HistoryMax - 1), happened] };
+    }
 
     /// <summary>Begins a change.</summary>
     /// <param name="change">Its id, and who has begun it.</param>

@@ -124,6 +124,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
             (["remove", "--slot", "5"], 2, "no slot 5"),
             (["remove", "--slot", "0"], 2, "1 to 9 slots, not 0"),
             (["add", "--with", dead, "--rate", "0"], 1, "--rate is 0"),
+            (["quorums", "--if-epoch", "7"], 2, "in epoch 1, not 7"),
+            (["show", "--expect-cluster", $"{Guid.NewGuid()}"], 6, "No listed store knows cluster"),
             (["abort"], 2, "No change is under way"),
         ];
 
@@ -138,6 +140,18 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.True(moved.ExitCode == 0, moved.ToString());
         Assert.Contains("epoch 2;", moved.Text, StringComparison.Ordinal);
         Assert.Contains("http://localhost:", moved.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_change_that_was_only_begun_is_watched_until_it_ends_and_is_then_in_the_history()
+    {
+        var begun = await RunAsync("quorums", "--detach", "--reason", "ticket 7", "--json");
+        var watching = RunAsync("watch");
+        await RunAsync("resume");
+
+        Assert.Contains("\"registers\":0,\"total\":", begun.Text, StringComparison.Ordinal);
+        Assert.Contains("epoch 3;", (await watching).Text, StringComparison.Ordinal);
+        Assert.Matches(@"\n2 .* begun: .* ticket 7\s+3 .* finished: ", (await RunAsync("history")).Text);
     }
 
     private static async Task<long> CountAsync(IRegisterClient registers, CancellationToken stop)

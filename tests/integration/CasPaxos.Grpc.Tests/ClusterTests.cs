@@ -130,4 +130,19 @@ public sealed class ClusterTests : IAsyncLifetime
 
     private static RegisterClient Client(GrpcCluster cluster, TimeSpan timeout) =>
         new(cluster.Configuration, cluster.Acceptors, options: new RegisterClientOptions { Timeout = timeout });
+
+    [Fact]
+    public async Task A_cluster_is_opened_while_two_of_its_members_have_one_address()
+    {
+        await using var nodes = await TestCluster.StartAsync(2);
+        using var before = await nodes.OpenAsync();
+        var first = before.Configuration;
+        await before.Acceptors[0].ConfigureAsync(
+            first.BeginChange(new Member(Guid.NewGuid(), first.Members[1].Address)), default);
+
+        using var during = await GrpcCluster.OpenAsync(nodes.Addresses, TestCluster.Patient);
+
+        await Assert.ThrowsAsync<Registers.Acceptors.AcceptorUnavailableException>(
+            () => during.Acceptors[2].ConfigureAsync(during.Configuration, default));
+    }
 }

@@ -15,7 +15,7 @@ public sealed class GatewayTests : IAsyncLifetime
     private static PeerOptions ClientOptions { get; } =
         TestCluster.Patient with { Security = new NodeSecurity { Secrets = () => [ClientSecret] } };
 
-    public async Task InitializeAsync() => _nodes = await TestCluster.StartAsync(1, options => options with
+    public async Task InitializeAsync() => _nodes = await TestCluster.StartAsync(2, options => options with
     {
         Gateways = _ => Task.FromResult<IReadOnlyList<Uri>>(_gateways),
         ClientSecrets = () => [ClientSecret],
@@ -52,5 +52,17 @@ public sealed class GatewayTests : IAsyncLifetime
             new Request { Describe = new Describe() })));
 
         Assert.Equal(StatusCode.InvalidArgument, (await client.EndAsync()).StatusCode);
+    }
+
+    [Fact]
+    public async Task A_client_learns_the_other_nodes_and_needs_the_given_one_no_more()
+    {
+        using var cluster = await _nodes.OpenAsync();
+        using var client = new GatewayClient([_nodes.Addresses[0]], ClientOptions);
+        await client.ListAsync();
+
+        await _nodes.Servers[0].StopAsync(default);
+
+        Assert.Equal(_gateways, await client.ListAsync());
     }
 }

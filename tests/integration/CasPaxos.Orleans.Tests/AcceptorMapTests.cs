@@ -111,6 +111,25 @@ public sealed class AcceptorMapTests
         }
     }
 
+    [Theory]
+    [InlineData(null, null, null)]
+    [InlineData(0, 1, 2)]
+    [InlineData(3, 1, 2)]
+    [InlineData(3, null, null)]
+    public void During_a_replacement_no_silo_has_two_slots_of_one_half(int? first, int? second, int? third)
+    {
+        LabelledSilo[] silos = [Silo(1, first), Silo(2, second), Silo(3, third)];
+
+        for (var shard = 0; shard < 20; shard++)
+        {
+            var places = Enumerable.Range(0, 4).Select(slot => AcceptorMap.Place(
+                new AcceptorAddress(slot, shard), new SlotSet(0b0111), new SlotSet(0b1110), Preferred, silos)).ToList();
+
+            Assert.Distinct(places[..3]);
+            Assert.Distinct(places[1..]);
+        }
+    }
+
     private static LabelledSilo Silo(int number, int? slot) =>
         new(SiloAddress.New(new IPEndPoint(IPAddress.Loopback, 1000 + number), number), slot);
 }

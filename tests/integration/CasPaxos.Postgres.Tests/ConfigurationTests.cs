@@ -197,6 +197,20 @@ public sealed class ConfigurationTests(SharedServer shared)
             cluster.Warnings.Any(warning => warning.Contains("is no member", StringComparison.Ordinal)));
     }
 
+    [SkippableFact]
+    public async Task A_new_member_does_not_serve_before_others_confirm_it_because_it_may_be_an_early_copy() // T-A12
+    {
+        var (_, configuration) = await NewClusterAsync(slots: 2);
+        var added = await NewStoreAsync(configuration.ClusterId);
+        var joint = configuration.BeginChange(added.Member);
+        using var alone = new OpenedMembers(new FoundStores([added.Store], (_, _, _) => null), new SlotServers(true));
+
+        var refusal = await Assert.ThrowsAsync<AcceptorUnavailableException>(
+            () => alone.Open(joint)[2]!.Acceptor.ConfigureAsync(joint, default));
+
+        Assert.Contains("not an old copy", refusal.Message, StringComparison.Ordinal);
+    }
+
     private async Task<(string[] ConnectionStrings, Configuration Configuration)> NewClusterAsync(int slots)
     {
         var strings = new string[slots];

@@ -19,7 +19,7 @@ public sealed class ClusterApiTests(SiloFixture silo)
         Assert.Equal(3, before.GetProperty("members").GetArrayLength());
         Assert.Equal(200, await SendAsync("POST", "cluster/change", """{"dryRun": true}"""));
         Assert.Equal(before.GetProperty("epoch").GetInt64(), (await MembersAsync()).GetProperty("epoch").GetInt64());
-        Assert.Equal(202, await SendAsync("POST", "cluster/change", """{"prepareQuorum": 2, "acceptQuorum": 2}"""));
+        Assert.Equal(202, await SendAsync("POST", "cluster/change", """{"prepareQuorum": 2, "reason": "a test"}"""));
         JsonElement after;
         while ((after = await MembersAsync()).GetProperty("change").ValueKind != JsonValueKind.Null)
         {
@@ -27,6 +27,7 @@ public sealed class ClusterApiTests(SiloFixture silo)
         }
 
         Assert.Equal(before.GetProperty("epoch").GetInt64() + 2, after.GetProperty("epoch").GetInt64());
+        Assert.Equal("a test", after.GetProperty("history")[0].GetProperty("reason").GetString());
         Assert.Equal(200, await SendAsync("PUT", "cluster/members/0", $$"""{"address": "{{address}}"}"""));
         Assert.Equal(200, await SendAsync("POST", "cluster/change/resume"));
     }
@@ -35,6 +36,8 @@ public sealed class ClusterApiTests(SiloFixture silo)
     [InlineData("POST", "cluster/change", """{"remove": 7}""", 422)]
     [InlineData("POST", "cluster/change", """{"add": "http://db3:7070"}""", 422)]
     [InlineData("POST", "cluster/change", """{"removed": 2}""", 400)]
+    [InlineData("POST", "cluster/change", """{"rate": 0}""", 422)]
+    [InlineData("POST", "cluster/change", """{"ifEpoch": 99}""", 409)]
     [InlineData("POST", "cluster/change", "", 400)]
     [InlineData("POST", "cluster/change", "null", 400)]
     [InlineData("DELETE", "cluster/change", null, 409)]

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -67,6 +68,36 @@ public sealed class PutBackTests
         await original.WriteAsync();
         stores.Open(0);
         await RefusedAsync(stores, 0, "another copy of it has served");
+    }
+
+    [Fact]
+    public async Task A_new_member_does_not_serve_before_others_confirm_it_because_it_may_be_an_early_copy()
+    {
+        await using var stores = await TestStores.CreateAsync(slots: 3);
+        var (options, member) = (TestStores.OptionsFor(Path.Combine(stores.Folder, "new.db")), Guid.NewGuid());
+        var joint = stores.Configuration.BeginChange(new Member(member), removed: 0);
+        Store.Create(options, StoredIdentity.OfNew(joint.ClusterId, member));
+        await using var joining = stores.Join(options, joint);
+        await stores.CloseAsync();
+
+        AssertEqual(new AcceptorReply.Behind(0), await joining.ReadAsync("a", epoch: 2));
+        await joining.ConfigureAsync(joint, default);
+
+        var refusal = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => joining.ReadAsync("a", epoch: 2));
+        Assert.Contains("not an old copy", refusal.Message, StringComparison.Ordinal);
+        stores.Open(1);
+        Assert.IsType<AcceptorReply.Report>(await joining.ReadAsync("a", epoch: 2));
+    }
+
+    [Fact]
+    public async Task A_file_that_serves_does_not_answer_for_another_member_with_the_same_path() // T-M4
+    {
+        await using var stores = await TestStores.CreateAsync();
+        await stores.Acceptor.AcceptAsync("a", B(1), "v");
+
+        await using var other = stores.Join(stores.Options[0], stores.Configuration.BeginChange(new(Guid.NewGuid())));
+
+        await Assert.ThrowsAsync<AcceptorUnavailableException>(() => other.ReadAsync("a"));
     }
 
     [Theory]

@@ -85,6 +85,10 @@ internal sealed class TestStores : IAsyncDisposable
     public SqliteAcceptor Another(int slot = 0) =>
         new(Options[slot], Configuration, slot, new SlotServers(sharingAllowed: true));
 
+    /// <summary>Opens the store of a member that joins these slots.</summary>
+    public SqliteAcceptor Join(SqliteAcceptorOptions options, Configuration joint) =>
+        new(options, joint, Options.Length, _servers);
+
     /// <summary>Closes the given slots, or all of them.</summary>
     public async Task CloseAsync(params int[] slots)
     {

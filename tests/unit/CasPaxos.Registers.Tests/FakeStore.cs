@@ -4,7 +4,7 @@ using CasPaxos.Registers.Slots;
 namespace CasPaxos.Registers.Tests;
 
 /// <summary>A store in memory that holds only its identity.</summary>
-internal sealed class FakeStore(int slot, Guid? incarnation = null) : ISlotStore
+internal sealed class FakeStore(int slot, Guid? incarnation = null) : ISlotStore, IDisposable
 {
     public int Slot => slot;
 
@@ -21,6 +21,9 @@ internal sealed class FakeStore(int slot, Guid? incarnation = null) : ISlotStore
     public string? Server { get; set; }
 
     public SlotServers? Servers { get; private set; }
+
+    /// <summary>How often it was disposed.</summary>
+    public int Closed { get; private set; }
 
     /// <summary>Called before each step.</summary>
     public Action<string> Before { get; set; } = _ => { };
@@ -61,4 +64,6 @@ internal sealed class FakeStore(int slot, Guid? incarnation = null) : ISlotStore
             CanList: true,
             _ => Task.FromResult(new SlotStatus(null, null, null, null, null)));
     }
+
+    public void Dispose() => Closed++;
 }

@@ -7,7 +7,7 @@ using CasPaxos.Registers.Membership;
 namespace CasPaxos.Registers.Tests;
 
 /// <summary>Members of a cluster are replaced while clients use it (rule 18).</summary>
-public sealed class MembershipChangesTests
+public sealed partial class MembershipChangesTests
 {
     private const int Registers = 40;
 
@@ -41,7 +41,11 @@ public sealed class MembershipChangesTests
                 .Select((member, slot) => (member, slot))
                 .Where(one => one.member != default)
                 .MinBy(one => one.member.Since);
-            _lost.Add(oldest.member.Incarnation);
+            lock (_acceptors)
+            {
+                _lost.Add(oldest.member.Incarnation);
+            }
+
             await changes.WriteAsync(record => record.Begin(Change(), NewMember(), oldest.slot), default);
             var after = await changes.FinishAsync(progress: null, default);
             Assert.Null(after.Change);

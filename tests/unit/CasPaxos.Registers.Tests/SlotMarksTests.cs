@@ -41,7 +41,7 @@ public sealed class SlotMarksTests : IDisposable
         Add();
         Add().Heard.Enqueue(new OpeningMark(Guid.NewGuid(), 1));
 
-        var first = await _marks.AdmitAsync(_store, needed: 1);
+        var first = await _marks.AdmitAsync(_store, needed: 2);
         _others.Clear();
         var second = await _marks.AdmitAsync(_store, needed: 0);
 
@@ -76,6 +76,16 @@ public sealed class SlotMarksTests : IDisposable
 
             await Wait.UntilAsync(() => other.Heard.Contains(_store.Current));
         }
+    }
+
+    [Fact]
+    public async Task A_new_store_does_not_wait_for_a_slot_that_hangs()
+    {
+        using var marks = new SlotMarks(_me, () => _others, use => use(_store), Timeout.InfiniteTimeSpan);
+        Add();
+        Add().Hangs = true;
+
+        Assert.Null(await marks.AdmitAsync(_store, needed: 1).WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     private FakeWitness Add()
@@ -138,6 +148,8 @@ public sealed class SlotMarksTests : IDisposable
 
         public volatile bool IsAway;
 
+        public bool Hangs { get; set; }
+
         public Task<IReadOnlyList<OpeningMark>> HearAsync(
             Guid other, OpeningMark? mark, CancellationToken cancellationToken)
         {
@@ -153,7 +165,7 @@ public sealed class SlotMarksTests : IDisposable
                 Heard.Enqueue(told);
             }
 
-            return Task.FromResult(before);
+            return Hangs ? new TaskCompletionSource<IReadOnlyList<OpeningMark>>().Task : Task.FromResult(before);
         }
     }
 }

@@ -21,7 +21,7 @@ public sealed class ChangeStepTests
 
         Assert.Equal(0, step.Lists.Count);
         Assert.Equal([ConfigurationRecord.Key], step.Left);
-        Assert.Throws<InvalidOperationException>(step.ToChange);
+        Assert.Throws<InvalidOperationException>(() => step.ToChange());
         step.Rewritten(ConfigurationRecord.Key);
 
         Assert.Equal(_begun.Advance(null, 1, default).Change, Written(step).Change);
@@ -76,7 +76,7 @@ public sealed class ChangeStepTests
         step.Add(1, [], isLast: true, default); // Each slot counts once.
         step.Add(3, [], isLast: true, default); // The new slot does not know the older registers.
         Assert.False(step.IsListed);
-        Assert.Throws<InvalidOperationException>(step.ToChange);
+        Assert.Throws<InvalidOperationException>(() => step.ToChange());
         step.Add(2, [], isLast: true, default);
 
         Assert.Null(Written(step).Change);

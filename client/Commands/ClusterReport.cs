@@ -1,0 +1,118 @@
+using System.Diagnostics;
+using System.Text.Json;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Client;
+
+/// <summary>Prints the members of a cluster, their history, and the progress of a change.</summary>
+internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRecord>
+{
+    /// <summary>The shortest time between two lines of progress.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly Stopwatch _clock = new();
+    private ConfigurationRecord? _first; // The change, when this command first saw it.
+    private TimeSpan _next;
+
+    /// <summary>Prints the progress. The rate is that since this command first saw the change.</summary>
+    public void Report(ConfigurationRecord value)
+    {
+        if (ClusterMembers.Of(value).Change is not { } change)
+        {
+            return;
+        }
+
+        if (change.Id != _first?.Change!.Id)
+        {
+            (_first, _next) = (value, Interval);
+            _clock.Restart();
+            printer.Note($"Change {change.Id}, epoch {value.Configuration.Epoch}: {MembershipChanges.Describe(value)}");
+        }
+        else if (_clock.Elapsed >= _next)
+        {
+            _next = _clock.Elapsed + Interval;
+            var rate = (change.Registers - _first.Change!.Rewritten) / _clock.Elapsed.TotalSeconds;
+            printer.Note(Describe(change with { RegistersPerSecond = rate }));
+        }
+    }
+
+    /// <summary>Prints the members after a change.</summary>
+    /// <exception cref="CommandFailedException">Somebody else has taken the change back.</exception>
+    public void End(ConfigurationRecord record)
+    {
+        if (record.History.FirstOrDefault(one => one.Epoch == _first?.Configuration.Epoch + 1) is
+            { What: MembershipChanges.TakenBack } abort)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused, $"The change was taken back by {abort.By}. Reason: {abort.Reason ?? "none given"}.");
+        }
+
+        Members(record);
+    }
+
+    public void Members(ConfigurationRecord record) => Print(record, MemberLines);
+
+    public void History(ConfigurationRecord record) => Print(record, static cluster =>
+    {
+        var table = new TextTable("EPOCH", "TIME", "BY", "WHAT", "REASON");
+        foreach (var one in cluster.History)
+        {
+            table.Add($"{one.Epoch}", $"{one.At:u}", one.By, one.What, one.Reason ?? "-");
+        }
+
+        return table.Lines();
+    });
+
+    /// <summary>Prints the result of a dry run.</summary>
+    public void Plan(ConfigurationRecord planned)
+    {
+        List<string> lines = [$"The change is possible: {MembershipChanges.Describe(planned)}."];
+        if (planned.Change is { Total: { } total } change)
+        {
+            var rate = change.RegistersPerSecond ?? MembershipOptions.RegistersPerSecondDefault;
+            var time = Describe(TimeSpan.FromSeconds(total / rate));
+            lines.Add($"It copies about {total:N0} registers, which takes {time} or more.");
+        }
+
+        Print(planned, _ => lines.Append("Nothing was changed."));
+    }
+
+    /// <summary>Returns a line of progress.</summary>
+    public static string Describe(MemberChangeProgress change) =>
+        (change.Total > change.Registers
+            ? $"{change.Registers:N0} of about {change.Total:N0} registers copied " +
+                $"({100 * change.Registers / change.Total} %)"
+            : $"{change.Registers:N0} registers copied")
+        + (change.RegistersPerSecond is { } rate ? $", {rate:N0} a second" : "")
+        + (change.TimeLeft is { Ticks: > 0 } left ? $", about {Describe(left)} left" : "");
+
+    private static string Describe(TimeSpan time) =>
+        time.TotalMinutes < 2 ? $"{time.TotalSeconds:N0} s" : $"{time.TotalMinutes:N0} min";
+
+    private static IEnumerable<string> MemberLines(ClusterMembers cluster)
+    {
+        var slots = cluster.Members.Count(member => member.State != MemberState.Leaves);
+        var table = new TextTable("SLOT", "ADDRESS", "STATE");
+        foreach (var member in cluster.Members)
+        {
+            table.Add($"{member.Slot}", member.Address ?? "-", member.State.ToString().ToLowerInvariant());
+        }
+
+        var lines = table.Lines().Prepend(
+            $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}; prepare needs {cluster.PrepareQuorum}, accept " +
+            $"{cluster.AcceptQuorum} of {slots} slots");
+        return cluster.Change is not { } change ? lines : lines.Append(
+            $"A change is under way, begun by {change.By}: {Describe(change)}. Continue it with 'caspaxos cluster " +
+            "resume', or take it back with 'caspaxos cluster abort'.");
+    }
+
+    private void Print(ConfigurationRecord record, Func<ClusterMembers, IEnumerable<string>> toLines)
+    {
+        var cluster = ClusterMembers.Of(record);
+        foreach (var line in printer.Json ? [JsonSerializer.Serialize(cluster.ToDocument())] : toLines(cluster))
+        {
+            printer.Line(line);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Registers.Membership;
+
+// What an operator asks for, the checks before it, and its entry in the history.
+internal sealed partial class MembershipChanges
+{
+    /// <summary>The text of the event that records an abort.</summary>
+    public const string TakenBack = "taken back";
+
+    private const int NoteMax = 200;
+
+    /// <summary>Checks a change, and begins it, unless the same one is under way.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="joining">The store of the new member; null for none.</param>
+    /// <param name="onlyCheck">True to write nothing.</param>
+    /// <param name="cancellationToken">Stops waiting. The change may still begin.</param>
+    /// <returns>The value of the configuration register when the change has begun.</returns>
+    /// <exception cref="MemberRefusedException">
+    /// The new store cannot join, or slots that are to stay do not answer.
+    /// </exception>
+    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    public async Task<ConfigurationRecord> BeginAsync(
+        MemberChange change, NewMember? joining, bool onlyCheck, CancellationToken cancellationToken)
+    {
+        if (change.RegistersPerSecond < 1)
+        {
+            throw new ArgumentException($"The rate is {change.RegistersPerSecond}, but must be 1 or more.");
+        }
+
+        try
+        {
+            var now = await ReadAsync(cancellationToken);
+            if (IsUnderWay(now, change, joining?.Address))
+            {
+                return now;
+            }
+
+            CheckEpoch(now, change.IfEpoch ?? now.Configuration.Epoch);
+            Member? member = joining is null
+                ? null
+                : await joining.CheckAsync(now.Configuration.ClusterId, cancellationToken);
+            var progress = new ChangeProgress(Guid.NewGuid(), Shorten(change.By))
+            {
+                RegistersPerSecond = change.RegistersPerSecond,
+            };
+            var planned = now.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum);
+            joining?.CheckServer(planned.Configuration, member!.Value);
+            CheckStaysChangeable(planned.Configuration);
+            await CheckMembersAsync(planned.Configuration, change.AllowDegraded, cancellationToken);
+            var lister = await CheckListingAsync(planned.Configuration.Halves[0], cancellationToken);
+            planned = planned with { Change = progress with { Total = await CountAsync(lister, cancellationToken) } };
+            if (onlyCheck)
+            {
+                return planned;
+            }
+
+            await (joining?.PrepareAsync(now.Configuration.ClusterId, member!.Value, cancellationToken)
+                ?? Task.CompletedTask);
+            return await WriteAsync(
+                record =>
+                {
+                    CheckEpoch(record, now.Configuration.Epoch); // The checks were made for these members.
+                    return Note(record, planned, change.By, $"begun: {Describe(planned)}", change.Reason);
+                },
+                cancellationToken);
+        }
+        catch (ClusterException refused)
+        {
+            throw new MemberRefusedException(refused.Message, refused.MayPass, refused);
+        }
+        catch (AcceptorUnavailableException failure)
+        {
+            throw new MemberRefusedException(failure.Message, mayPass: true, failure);
+        }
+    }
+
+    /// <summary>Records the new address of a slot, after checking that its store is there.</summary>
+    /// <param name="slot">The slot.</param>
+    /// <param name="address">See <see cref="Member.Address"/>.</param>
+    /// <param name="moved">The store at this address.</param>
+    /// <param name="by">Who does it; null for this machine.</param>
+    /// <param name="cancellationToken">Stops waiting. The address may still be recorded.</param>
+    /// <exception cref="MemberRefusedException">The store cannot be reached, or is not that of the slot.</exception>
+    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    public async Task<ConfigurationRecord> ReaddressAsync(
+        int slot, string address, NewMember moved, string? by, CancellationToken cancellationToken)
+    {
+        var now = await ReadAsync(cancellationToken);
+        _ = now.Configuration.Readdress(slot, address);
+        await moved.CheckMovedAsync(slot, now.Configuration.Members[slot], cancellationToken);
+        return await WriteAsync(
+            record => Note(
+                record, new(record.Configuration.Readdress(slot, address)), by, $"slot {slot} moved to {address}"),
+            cancellationToken);
+    }
+
+    /// <summary>Takes the change under way back.</summary>
+    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    public Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
+        WriteAsync(record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
+
+    /// <summary>Says what the change under way does.</summary>
+    public static string Describe(ConfigurationRecord record)
+    {
+        var cluster = ClusterMembers.Of(record);
+        return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
+            .Select(member => $"slot {member.Slot} ({member.Address}) {member.State.ToString().ToLowerInvariant()}")
+            .Append($"prepare needs {cluster.PrepareQuorum}, accept {cluster.AcceptQuorum}"));
+    }
+
+    private static bool IsUnderWay(ConfigurationRecord record, MemberChange change, string? added)
+    {
+        var cluster = ClusterMembers.Of(record);
+        var majority = (record.Configuration.Halves[^1].Slots.Count / 2) + 1;
+        return cluster.Change is not null
+            && (change.IfEpoch is null || change.IfEpoch == cluster.Epoch - 1)
+            && cluster.Members.FirstOrDefault(member => member.State == MemberState.Leaves)?.Slot == change.Removed
+            && cluster.Members.FirstOrDefault(member => member.State == MemberState.Joins)?.Address == added
+            && cluster.PrepareQuorum == (change.PrepareQuorum ?? majority)
+            && cluster.AcceptQuorum == (change.AcceptQuorum ?? majority);
+    }
+
+    private static void CheckEpoch(ConfigurationRecord record, long expected)
+    {
+        if (record.Change is { } other)
+        {
+            throw new InvalidOperationException(
+                $"A change is under way, begun by {other.By}: {Describe(record)}. Finish or abort it first.");
+        }
+
+        if (record.Configuration.Epoch != expected)
+        {
+            throw new InvalidOperationException(
+                $"The cluster is in epoch {record.Configuration.Epoch}, not {expected}: somebody has changed its " +
+                "members. Look at them, and decide again.");
+        }
+    }
+
+    /// <summary>Checks that a further change is possible after this one.</summary>
+    private static void CheckStaysChangeable(Configuration planned)
+    {
+        var after = planned.Halves[^1];
+        var listing = planned.Members.Where((member, slot) => after.Slots.Contains(slot)
+            && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true).Count();
+        if (listing < after.ScanQuorum)
+        {
+            throw new ClusterException(
+                $"The members could never be changed again: {after.ScanQuorum} slots must list their registers for " +
+                $"that, but only {listing} could. Slots in grain storage cannot. Add a node or a database first.");
+        }
+    }
+
+    private static string Shorten(string note) => note.Length <= NoteMax ? note : note[..NoteMax];
+
+    private ConfigurationRecord Note(
+        ConfigurationRecord before, ConfigurationRecord next, string? by, string what, string? reason = null) =>
+        next.After(before, new ConfigurationEvent(
+            next.Configuration.Epoch,
+            registers.Time.GetUtcNow(),
+            Shorten(by ?? Environment.MachineName),
+            what,
+            reason is null ? null : Shorten(reason)));
+
+    /// <summary>Checks that the members which are to stay answer, so that the change does not cost a quorum.</summary>
+    /// <param name="planned">The joint configuration of the change.</param>
+    /// <param name="allowMissing">True if a quorum of them is enough.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ClusterException">Members that stay do not answer. The message names them.</exception>
+    private async Task CheckMembersAsync(Configuration planned, bool allowMissing, CancellationToken cancellationToken)
+    {
+        var (answered, _) = await registers.Configurations.ExchangeAsync(cancellationToken);
+        var staying = planned.Halves[0].Slots.Intersect(planned.Halves[^1].Slots);
+        var joining = planned.Halves[^1].Slots.Except(staying);
+        var missing = new List<int>();
+        foreach (var slot in staying.Except(answered))
+        {
+            missing.Add(slot);
+        }
+
+        if (missing.Count > 0 && !(allowMissing && planned.IsReadQuorum(answered.Union(joining))))
+        {
+            throw new ClusterException(
+                $"Slots that are to stay do not answer: {string.Join(", ", missing)}. Bring them back first, or " +
+                "replace them first. If a quorum of the slots is enough, use --allow-degraded.",
+                mayPass: true);
+        }
+    }
+
+    /// <summary>Checks that enough slots can list their registers. Otherwise the change could never end.</summary>
+    /// <returns>One of them.</returns>
+    private async Task<IAcceptor> CheckListingAsync(Half before, CancellationToken cancellationToken)
+    {
+        var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
+        var (listed, failures) = (0, new List<string>());
+        await foreach (var scan in Task.WhenEach(Acceptors().Select(async acceptor =>
+        {
+            await acceptor.ScanAsync(request, cancellationToken);
+            return acceptor;
+        })))
+        {
+            try
+            {
+                var acceptor = await scan;
+                if (++listed == before.ScanQuorum)
+                {
+                    return acceptor;
+                }
+            }
+            catch (AcceptorUnavailableException failure)
+            {
+                failures.Add(failure.Message);
+            }
+        }
+
+        throw new ClusterException(
+            $"{before.ScanQuorum} of the slots must list their registers for a change, but {listed} can. " +
+            string.Join(' ', failures),
+            mayPass: true);
+    }
+
+    /// <summary>Counts the registers of a slot, for the estimate of the time left; null if it fails.</summary>
+    private async Task<long?> CountAsync(IAcceptor acceptor, CancellationToken cancellationToken)
+    {
+        var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, options.PageSize);
+        try
+        {
+            for (var count = 0L; ;)
+            {
+                var page = await acceptor.ScanAsync(request, cancellationToken);
+                count += page.Rows.Count;
+                if (page.Complete)
+                {
+                    return count;
+                }
+
+                request = request with { After = page.Rows[^1].Key };
+            }
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using CasPaxos.Acceptors;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Proposers;
+using Microsoft.Extensions.Time.Testing;
+
+namespace CasPaxos.Registers.Tests;
+
+// What operators see and may repeat, and how clients learn of it.
+public sealed partial class MembershipChangesTests
+{
+    private static readonly MemberChange Shrink = new(Removed: 0) { By = "ada", Reason = "too many" };
+
+    [Fact]
+    public async Task The_history_says_who_has_done_what_and_why()
+    {
+        var changes = new MembershipChanges(await FillAsync(), new MembershipOptions { PageSize = 7 });
+
+        var begun = await changes.BeginAsync(Shrink, null, onlyCheck: false, default);
+        await changes.AbortAsync("bob", "not today", default);
+        await changes.BeginAsync(Shrink, null, onlyCheck: false, default);
+        var after = await changes.FinishAsync(progress: null, default);
+
+        Assert.Equal(Registers, begun.Change!.Total);
+        Assert.Equal(
+            ["2 ada begun too many", "3 bob taken back not today", "4 ada begun too many", "5 ada finished "],
+            after.History.Select(one => $"{one.Epoch} {one.By} {one.What.Split(':')[0]} {one.Reason}"));
+    }
+
+    [Theory]
+    [InlineData('a', 64, 64)]
+    [InlineData('\u0001', 8, 20)] // Six bytes in JSON.
+    public async Task A_long_history_loses_its_oldest_events_and_blocks_no_change(char letter, int least, int most)
+    {
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        var reason = new string(letter, 50_000);
+
+        for (var change = 0; change < 40; change++)
+        {
+            await changes.BeginAsync(Shrink with { Reason = reason }, null, onlyCheck: false, default);
+            await changes.AbortAsync("bob", reason, default);
+        }
+
+        var history = (await changes.ReadAsync(default)).History;
+        Assert.InRange(history.Length, least, most);
+        Assert.Equal(81, history[^1].Epoch);
+    }
+
+    [Fact]
+    public async Task The_same_change_may_be_asked_for_again_but_no_other_one_and_none_of_an_old_epoch() // T-M8
+    {
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        Task<ConfigurationRecord> BeginAsync(MemberChange change) => changes.BeginAsync(change, null, false, default);
+
+        var (first, again) = (await BeginAsync(Shrink), await BeginAsync(Shrink));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => BeginAsync(Shrink with { Removed = 1 }));
+        await changes.FinishAsync(progress: null, default);
+
+        Assert.Equal(first.Change, again.Change);
+        await Assert.ThrowsAsync<ArgumentException>(() => BeginAsync(Shrink));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => BeginAsync(new(Removed: 1) { IfEpoch = 1 }));
+    }
+
+    [Fact]
+    public async Task A_change_after_which_too_few_slots_could_list_is_refused()
+    {
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        await changes.WriteAsync(record => new(record.Configuration.Readdress(2, "grain storage s")), default);
+
+        var refusal = await Assert.ThrowsAsync<MemberRefusedException>(
+            () => changes.BeginAsync(new() { PrepareQuorum = 3, AcceptQuorum = 1 }, null, onlyCheck: true, default));
+
+        Assert.Contains("never be changed again", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Whoever_continues_a_change_keeps_its_rate_and_tells_the_member_that_leaves()
+    {
+        await new MembershipChanges(await FillAsync(), new MembershipOptions())
+            .BeginAsync(Shrink with { RegistersPerSecond = 30 }, null, onlyCheck: false, default);
+        var steps = new List<long?>();
+
+        await new MembershipChanges(NewClient(), new MembershipOptions())
+            .FinishAsync(new Immediately(record => steps.Add(record.Change?.Rewritten)), default);
+
+        Assert.Equal([0, 1, 31, null], steps);
+        Assert.Equal(3, (await _acceptors[_first.Incarnations[0]].ConfigureAsync(_first, default))!.Epoch);
+    }
+
+    [Fact]
+    public async Task A_member_that_hangs_does_not_keep_a_client_from_the_next_epoch() // T-M9
+    {
+        var acceptors = _first.Incarnations.Select(member => _acceptors[member]).ToList();
+        var client = new RegisterClient(_first, [acceptors[0], acceptors[1], new Hanging()]);
+
+        foreach (var next in new[] { _first.BeginChange(), _first.BeginChange().Abort() })
+        {
+            await acceptors[0].ConfigureAsync(next, default);
+            _ = client.Configurations.LearnAsync(next.Epoch);
+
+            await Wait.UntilAsync(() => client.Configuration.Epoch == next.Epoch);
+        }
+    }
+
+    [Fact]
+    public async Task A_client_without_operations_follows_the_changes()
+    {
+        var time = new FakeTimeProvider();
+        var idle = new RegisterClient(_first, [.. _first.Incarnations.Select(one => _acceptors[one])], time: time);
+        using var following = idle.Configurations.Follow();
+        await new MembershipChanges(NewClient(), new MembershipOptions()).BeginAsync(Shrink, null, false, default);
+
+        time.Advance(ConfigurationSource.FollowInterval);
+
+        await Wait.UntilAsync(() => idle.Configuration.Epoch == 2);
+    }
+
+    private async Task<RegisterClient> FillAsync()
+    {
+        var user = NewClient();
+        await Task.WhenAll(Enumerable.Range(0, Registers).Select(i => user.IncrementAsync(new RegisterKey($"r{i}"))));
+        await Wait.UntilAsync(() => _acceptors.Values.All(acceptor => acceptor.Count == Registers));
+        return user;
+    }
+
+    private sealed class Hanging : IAcceptor
+    {
+        public Task<IReadOnlyList<AcceptorReply>> AskAsync(
+            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken) =>
+            new TaskCompletionSource<IReadOnlyList<AcceptorReply>>().Task;
+
+        public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
+            new TaskCompletionSource<ScanPage>().Task;
+
+        public Task<Configuration?> ConfigureAsync(Configuration configuration, CancellationToken cancellationToken) =>
+            new TaskCompletionSource<Configuration?>().Task;
+    }
+}
