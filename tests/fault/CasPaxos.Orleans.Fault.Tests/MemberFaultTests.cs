@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
 using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
@@ -34,6 +35,21 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
         run.AssertNoFailure();
         await run.ReadAllAsync();
         run.AssertLinearizable();
+    }
+
+    /// <summary>A part of the campaign. It does not judge the gaps, which depend on the machine.</summary>
+    [SkippableFact]
+    public async Task A_lost_slot_stays_a_member_until_it_is_replaced_and_grain_states_and_reminders_survive() // T-M6
+    {
+        var missing = PostgresBinaries.SkipReason ?? MariaDbServer.SkipReason;
+        Skip.If(missing is not null, missing);
+        var campaign = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.dll");
+
+        var (succeeded, text) = await Processes.TryRunAsync(Processes.Command(
+            "dotnet", "exec", campaign, "members", "--store", "mixed", "--acts", "wiped", "--gap", "600"));
+
+        output.WriteLine(text);
+        Assert.True(succeeded, text);
     }
 
     /// <summary>Kills the command that begins the change, and continues with another one.</summary>

@@ -4,7 +4,7 @@ using CasPaxos.Testing;
 
 if (args is ["run" or "init"])
 {
-    return await MixedSilo.RunAsync(args); // This process is a silo of a run with --store mixed.
+    return await MixedSilo.RunAsync(args); // This process is a silo of a run with --store mixed, or of members.
 }
 
 var minutes = new Option<double>("--minutes")
@@ -40,9 +40,8 @@ var root = new RootCommand(
 };
 root.SetAction(async parsed =>
 {
-    if (parsed.GetValue(store) == StoreKind.Mixed && MariaDbServer.SkipReason is { } missing)
+    if (IsSkipped(parsed))
     {
-        Console.WriteLine($"SKIPPED  --store mixed: {missing}");
         return 0;
     }
 
@@ -53,4 +52,39 @@ root.SetAction(async parsed =>
         Math.Max(1, parsed.GetValue(workers)));
     return await run.RunAsync() ? 0 : 1;
 });
+
+var acts = new Option<Act[]>("--acts")
+{
+    Description = "What happens, in this order.",
+    DefaultValueFactory = _ => Enum.GetValues<Act>(),
+    AllowMultipleArgumentsPerToken = true,
+};
+var gap = new Option<double>("--gap")
+{
+    Description = "The longest time in seconds that a register or a grain may be without a successful operation.",
+    DefaultValueFactory = _ => 1,
+};
+var members = new Command(
+    "members",
+    "Changes the members of an Orleans cluster that stores its own state, under load and with faults. The exit " +
+    "status is 1 if an operation failed or waited too long, if anything was lost, or if a change went wrong.")
+{
+    acts,
+    gap,
+    seed,
+    store,
+};
+members.SetAction(async parsed => IsSkipped(parsed) || await new MemberRun(
+    parsed.GetValue(store),
+    [.. parsed.GetValue(acts)!.Distinct()],
+    parsed.GetValue(seed),
+    TimeSpan.FromSeconds(parsed.GetValue(gap))).RunAsync() ? 0 : 1);
+root.Add(members);
 return await root.Parse(args).InvokeAsync();
+
+bool IsSkipped(ParseResult parsed)
+{
+    var missing = parsed.GetValue(store) == StoreKind.Mixed ? MariaDbServer.SkipReason : null;
+    Console.Write(missing is null ? "" : $"SKIPPED  --store mixed: {missing}\n");
+    return missing is not null;
+}

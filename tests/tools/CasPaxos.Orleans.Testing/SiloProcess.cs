@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Testing;
@@ -26,6 +28,11 @@ public sealed class SiloProcess : LoggedProcess
 
     /// <summary>The address of the HTTP API; null if the settings do not contain it.</summary>
     public Uri? HttpUrl => _settings.TryGetValue("Silo:HttpUrl", out var url) ? new Uri(url) : null;
+
+    /// <summary>The address for Orleans clients.</summary>
+    public IPEndPoint Gateway => new(
+        IPAddress.Parse(_settings.GetValueOrDefault("Silo:AdvertisedIPAddress", "127.0.0.1")),
+        int.Parse(_settings["Silo:GatewayPort"], CultureInfo.InvariantCulture));
 
     /// <summary>Starts the process, and does not wait until the silo is ready.</summary>
     /// <param name="settings">
@@ -68,6 +75,25 @@ public sealed class SiloProcess : LoggedProcess
             }
 
             await Task.Delay(50);
+        }
+    }
+
+    /// <summary>Waits until the node of the silo can be reached.</summary>
+    /// <exception cref="SocketException">The silo has ended.</exception>
+    public async Task WaitUntilListeningAsync(Uri node)
+    {
+        while (true)
+        {
+            try
+            {
+                using var connection = new TcpClient();
+                await connection.ConnectAsync(node.Host, node.Port);
+                return;
+            }
+            catch (SocketException) when (Id is not null)
+            {
+                await Task.Delay(50);
+            }
         }
     }
 

@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace CasPaxos.Orleans.Testing;
 
 // What an operator does with the members of the cluster.
@@ -27,19 +25,7 @@ public sealed partial class SiloProcessCluster
     public async Task StartNodeAsync(int silo)
     {
         Silos[silo].Start();
-        while (true)
-        {
-            try
-            {
-                using var connection = new TcpClient();
-                await connection.ConnectAsync(Nodes[silo].Host, Nodes[silo].Port);
-                return;
-            }
-            catch (SocketException) when (Silos[silo].Id is not null)
-            {
-                await Task.Delay(50);
-            }
-        }
+        await Silos[silo].WaitUntilListeningAsync(Nodes[silo]);
     }
 
     /// <summary>Runs <c>caspaxos cluster</c> with these arguments.</summary>

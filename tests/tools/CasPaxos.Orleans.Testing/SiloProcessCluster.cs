@@ -154,7 +154,6 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
         Func<int, Dictionary<string, string>> settingsOf)
     {
         var settings = Enumerable.Range(0, options.Silos).Select(settingsOf).ToArray();
-        var gateways = settings.Select(GatewayOf).ToArray();
         var silos = settings
             .Select((each, number) => SiloProcess.Start(
                 each,
@@ -162,7 +161,7 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
                 launcher: options.LauncherOf(number),
                 program: options.Program))
             .ToArray();
-        return new SiloProcessCluster(folder, silos, gateways, membership)
+        return new SiloProcessCluster(folder, silos, [.. silos.Select(silo => silo.Gateway)], membership)
         {
             Nodes = nodes,
             ConfigureClient = options.ConfigureClient,
@@ -291,7 +290,8 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
         return AddOptions(settings, options, number);
     }
 
-    private static Dictionary<string, string> CommonSettings(int number) =>
+    /// <summary>Returns the names of a silo, and free ports for it.</summary>
+    public static Dictionary<string, string> CommonSettings(int number) =>
         new()
         {
             ["Silo:SiloPort"] = Text(FreePorts.Next()),
@@ -338,10 +338,6 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
 
         return settings;
     }
-
-    private static IPEndPoint GatewayOf(Dictionary<string, string> settings) => new(
-        IPAddress.Parse(settings.GetValueOrDefault("Silo:AdvertisedIPAddress", "127.0.0.1")),
-        int.Parse(settings["Silo:GatewayPort"], CultureInfo.InvariantCulture));
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }
