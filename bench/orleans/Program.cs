@@ -118,6 +118,8 @@ var overload = new Command(
 overload.SetAction(async parsed => await OverloadBench.RunAsync(Duration(parsed), Json(parsed)) ? 0 : 1);
 root.Add(overload);
 
+root.Add(ReplacementBench.CreateCommand());
+
 var slices = new Command("slices", "Runs one side of the comparison of bench/compare.sh.") { store };
 slices.Hidden = true;
 slices.SetAction(parsed => SliceBench.RunAsync(IsInPostgres(parsed)));
