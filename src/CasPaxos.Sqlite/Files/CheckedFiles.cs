@@ -18,6 +18,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     private const int DamagedPage = IoError | (32 << 8); // SQLITE_IOERR_DATA
     private const int SmallestPage = 512;
 
+    private readonly FrameBuffer _frames = new();
     private ulong[] _logged = []; // The checksum of the page in each frame of the log; 0 if unknown.
     private ulong _salts;
     private long _logEnd;
@@ -83,7 +84,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             BinaryPrimitives.WriteUInt64LittleEndian(bytes[^ReservedBytes..], ChecksumOf(bytes, offset));
         }
 
-        var code = file.Write(bytes, offset);
+        var code = file.Kind == FileKind.Log ? _frames.Write(file, bytes, offset) : file.Write(bytes, offset);
         if (file.Kind == FileKind.Log && code == Ok)
         {
             _writer = file.Id;
@@ -124,7 +125,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         }
 
         var began = Stopwatch.GetTimestamp();
-        var code = file.Sync(flags);
+        var code = isCommit && _frames.Flush(file) is not Ok and var failure ? failure : file.Sync(flags);
         var took = Stopwatch.GetElapsedTime(began);
         if (code != Ok)
         {

@@ -14,7 +14,7 @@ namespace CasPaxos.Sqlite.Storage;
 internal sealed class AcceptorTables(Connection connection)
 {
     /// <summary>The only format that this library can read.</summary>
-    public const int FormatVersion = 3;
+    public const int FormatVersion = 4;
 
     /// <summary>All tables except those of the registers.</summary>
     public const string Schema = """

@@ -94,6 +94,15 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
         }
     }
 
+    /// <summary>Returns the value that a register has in the young generation; empty if it has none there.</summary>
+    public ReadOnlyMemory<byte> FindYoungValue(RegisterKey key)
+    {
+        lock (_gate)
+        {
+            return _young.GetValueOrDefault(key)?.Value ?? default;
+        }
+    }
+
     /// <summary>Looks up the rows of a batch, all at the same moment.</summary>
     public RecentView View(IReadOnlyList<AcceptorCall> batch)
     {

@@ -9,6 +9,10 @@ namespace CasPaxos.Sqlite.Storage;
 /// The log of changed rows. A transaction adds all rows that it changes as one entry, which costs a page or two. In the
 /// table of the registers, each row would cost a page. Reads and writes over one connection.
 /// </summary>
+/// <remarks>
+/// Most bytes of a small record are the ids of its latest operations, which its previous version has too. So a row can
+/// refer to one part of its previous value, if the same generation has it. A generation is always removed as a whole.
+/// </remarks>
 internal sealed class RecentTable(Connection connection)
 {
     public const string Schema = """
@@ -21,6 +25,12 @@ internal sealed class RecentTable(Connection connection)
     private const int ChecksumBytes = sizeof(ulong);
     private const int BallotBytes = RegisterTable.BallotBytes;
 
+    /// <summary>Where the repeated part of a value begins. The bytes before it change with each version.</summary>
+    private const int RepeatAt = 128;
+
+    /// <summary>The shortest part that is worth a reference.</summary>
+    private const int RepeatBytesMin = 16;
+
     private readonly Statement _all = connection.Prepare("SELECT id, rows FROM recent ORDER BY id");
     private readonly Statement _add = connection.Prepare("INSERT INTO recent (id, rows) VALUES (?1, ?2)");
     private readonly Statement _remove = connection.Prepare("DELETE FROM recent WHERE id <= ?1");
@@ -29,13 +39,14 @@ internal sealed class RecentTable(Connection connection)
     /// <summary>Adds an entry.</summary>
     /// <param name="id">Greater than those of all earlier entries.</param>
     /// <param name="rows">The changed rows; null for a deleted one.</param>
+    /// <param name="before">The rows of the earlier entries.</param>
     /// <returns>The size of the entry, in bytes.</returns>
-    public int Add(long id, Dictionary<RegisterKey, AcceptorRow?> rows)
+    public int Add(long id, Dictionary<RegisterKey, AcceptorRow?> rows, RecentRows before)
     {
         _entry.ResetWrittenCount();
         foreach (var (key, row) in rows)
         {
-            Write(key, row);
+            Write(key, row, before.FindYoungValue(key).Span);
         }
 
         BinaryPrimitives.WriteUInt64LittleEndian(
@@ -71,7 +82,7 @@ internal sealed class RecentTable(Connection connection)
 
                 for (entry = entry[..^ChecksumBytes]; !entry.IsEmpty;)
                 {
-                    var (key, row) = Read(ref entry);
+                    var (key, row) = Read(ref entry, rows);
                     rows[key] = row;
                 }
             }
@@ -85,12 +96,14 @@ internal sealed class RecentTable(Connection connection)
     }
 
     /// <summary>
-    /// Writes a row: the length of the key, the key, 1 if there is a row, its two ballots, the length of its value, and
-    /// the value.
+    /// Writes a row: the length of the key, the key, and 1 if there is a row. Then its two ballots, the length of its
+    /// value, the offset and length of the repeated part in the previous value, and the value without this part.
     /// </summary>
-    private void Write(RegisterKey key, AcceptorRow? row)
+    private void Write(RegisterKey key, AcceptorRow? row, ReadOnlySpan<byte> previous)
     {
-        var most = sizeof(ushort) + RegisterKey.BytesMax + 1 + (2 * BallotBytes) + sizeof(int);
+        var value = row is null ? default : row.Value.Span;
+        var (offset, repeated) = FindRepeated(value, previous);
+        var most = sizeof(ushort) + RegisterKey.BytesMax + 1 + (2 * BallotBytes) + (3 * sizeof(int));
         var bytes = _entry.GetSpan(most);
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key.Text, bytes[sizeof(ushort)..]);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)keyBytes);
@@ -101,15 +114,27 @@ internal sealed class RecentTable(Connection connection)
             RegisterTable.Write(row.Promised, bytes[end..]);
             RegisterTable.Write(row.Accepted, bytes[(end + BallotBytes)..]);
             end += 2 * BallotBytes;
-            BinaryPrimitives.WriteInt32LittleEndian(bytes[end..], row.Value.Length);
-            end += sizeof(int);
+            foreach (var number in (ReadOnlySpan<int>)[value.Length, offset, repeated])
+            {
+                BinaryPrimitives.WriteInt32LittleEndian(bytes[end..], number);
+                end += sizeof(int);
+            }
         }
 
+        var head = Math.Min(value.Length, RepeatAt);
         _entry.Advance(end);
-        _entry.Write(row is null ? default : row.Value.Span);
+        _entry.Write(value[..head]);
+        _entry.Write(value[(head + repeated)..]);
     }
 
-    private static (RegisterKey Key, AcceptorRow? Row) Read(ref ReadOnlySpan<byte> entry)
+    private static (int Offset, int Length) FindRepeated(ReadOnlySpan<byte> value, ReadOnlySpan<byte> previous) =>
+        value.Length >= RepeatAt + RepeatBytesMin
+        && previous.IndexOf(value.Slice(RepeatAt, RepeatBytesMin)) is >= 0 and var offset
+            ? (offset, value[RepeatAt..].CommonPrefixLength(previous[offset..]))
+            : default;
+
+    private static (RegisterKey Key, AcceptorRow? Row) Read(
+        ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before)
     {
         var key = RegisterKey.FromUtf8(Take(ref entry, BinaryPrimitives.ReadUInt16LittleEndian(Take(ref entry, 2))));
         if (Take(ref entry, 1)[0] == 0)
@@ -119,9 +144,21 @@ internal sealed class RecentTable(Connection connection)
 
         var promised = ReadBallot(Take(ref entry, BallotBytes));
         var accepted = ReadBallot(Take(ref entry, BallotBytes));
-        var value = Take(ref entry, BinaryPrimitives.ReadInt32LittleEndian(Take(ref entry, sizeof(int))));
-        return (key, new AcceptorRow(promised, accepted, value.ToArray()));
+        var (length, offset, repeated) = (TakeNumber(ref entry), TakeNumber(ref entry), TakeNumber(ref entry));
+        var previous = before.GetValueOrDefault(key)?.Value ?? default;
+        if (offset + repeated > previous.Length)
+        {
+            throw AcceptorTables.Damaged("the recent rows");
+        }
+
+        var head = Take(ref entry, Math.Min(length, RepeatAt));
+        var rest = Take(ref entry, length - head.Length - repeated);
+        byte[] value = [.. head, .. previous.Span.Slice(offset, repeated), .. rest];
+        return (key, new AcceptorRow(promised, accepted, value));
     }
+
+    private static int TakeNumber(ref ReadOnlySpan<byte> entry) =>
+        BinaryPrimitives.ReadInt32LittleEndian(Take(ref entry, sizeof(int)));
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> entry, int length)
     {

@@ -91,10 +91,11 @@ internal sealed class StoreTransaction : IDisposable
         var moved = _moved;
         if (_changes.Count > 0)
         {
-            _bytes += _recent.Add(++_entry, _changes);
+            _bytes += _recent.Add(++_entry, _changes, Recent);
 
-            // Twice as many rows as were written. So the old generation has moved before the young one is large.
-            moved = Move(2 * _changes.Count);
+            // Rows that change again need not move. So the move begins when the young generation is half full. With
+            // twice as many rows as were written, it ends when that generation is full.
+            moved = _bytes < _generationBytes / 2 ? moved : Move(2 * _changes.Count);
         }
 
         _session.Commit();

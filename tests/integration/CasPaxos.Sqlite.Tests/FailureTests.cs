@@ -18,17 +18,18 @@ public sealed class FailureTests
     [InlineData(0, 1)]
     [InlineData(0.99, 1)]
     public async Task A_commit_whose_write_failed_or_was_short_has_no_effect_and_the_next_one_holds(
-        double part, int frame) // T-A2, T-A3
+        double part, int write) // T-A2, T-A3
     {
         using var files = new FaultyFiles();
         await using var stores = await CreateAsync(files);
         await stores.Acceptor.AcceptAsync("a", B(1), "old");
         var writes = 0;
-        files.Fail = step => step is { File: FileKind.Log, Kind: StepKind.Write } && writes++ >= frame
+        files.Fail = step => step is { File: FileKind.Log, Kind: StepKind.Write } && writes++ >= write
             ? FileFault.WriteError with { Part = part }
             : null;
 
-        var failure = await RefusedAsync(stores.Acceptor.AcceptAsync("a", B(2), "new"));
+        var value = write == 0 ? "new" : new string('n', 40 * LogFormat.PageBytes); // The log takes it in two writes.
+        var failure = await RefusedAsync(stores.Acceptor.AcceptAsync("a", B(2), value));
         var during = await stores.Acceptor.ReadAsync("a");
         files.Fail = static _ => null;
         var next = await stores.Acceptor.AcceptAsync("a", B(3), "newer");

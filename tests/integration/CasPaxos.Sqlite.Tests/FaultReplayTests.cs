@@ -65,10 +65,10 @@ public sealed class FaultReplayTests
         Assert.True(rolledBack > 10 && doubtful > 2 && held.Count > 200, $"{rolledBack}, {doubtful}, {held.Count}");
     }
 
-    /// <summary>Lets one of the next steps fail. A commit of a few rows has about five steps.</summary>
+    /// <summary>Lets one of the next steps fail. A commit of a few rows has two steps.</summary>
     private static Func<FileStep, FileFault?> NextFault(Random random, long steps)
     {
-        var at = steps + random.Next(1, 7);
+        var at = steps + random.Next(1, 3);
         var part = random.Next(3) * 0.5;
         return step => step.Number != at || step.Kind == StepKind.Read ? null
             : step.Kind == StepKind.Sync ? FileFault.SyncError

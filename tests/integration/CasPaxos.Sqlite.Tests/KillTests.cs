@@ -15,11 +15,11 @@ public sealed class KillTests
     }
 
     /// <summary>
-    /// The background task syncs the log while the writer has written half of a frame. If the process is killed then,
-    /// this frame was never durable, so its loss is no damage.
+    /// The background task syncs the log while the writer has not written all its frames. If the process is killed
+    /// then, these frames were never durable, so their loss is no damage.
     /// </summary>
     [Fact]
-    public void A_frame_that_was_half_written_when_another_thread_synced_the_log_does_not_count_as_lost()
+    public void A_frame_that_was_not_written_when_another_thread_synced_the_log_does_not_count_as_lost()
     {
         var folder = Directory.CreateTempSubdirectory("caspaxos-sqlite-");
         var path = Path.Combine(folder.FullName, "registers.db");
@@ -35,7 +35,7 @@ public sealed class KillTests
             {
                 if (damages.Count == 0
                     && step.Kind == StepKind.Write
-                    && LogFormat.FrameWithPageAt(step.Offset) is not null)
+                    && LogFormat.FrameWithPageAt(step.Offset + LogFormat.FrameHeadBytes) is not null)
                 {
                     damages.Add("the checkpoint did not end");
                     other.Checkpoint(Checkpoint.Beside);
