@@ -24,6 +24,7 @@
 --     16 bytes of proposer.
 --   7 fenced, 8 behind: the epoch of the caller is too old or too new. 9 denied: this database is no member of the
 --     cluster any more. The counter is the epoch of this database.
+--   10 all accepted: the only row for a batch of accepts. Each register has promised the next ballot of its call.
 -- If nothing is accepted, replies 1 and 4 contain the version floor of the identity row. This includes rows that hold
 -- only a promise, because the register may have been erased before that promise. In all other replies it is 0.
 
@@ -80,6 +81,43 @@ BEGIN
         RAISE EXCEPTION 'caspaxos: the server was restarted or replaced, and may not serve yet'
             USING ERRCODE = 'CP005';
     END IF;
+END
+$$;
+
+-- Answers some calls of a batch after its statement has run, and writes nothing. An accept whose ballot and value are
+-- stored is confirmed. Every other call gets a refusal with its reason. Only functions of this schema may call it,
+-- because it uses the settings of its caller.
+CREATE FUNCTION caspaxos.compare(
+    p_ordinals integer[], p_keys bytea[], p_counters bigint[], p_proposers uuid[], p_values bytea[],
+    p_floor_counter bigint, p_floor_proposer uuid)
+RETURNS TABLE (ordinal integer, reply integer, counter bigint, proposer uuid, value bytea, version_floor bigint)
+LANGUAGE plpgsql VOLATILE
+AS $$
+#variable_conflict use_column
+DECLARE
+    zero CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+BEGIN
+    RETURN QUERY
+    SELECT b.ordinal,
+           CASE WHEN b.again THEN 2 ELSE 3 END,
+           CASE WHEN b.again OR (b.promised_counter, b.promised_proposer) >= (b.accepted_counter, b.accepted_proposer)
+                THEN b.promised_counter ELSE b.accepted_counter END,
+           CASE WHEN b.again OR (b.promised_counter, b.promised_proposer) >= (b.accepted_counter, b.accepted_proposer)
+                THEN b.promised_proposer ELSE b.accepted_proposer END,
+           CASE WHEN b.again THEN NULL
+                WHEN (b.accepted_counter, b.accepted_proposer) = (0, zero) -- An accepted record may have been erased.
+                THEN int8send(p_floor_counter) || uuid_send(p_floor_proposer)
+                ELSE int8send(b.accepted_counter) || uuid_send(b.accepted_proposer) END,
+           0::bigint
+      FROM (SELECT o.i AS ordinal,
+                   coalesce(r.promised_counter, p_floor_counter) AS promised_counter,
+                   coalesce(r.promised_proposer, p_floor_proposer) AS promised_proposer,
+                   coalesce(r.accepted_counter, 0) AS accepted_counter,
+                   coalesce(r.accepted_proposer, zero) AS accepted_proposer,
+                   coalesce((r.accepted_counter, r.accepted_proposer) = (p_counters[o.i], p_proposers[o.i])
+                            AND (r.accepted_counter, r.accepted_proposer) <> (0, zero)
+                            AND r.value = p_values[o.i], false) AS again
+              FROM unnest(p_ordinals) AS o (i) LEFT JOIN caspaxos.register AS r ON r.key = p_keys[o.i]) AS b;
 END
 $$;
 
@@ -205,34 +243,14 @@ BEGIN
         RETURN;
     END IF;
 
-    -- The other calls get a refusal with its reason. But a repeated accept with the same ballot and value is confirmed
-    -- again, because it is already stored.
     RETURN QUERY
-    SELECT b.ordinal,
-           CASE WHEN b.again THEN 2 ELSE 3 END,
-           CASE WHEN b.again OR (b.promised_counter, b.promised_proposer) >= (b.accepted_counter, b.accepted_proposer)
-                THEN b.promised_counter ELSE b.accepted_counter END,
-           CASE WHEN b.again OR (b.promised_counter, b.promised_proposer) >= (b.accepted_counter, b.accepted_proposer)
-                THEN b.promised_proposer ELSE b.accepted_proposer END,
-           CASE WHEN b.again THEN NULL
-                WHEN (b.accepted_counter, b.accepted_proposer) = (0, zero) -- An accepted record may have been erased.
-                THEN int8send(me.floor_counter) || uuid_send(me.floor_proposer)
-                ELSE int8send(b.accepted_counter) || uuid_send(b.accepted_proposer) END,
-           0::bigint
-      FROM (SELECT o.i AS ordinal,
-                   coalesce(r.promised_counter, me.floor_counter) AS promised_counter,
-                   coalesce(r.promised_proposer, me.floor_proposer) AS promised_proposer,
-                   coalesce(r.accepted_counter, 0) AS accepted_counter,
-                   coalesce(r.accepted_proposer, zero) AS accepted_proposer,
-                   coalesce((r.accepted_counter, r.accepted_proposer) = (p_counters[o.i], p_proposers[o.i])
-                            AND (r.accepted_counter, r.accepted_proposer) <> (0, zero)
-                            AND r.value = p_values[o.i], false) AS again
-              FROM unnest(beaten) AS o (i) LEFT JOIN caspaxos.register AS r ON r.key = p_keys[o.i]) AS b;
+    SELECT * FROM caspaxos.compare(beaten, p_keys, p_counters, p_proposers, p_values, me.floor_counter,
+                                   me.floor_proposer);
 END
 $$;
 
--- Does the same as write for a batch that contains a key more than once. It handles one call after the other, in the
--- order of the batch.
+-- Does the same as write for a batch that contains a key more than once. It divides the batch where a key
+-- repeats, and handles the parts in their order.
 CREATE FUNCTION caspaxos.write_repeated(
     p_incarnation uuid, p_epoch bigint, p_keys bytea[],
     p_counters bigint[], p_proposers uuid[], p_values bytea[], p_next_counters bigint[], p_next_proposers uuid[])
@@ -240,15 +258,19 @@ RETURNS TABLE (ordinal integer, reply integer, counter bigint, proposer uuid, va
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    first integer := 1;
 BEGIN
     FOR i IN 1..cardinality(p_keys) LOOP
         IF p_keys[i] < p_keys[i - 1] THEN
             RAISE EXCEPTION 'caspaxos: the keys of a batch must ascend' USING ERRCODE = 'CP003';
         END IF;
+        CONTINUE WHEN p_keys[i] < p_keys[i + 1];
         RETURN QUERY
-        SELECT i, w.reply, w.counter, w.proposer, w.value, w.version_floor
-          FROM caspaxos.write(p_incarnation, p_epoch, p_keys[i:i], p_counters[i:i], p_proposers[i:i], p_values[i:i],
-                              p_next_counters[i:i], p_next_proposers[i:i]) AS w;
+        SELECT first + w.ordinal - 1, w.reply, w.counter, w.proposer, w.value, w.version_floor
+          FROM caspaxos.write(p_incarnation, p_epoch, p_keys[first:i], p_counters[first:i], p_proposers[first:i],
+                              p_values[first:i], p_next_counters[first:i], p_next_proposers[first:i]) AS w;
+        first := i + 1;
     END LOOP;
 END
 $$;

@@ -35,6 +35,7 @@ GRANT USAGE ON SCHEMA caspaxos TO caspaxos_acceptor, caspaxos_eraser;
 GRANT EXECUTE ON FUNCTION
     caspaxos.write(uuid, bigint, bytea[], bigint[], uuid[], bytea[], bigint[], uuid[]),
     caspaxos.write_repeated(uuid, bigint, bytea[], bigint[], uuid[], bytea[], bigint[], uuid[]),
+    caspaxos.accept_many(uuid, bigint, bytea[], bigint[], uuid[], bytea[]),
     caspaxos.accept_one(uuid, bigint, bytea, bigint, uuid, bytea, bigint, uuid),
     caspaxos.read(uuid, bigint, bytea[]),
     caspaxos.read_one(uuid, bigint, bytea),

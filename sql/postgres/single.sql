@@ -1,6 +1,57 @@
--- Faster functions for batches of one call, which a client with little load sends. They follow the rules of
--- functions.sql and rely on the same conditions, with fewer statements. Each handles only the usual case, and passes
--- all other calls to the function for whole batches.
+-- Faster functions for the usual batches: one call, which a client with little load sends, and only accepts. They
+-- follow the rules of functions.sql and rely on the same conditions, with fewer statements. Each handles only the usual
+-- case, and passes all other calls to the general functions.
+
+-- Handles a batch of accepts whose keys ascend strictly. The next ballot of each call is its ballot with the counter
+-- plus one, as on the one-round-trip path. The function takes the same guard and makes the same comparisons as write.
+CREATE FUNCTION caspaxos.accept_many(
+    p_incarnation uuid, p_epoch bigint, p_keys bytea[], p_counters bigint[], p_proposers uuid[], p_values bytea[])
+RETURNS TABLE (ordinal integer, reply integer, counter bigint, proposer uuid, value bytea, version_floor bigint)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+AS $$
+#variable_conflict use_column
+DECLARE
+    me record := caspaxos.admit(p_incarnation, 'shared');
+    written integer;
+BEGIN
+    IF (p_epoch = me.epoch AND me.is_member AND 0 < ALL (p_counters) AND caspaxos.counter_limit() > ALL (p_counters))
+        IS NOT TRUE
+    THEN
+        RETURN QUERY
+        SELECT * FROM caspaxos.write(p_incarnation, p_epoch, p_keys, p_counters, p_proposers, p_values,
+                                     ARRAY(SELECT unnest(p_counters) + 1), p_proposers);
+        RETURN;
+    END IF;
+
+    INSERT INTO caspaxos.register AS r
+        (promised_counter, accepted_counter, promised_proposer, accepted_proposer, key, value)
+    SELECT q.counter + 1, q.counter, q.proposer, q.proposer, q.key, q.value
+      FROM (SELECT unnest(p_keys), unnest(p_counters), unnest(p_proposers), unnest(p_values))
+           AS q (key, counter, proposer, value)
+     WHERE (q.counter, q.proposer) >= (me.floor_counter, me.floor_proposer)
+        OR (SELECT true FROM caspaxos.register AS e WHERE e.key = q.key)
+    ON CONFLICT ON CONSTRAINT register_pkey DO UPDATE SET
+        promised_counter = excluded.promised_counter, promised_proposer = excluded.promised_proposer,
+        accepted_counter = excluded.accepted_counter, accepted_proposer = excluded.accepted_proposer,
+        value = excluded.value
+     WHERE (excluded.accepted_counter, excluded.accepted_proposer) >= (r.promised_counter, r.promised_proposer)
+       AND (excluded.accepted_counter, excluded.accepted_proposer) > (r.accepted_counter, r.accepted_proposer);
+    GET DIAGNOSTICS written = ROW_COUNT;
+    IF written = cardinality(p_keys) THEN
+        reply := 10;
+        RETURN NEXT;
+    ELSE
+        RETURN QUERY
+        SELECT * FROM caspaxos.compare(ARRAY(SELECT generate_series(1, cardinality(p_keys))), p_keys, p_counters,
+                                       p_proposers, p_values, me.floor_counter, me.floor_proposer);
+    END IF;
+END
+$$;
 
 -- Handles one accept for an existing row. This is most of the cost of a change by an idle client. The function takes
 -- the same guard and makes the same comparisons as write. It calls write in all other cases, for example if there is no

@@ -18,7 +18,9 @@ internal sealed class BatchStatement
     private const string Read = "SELECT * FROM caspaxos.read($1, $2, $3)";
     private const string Erase = "SELECT * FROM caspaxos.erase($1, $2, $3, $4, $5, $6)";
     private const string AcceptOne = "SELECT * FROM caspaxos.accept_one($1, $2, $3, $4, $5, $6, $7, $8)";
+    private const string AcceptMany = "SELECT * FROM caspaxos.accept_many($1, $2, $3, $4, $5, $6)";
     private const string ReadOne = "SELECT * FROM caspaxos.read_one($1, $2, $3)";
+    private const int AllAccepted = 10;
 
     private static readonly int[] OrderOfOne = [0];
 
@@ -28,6 +30,9 @@ internal sealed class BatchStatement
 
     private BatchStatement(string sql, int[] order, NpgsqlParameter[] parameters) =>
         (_sql, _order, _parameters) = (sql, order, parameters);
+
+    /// <summary>The calls, if one row can answer all of them.</summary>
+    private IReadOnlyList<AcceptorCall>? Accepts { get; init; }
 
     /// <summary>Builds the statement of a batch.</summary>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
@@ -91,6 +96,16 @@ internal sealed class BatchStatement
         var rows = 0;
         while (await reader.ReadAsync(CancellationToken.None))
         {
+            if (Accepts is { } calls && reader.GetInt32(1) == AllAccepted)
+            {
+                for (; rows < replies.Length; rows++)
+                {
+                    replies[rows] = new AcceptorReply.Accepted(((AcceptorRequest.Accept)calls[rows].Request).Next);
+                }
+
+                continue;
+            }
+
             replies[_order[reader.GetInt32(0) - 1]] = ToReply(reader);
             rows++;
         }
@@ -151,6 +166,7 @@ internal sealed class BatchStatement
         var values = new byte[]?[order.Length];
         var nextCounters = new long[order.Length];
         var nextProposers = new Guid[order.Length];
+        var isUsual = sql == Write;
         for (var i = 0; i < order.Length; i++)
         {
             var request = batch[order[i]].Request;
@@ -165,15 +181,15 @@ internal sealed class BatchStatement
                 var prepare = (AcceptorRequest.Prepare)request;
                 (counters[i], proposers[i]) = (prepare.Ballot.Counter, prepare.Ballot.Proposer.Value);
             }
+
+            isUsual &= values[i] is not null && (nextCounters[i] - 1, nextProposers[i]) == (counters[i], proposers[i]);
         }
 
-        return new(
-            sql,
-            order,
-            [
-                Scalar(incarnation), Scalar(epoch), Array(keys), Array(counters), Array(proposers), Array(values),
-                Array(nextCounters), Array(nextProposers),
-            ]);
+        NpgsqlParameter[] common =
+            [Scalar(incarnation), Scalar(epoch), Array(keys), Array(counters), Array(proposers), Array(values)];
+        return isUsual
+            ? new(AcceptMany, order, common) { Accepts = batch }
+            : new(sql, order, [.. common, Array(nextCounters), Array(nextProposers)]);
     }
 
     private static BatchStatement OfErasures(

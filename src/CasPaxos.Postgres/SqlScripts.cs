@@ -6,7 +6,7 @@ namespace CasPaxos.Postgres;
 internal static class SqlScripts
 {
     /// <summary>The format of the tables and functions. A database with another format is refused.</summary>
-    public const int FormatVersion = 5;
+    public const int FormatVersion = 6;
 
     /// <summary>All scripts of a new acceptor, in the order in which they are applied.</summary>
     public static string Everything() => string.Join(

@@ -63,6 +63,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
     [SkippableTheory]
     [InlineData("accept_one({0}, 1, 'k', 9223372036854775807, {1}, 'x', 0, {1})")]
     [InlineData("accept_one({0}, 1, 'k', 64000000000000000, {1}, 'x', 9223372036854775807, {1})")]
+    [InlineData("accept_many({0}, 1, '{{k}}', '{{9223372036854775806}}', ARRAY[{1}], '{{x}}')")]
     [InlineData("accept_one({0}, 1, 'new', 9223372036854775807, {1}, 'x', 0, {1})")]
     [InlineData("write({0}, 1, '{{k}}', '{{9223372036854775807}}', ARRAY[{1}], '{{NULL}}', '{{0}}', ARRAY[{1}])")]
     [InlineData("write({0}, 1, '{{a,k}}', '{{1,9223372036854775807}}', ARRAY[{1},{1}], '{{x,x}}', '{{0,0}}', "

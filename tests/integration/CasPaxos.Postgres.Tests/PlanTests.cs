@@ -18,6 +18,9 @@ public sealed class PlanTests(SharedServer shared)
     [InlineData("accept_one", "above the floor")]
     [InlineData("accept_one", "below the floor")]
     [InlineData("accept_one", "refused")]
+    [InlineData("accept_many", "above the floor")]
+    [InlineData("accept_many", "below the floor")]
+    [InlineData("accept_many", "refused")]
     [InlineData("read", "")]
     [InlineData("read_one", "")]
     [InlineData("erase", "")]
@@ -73,6 +76,7 @@ public sealed class PlanTests(SharedServer shared)
             "write" => $"'{{k1,k2}}', '{{{counter},{counter}}}', ARRAY[{Proposer}, {Proposer}], '{{v,w}}', '{{0,0}}', "
                 + $"ARRAY[{Proposer}, {Proposer}]",
             "accept_one" => $"'k1', {counter}, {Proposer}, 'v', 0, {Proposer}",
+            "accept_many" => $"'{{k1,k2}}', '{{{counter},{counter}}}', ARRAY[{Proposer}, {Proposer}], '{{v,w}}'",
             "read" => "'{k1,k2}'",
             "read_one" => "'k1'",
             "erase" => $"'{{k1,k2}}', '{{1,1}}', ARRAY[{Proposer}, {Proposer}], '{{1,1}}'",

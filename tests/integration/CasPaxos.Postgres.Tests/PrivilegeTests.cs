@@ -124,6 +124,7 @@ public sealed class PrivilegeTests(SharedServer shared)
             $"caspaxos.read('{incarnation}', 1, ARRAY['a'::bytea])",
             $"caspaxos.write('{incarnation}', 1, '{{a}}', '{{1}}', ARRAY['{P1.Value}'::uuid], '{{v}}', '{{0}}', "
                 + $"ARRAY['{P1.Value}'::uuid])",
+            $"caspaxos.accept_many('{incarnation}', 1, '{{a}}', '{{5}}', '{{{P1.Value}}}', '{{w}}')",
             $"caspaxos.read_one('{incarnation}', 1, 'a')",
             $"caspaxos.accept_one('{incarnation}', 1, 'a', 2, '{P1.Value}', 'w', 0, '{P1.Value}')",
             $"caspaxos.erase('{incarnation}', 1, '{{a}}', '{{1}}', ARRAY['{P1.Value}'::uuid], '{{1}}')",

@@ -129,6 +129,7 @@ public sealed class PutBackTests : IAsyncLifetime
         string[] statements =
         [
             $"accept_one('{me}', 1, 'a', 5, '{P1.Value}', 'w', 0, '{P1.Value}')",
+            $"accept_many('{me}', 1, '{{a}}', '{{5}}', '{{{P1.Value}}}', '{{w}}')",
             $"read_one('{me}', 1, 'a')",
             $"read('{me}', 1, ARRAY['a'::bytea])",
             $"scan('{me}', 1, '', NULL, NULL, 1, NULL)",

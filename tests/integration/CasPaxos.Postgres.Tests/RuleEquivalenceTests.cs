@@ -76,8 +76,19 @@ public sealed class RuleEquivalenceTests(SharedServer shared)
                 NextRequest(random, lane, epoch - (stale ? 1 : 0) + (newer ? 2 : 0), step));
         }
 
-        return batch;
+        return lane == Lane.Write && random.Next(3) == 0 ? ToUsualAccepts(batch) : batch;
     }
+
+    /// <summary>Makes a batch of the one-round-trip path, which has a function of its own.</summary>
+    private static AcceptorCall[] ToUsualAccepts(AcceptorCall[] batch) =>
+    [
+        .. batch.DistinctBy(call => call.Key).Select(call =>
+        {
+            var accept = call.Request as AcceptorRequest.Accept
+                ?? new(call.Request.Epoch, ((AcceptorRequest.Prepare)call.Request).Ballot, Bytes("x"), Ballot.Zero);
+            return call with { Request = accept with { Next = B(accept.Ballot.Counter + 1, accept.Ballot.Proposer) } };
+        }),
+    ];
 
     private static AcceptorRequest NextRequest(Random random, Lane lane, long epoch, int step)
     {
