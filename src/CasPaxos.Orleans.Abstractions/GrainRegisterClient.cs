@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 
@@ -23,13 +24,13 @@ public sealed class GrainRegisterClient : IRegisterClient
     private static readonly TimeSpan ReserveMin = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<RegisterKey, Position> _positions = new();
-    private readonly IGrainFactory _grains;
     private readonly GrainRegisterClientOptions _options;
     private readonly SemaphoreSlim _room;
-    private readonly ServiceRoutes _ways;
+    private readonly ServiceRoutes _routes;
     private readonly ResponseTimes _times;
     private readonly ResponseTimes _pageTimes;
     private readonly ResponseTimes _outcomeTimes; // Of operations, with all their requests.
+    private long _positionsAdded;
 
     /// <summary>Creates a client.</summary>
     /// <param name="grains">The cluster.</param>
@@ -39,12 +40,10 @@ public sealed class GrainRegisterClient : IRegisterClient
         IGrainFactory grains, GrainRegisterClientOptions? options = null, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(grains);
-        _grains = grains;
         _options = options ?? new GrainRegisterClientOptions();
         Time = time ?? TimeProvider.System;
         _room = new SemaphoreSlim(_options.OperationsMax);
-        // Shorter than the wait before an operation is sent again.
-        _ways = new ServiceRoutes(grains, _options.ResendAfter * 0.9, Time);
+        _routes = new ServiceRoutes(key => grains.GetGrain<IRegisterServiceGrain>(key), _options, Time);
         _times = new ResponseTimes(_options.ResendAfter, Time);
         _outcomeTimes = new ResponseTimes(_options.ResendAfter, Time);
         _pageTimes = new ResponseTimes(5 * _options.ResendAfter, Time); // Each request lists the whole page.
@@ -61,9 +60,8 @@ public sealed class GrainRegisterClient : IRegisterClient
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(operation);
-        CallerToken.Show(_options.Token);
         RegisterClientOptions.ThrowIfTooLong(timeout);
-        var routes = new RegisterRoutes(_grains, _ways, key);
+        var routes = RoutesOf(key);
         cancellationToken.ThrowIfCancellationRequested();
 
         // Copy once, before the first await: each request sends these bytes, and a proposer on the same silo uses them
@@ -102,7 +100,8 @@ public sealed class GrainRegisterClient : IRegisterClient
 
         try
         {
-            var sender = new OperationSender(routes, operation, timeout - Time.GetElapsedTime(began), _times, Time);
+            var left = timeout - Time.GetElapsedTime(began);
+            var sender = new OperationSender(routes, key, operation, left, _times, Time);
             var outcome = await _outcomeTimes.MeasureAsync(sender.RunAsync(
                 _positions.TryGetValue(key, out var position) ? position : null, cancellationToken));
             Remember(key, sender.Position);
@@ -128,11 +127,11 @@ public sealed class GrainRegisterClient : IRegisterClient
     /// <inheritdoc/>
     public async Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
-        var grain = _grains.GetGrain<IRegisterGrain>(key.Text);
+        var (routes, request) = (RoutesOf(key), new RequestMessage(RequestVerb.ReadPossiblyStale, key.Text));
         try
         {
             var message = await AskAsync(
-                _times, _options.Timeout, stop => grain.ReadPossiblyStaleAsync(stop), cancellationToken);
+                _times, _options.Timeout, stop => routes.SendAsync(request, stop), cancellationToken);
             Remember(key, message.Position?.ToPosition());
             return message.ToOutcome();
         }
@@ -152,7 +151,7 @@ public sealed class GrainRegisterClient : IRegisterClient
         var page = await AskAsync(
             _pageTimes,
             query.PageTime(_options.Timeout),
-            stop => _ways.AskAsync(silo => silo.ListAsync(message, stop)),
+            OfAnySilo((silo, stop) => silo.ListAsync(message, stop)),
             cancellationToken);
         return page.ToPage();
     }
@@ -160,7 +159,16 @@ public sealed class GrainRegisterClient : IRegisterClient
     /// <summary>Returns the silos, slots and acceptors, as the silo that answers sees them.</summary>
     /// <exception cref="RegisterGrainUnavailableException">No silo answered.</exception>
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken = default) =>
-        AskAsync(_times, _options.Timeout, stop => _ways.AskAsync(silo => silo.StatusAsync(stop)), cancellationToken);
+        AskAsync(_times, _options.Timeout, OfAnySilo(static (silo, stop) => silo.StatusAsync(stop)), cancellationToken);
+
+    private RegisterRoutes RoutesOf(RegisterKey key) => new(_routes, StableHash.ComputeHash(key.Text));
+
+    /// <summary>Returns a function that asks another silo each time it is called.</summary>
+    private Func<CancellationToken, Task<T>> OfAnySilo<T>(Func<IRegisterServiceGrain, CancellationToken, Task<T>> ask)
+    {
+        var routes = new RegisterRoutes(_routes, (uint)Random.Shared.Next());
+        return stop => routes.Next().AskAsync(silo => ask(silo, stop));
+    }
 
     /// <summary>
     /// Sends a request that changes nothing, and repeats it until there is an answer. The first answer counts.
@@ -232,7 +240,8 @@ public sealed class GrainRegisterClient : IRegisterClient
             return;
         }
 
-        if (_positions.Count >= PositionsMax)
+        // The dictionary would take all its locks to count its entries.
+        if (!_positions.ContainsKey(key) && Interlocked.Increment(ref _positionsAdded) % PositionsMax == 0)
         {
             _positions.Clear();
         }

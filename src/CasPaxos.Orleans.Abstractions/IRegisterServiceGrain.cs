@@ -1,22 +1,32 @@
 using CasPaxos.Orleans.Wire;
+using Orleans.Concurrency;
 
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// Reaches registers without their own grains, and serves requests about all registers. The grain key can be any
-/// number, since every silo answers for itself. A client sends all calls of one grain through one gateway, so another
-/// key can take another gateway.
+/// The proposers of the silo that receives the call. The grain key can be any number, since every silo answers for
+/// itself. A client sends all calls of one grain through one gateway, so another key can take another gateway.
 /// </summary>
 [Alias("caspaxos.IRegisterServiceGrain")]
 internal interface IRegisterServiceGrain : IGrainWithIntegerKey
 {
-    /// <summary>The same as <see cref="IRegisterGrain.ExecuteAsync"/>.</summary>
-    [Alias("Execute")]
-    Task<OutcomeMessage> ExecuteAsync(string key, OperationMessage operation, CancellationToken cancellationToken);
+    /// <summary>
+    /// Starts requests, and returns their answers. If some requests are much slower than others, their answers are
+    /// missing. <see cref="CollectAsync"/> returns them.
+    /// </summary>
+    /// <param name="batch">A new random id. Whoever knows it can collect the answers, and cancel the requests.</param>
+    /// <param name="requests">At most <see cref="RequestMessage.BatchMax"/>; none to learn which silo answers.</param>
+    [Alias("ExecuteBatch")]
+    Task<AnswersMessage> ExecuteAsync(Guid batch, RequestMessage[] requests);
 
-    /// <summary>The same as <see cref="IRegisterGrain.LocateAsync"/>.</summary>
-    [Alias("Locate")]
-    Task<OutcomeMessage> LocateAsync(string key, CancellationToken cancellationToken);
+    /// <summary>Waits for more answers of a batch.</summary>
+    /// <exception cref="InvalidOperationException">This silo does not have the batch.</exception>
+    [Alias("Collect")]
+    Task<AnswersMessage> CollectAsync(Guid batch);
+
+    /// <summary>Ends a request early. Its answer still says what is known.</summary>
+    [Alias("Cancel"), OneWay]
+    Task CancelAsync(Guid batch, int index);
 
     /// <summary>Lists a page of registers.</summary>
     [Alias("List")]

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 
 namespace CasPaxos.Orleans;
@@ -13,7 +14,12 @@ namespace CasPaxos.Orleans;
 /// one (rule 12).
 /// </remarks>
 internal sealed class OperationSender(
-    RegisterRoutes routes, Operation operation, TimeSpan timeout, ResponseTimes times, TimeProvider time)
+    RegisterRoutes routes,
+    RegisterKey key,
+    Operation operation,
+    TimeSpan timeout,
+    ResponseTimes times,
+    TimeProvider time)
 {
     /// <summary>The shortest delay after a failed request.</summary>
     public static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(25);
@@ -24,7 +30,7 @@ internal sealed class OperationSender(
 
     private readonly long _began = time.GetTimestamp();
     private readonly List<Task<OutcomeMessage>> _sent = [];
-    private readonly List<(int Attempt, Task<OutcomeMessage> Answer)> _asked = []; // Position requests.
+    private readonly List<Task<OutcomeMessage>> _asked = []; // Position requests.
     private readonly bool _isRead = operation.Change.IsRead;
     private Position? _since = operation.RetryPosition;
     private int _attempts;
@@ -71,9 +77,12 @@ internal sealed class OperationSender(
         }
         finally
         {
-            await end.CancelAsync();
-            _sent.ForEach(Forget);
-            _asked.ForEach(static asked => Forget(asked.Answer));
+            if (_sent.Count + _asked.Count > 0)
+            {
+                await end.CancelAsync();
+                _sent.ForEach(Forget);
+                _asked.ForEach(Forget);
+            }
         }
     }
 
@@ -93,16 +102,28 @@ internal sealed class OperationSender(
             : IsAlone && operation.RetryPosition is null
                 ? operation with { FirstPosition = _since, Overtaken = _overtaken }
             : operation with { RetryPosition = _since };
-        var message = OperationMessage.From(next, Left());
-        _sent.Add(times.MeasureAsync(Begin(() => routes.ExecuteAsync(_attempts++, message, cancellationToken))));
+        _attempts++;
+        _sent.Add(AskAsync(new(RequestVerb.Execute, key.Text, OperationMessage.From(next, Left())), cancellationToken));
+    }
+
+    private async Task<OutcomeMessage> AskAsync(RequestMessage request, CancellationToken cancellationToken)
+    {
+        var began = time.GetTimestamp();
+        var answer = await routes.SendAsync(request, cancellationToken);
+        if (!cancellationToken.IsCancellationRequested) // Otherwise the time is how long this client has waited.
+        {
+            times.Took(time.GetElapsedTime(began));
+        }
+
+        return answer;
     }
 
     /// <summary>Finds the register's position. This changes nothing, so it may fail or be late.</summary>
     private async Task<bool> LocateAsync(CancellationToken cancellationToken)
     {
-        var next = _locating++;
-        _asked.Add((next, times.MeasureAsync(Begin(() => routes.LocateAsync(next, cancellationToken)))));
-        var any = Task.WhenAny(_asked.Select(asked => asked.Answer));
+        _locating++;
+        _asked.Add(AskAsync(new(RequestVerb.Locate, key.Text), cancellationToken));
+        var any = Task.WhenAny(_asked);
         var patience = Min(times.ResendAfter(_silent), Max(Left(), Moment));
         await ((Task)any).WaitAsync(patience, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -112,8 +133,8 @@ internal sealed class OperationSender(
             return false; // A later answer is still useful.
         }
 
-        var (attempt, locating) = _asked.Find(asked => asked.Answer.IsCompleted);
-        _asked.Remove((attempt, locating));
+        var locating = await any;
+        _asked.Remove(locating);
         if (!locating.IsCompletedSuccessfully)
         {
             Forget(locating);
@@ -122,10 +143,14 @@ internal sealed class OperationSender(
             return false;
         }
 
-        _attempts = Math.Max(_attempts, attempt); // Skip the routes that did not answer.
         var message = await locating;
         _reason = message.Reason ?? _reason;
         _since = message.Kind == OutcomeKind.Applied ? message.Position?.ToPosition() : null;
+        if (_since is not null)
+        {
+            routes.Stay();
+        }
+
         return _since is not null;
     }
 
@@ -201,6 +226,7 @@ internal sealed class OperationSender(
             case Outcome.Unavailable { Overtaken: true } when IsAlone:
                 _since = Position;
                 _again = _overtaken = true;
+                routes.Stay();
                 return null;
             case Outcome.Unavailable unavailable:
                 _reason = unavailable.Reason;

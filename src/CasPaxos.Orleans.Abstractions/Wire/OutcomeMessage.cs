@@ -16,7 +16,7 @@ internal enum OutcomeKind : byte
 
 /// <summary>The answer to an <see cref="OperationMessage"/>.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.Outcome")]
-internal sealed class OutcomeMessage
+internal sealed record OutcomeMessage
 {
     [Id(0)]
     public OutcomeKind Kind { get; init; }
@@ -30,7 +30,7 @@ internal sealed class OutcomeMessage
     public ETagMessage CurrentETag { get; init; }
 
     [Id(3)]
-    public byte[]? CurrentPayload { get; init; }
+    public ReadOnlyMemory<byte> CurrentPayload { get; init; }
 
     [Id(4)]
     public bool Recovered { get; init; }
@@ -74,7 +74,7 @@ internal sealed class OutcomeMessage
             Kind = OutcomeKind.Applied,
             ETag = ETagMessage.From(applied.ETag),
             CurrentETag = ETagMessage.From(applied.Current.ETag),
-            CurrentPayload = WireBytes.Of(applied.Current.Payload),
+            CurrentPayload = applied.Current.Payload,
             Recovered = applied.Recovered,
             Final = applied.Final,
             Created = applied.Created,
@@ -85,7 +85,7 @@ internal sealed class OutcomeMessage
             Kind = OutcomeKind.Refused,
             Refusal = refused.Reason,
             CurrentETag = ETagMessage.From(refused.Current.ETag),
-            CurrentPayload = WireBytes.Of(refused.Current.Payload),
+            CurrentPayload = refused.Current.Payload,
             Recovered = refused.Recovered,
             Final = refused.Final,
             Position = ETagMessage.From(position),

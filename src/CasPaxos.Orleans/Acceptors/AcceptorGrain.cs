@@ -18,13 +18,12 @@ namespace CasPaxos.Orleans.Acceptors;
 [GrainType("caspaxos.acceptor")]
 [AcceptorPlacement, Immovable, GrainDirectory(ComputedDirectory.Name), CollectionAgeLimit(AlwaysActive = true)]
 internal sealed class AcceptorGrain(
-    SiloSlots stores, AcceptorMap map, ILocalSiloDetails silo)
+    SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
     : Grain, IAcceptorGrain
 {
     private static readonly TimeSpan HomeCheck = TimeSpan.FromSeconds(2);
 
     private AcceptorAddress _address;
-    private Served? _served; // Null until a configuration that has the slot is known here.
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -44,15 +43,17 @@ internal sealed class AcceptorGrain(
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
-        _served?.Queue.Close();
+        local.Close(_address);
         return Task.CompletedTask;
     }
 
-    public async Task<Answer<AcceptorReplyMessage[]>> AskAsync(Guid nonce, AcceptorBatch batch) => new(
-        nonce,
-        Find(batch.Incarnation) is { } served
-            ? await Batch.AskAsync(served.Queue, batch)
-            : Array.ConvertAll(batch.Calls, _ => AcceptorReplyMessage.From(NotMember(batch))));
+    public async Task<Answer<AcceptorReplyMessage[]>> AskAsync(Guid nonce, AcceptorBatch batch)
+    {
+        var replies = Find(batch.Incarnation) is { } served
+            ? await served.AskAsync(Array.ConvertAll(batch.Calls, call => call.ToCall(batch.Epoch)))
+            : Array.ConvertAll(batch.Calls, _ => NotMember(batch));
+        return new(nonce, Array.ConvertAll(replies, AcceptorReplyMessage.From));
+    }
 
     public async Task<Answer<ScanPageMessage>> ScanAsync(Guid nonce, ScanRequestMessage request)
     {
@@ -118,19 +119,7 @@ internal sealed class AcceptorGrain(
 
     private string Unknown => $"The configuration of this silo has no such store in slot {_address.Slot}.";
 
-    /// <summary>Returns the store with an incarnation; null if it is no member, as far as this silo knows.</summary>
-    private Served? Find(Guid incarnation)
-    {
-        // A store that has moved is opened again at its new address.
-        if (stores.Find(_address.Slot, incarnation) is { } store && !ReferenceEquals(store, _served?.Store))
-        {
-            _served?.Queue.Close();
-            _served = new Served(
-                store, new AcceptorQueue(_address.Slot, store.Acceptor, stores.ClientOptions, TimeProvider.System));
-        }
-
-        return _served?.Store.Incarnation == incarnation ? _served : null;
-    }
+    private ServedStore? Find(Guid incarnation) => local.Open(_address, incarnation);
 
     /// <summary>
     /// The reply for a store that this silo does not know: either the caller has a newer configuration and introduces
@@ -152,48 +141,6 @@ internal sealed class AcceptorGrain(
         }
 
         return Task.CompletedTask;
-    }
-
-    /// <summary>The store of the slot, and the queue of its requests.</summary>
-    private sealed record Served(OpenedSlot Store, AcceptorQueue Queue);
-
-    /// <summary>The calls of one message. It is complete when each call has its reply.</summary>
-    private sealed class Batch(int calls) : IReplyTarget
-    {
-        private readonly AcceptorReplyMessage[] _replies = new AcceptorReplyMessage[calls];
-        private readonly TaskCompletionSource<AcceptorReplyMessage[]> _done =
-            new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        private int _missing = calls;
-
-        public static Task<AcceptorReplyMessage[]> AskAsync(AcceptorQueue queue, AcceptorBatch message)
-        {
-            var calls = Array.ConvertAll(message.Calls, call => call.ToCall(message.Epoch));
-            var batch = new Batch(calls.Length);
-            var now = TimeProvider.System.GetUtcNow();
-            for (var i = 0; i < calls.Length; i++)
-            {
-                // Implausible calls stay out of the queue, where they would share a statement with the calls of others.
-                if (Acceptor.FindImplausible(calls[i].Request, now) is { } problem)
-                {
-                    batch.Receive(slot: 0, attempt: i, new AcceptorReply.Denied(problem));
-                    continue;
-                }
-
-                queue.Enqueue(calls[i].Key, calls[i].Request, attempt: i, batch);
-            }
-
-            return calls.Length == 0 ? Task.FromResult(batch._replies) : batch._done.Task;
-        }
-
-        public void Receive(int slot, long attempt, AcceptorReply reply)
-        {
-            _replies[attempt] = AcceptorReplyMessage.From(reply);
-            if (Interlocked.Decrement(ref _missing) == 0)
-            {
-                _done.SetResult(_replies);
-            }
-        }
     }
 }
 

@@ -8,7 +8,14 @@ namespace CasPaxos.Orleans.Acceptors;
 /// Reaches a slot through one of its acceptor grains. If the silo of the grain crashes, calls to this slot fail after
 /// the timeout. Operations do not wait for them, since the other slots are a quorum.
 /// </summary>
-internal sealed class AcceptorGrainProxy(int slot, Guid incarnation, IAcceptorGrain grain, TimeSpan timeout) : IAcceptor
+/// <param name="slot">The slot.</param>
+/// <param name="incarnation">The incarnation of its store.</param>
+/// <param name="grain">The acceptor grain.</param>
+/// <param name="timeout">The longest wait for an answer.</param>
+/// <param name="findLocal">Returns the store if the grain is on this silo. A batch then needs no message.</param>
+internal sealed class AcceptorGrainProxy(
+    int slot, Guid incarnation, IAcceptorGrain grain, TimeSpan timeout, Func<ServedStore?>? findLocal = null)
+    : IAcceptor
 {
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), TimeProvider.System);
@@ -16,6 +23,12 @@ internal sealed class AcceptorGrainProxy(int slot, Guid incarnation, IAcceptorGr
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
+        if (findLocal?.Invoke() is { } local)
+        {
+            RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
+            return await CallAsync(local.AskAsync(batch), timeout, cancellationToken);
+        }
+
         var message = AcceptorBatch.From(incarnation, batch);
         var replies = await CallAsync(AskTwiceAsync(grain, message), timeout, cancellationToken);
         return replies.Length == batch.Count

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
@@ -79,9 +80,11 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloSlots>());
         services.AddSingleton<AcceptorMap>();
+        services.AddSingleton<LocalAcceptors>();
         services.AddSingleton<IGrainPropertiesProvider, SlotLabel>();
         services.AddSingleton<SiloRegisters>();
         services.AddSingleton<ClientKeys>();
+        services.AddSingleton<ClientRequests>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundEraser>();

@@ -10,35 +10,34 @@ using Orleans.GrainDirectory;
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>
-/// Executes operations that did not reach the register's own grain, lists registers, and reports the service's status.
+/// Gives the proposers of this silo an address, lists registers, and reports the service's status. It has no state.
 /// </summary>
 [GrainType("caspaxos.service")]
 [StatelessWorker(1), Reentrant, GrainDirectory(ComputedDirectory.Name)]
 internal sealed class RegisterServiceGrain(
     SiloRegisters registers,
+    ClientRequests clients,
     ClientKeys keys,
     AcceptorMap map,
     IOptions<CasPaxosOptions> options,
     IClusterMembershipService membership) : Grain, IRegisterServiceGrain
 {
-    public Task<OutcomeMessage> ExecuteAsync(
-        string key, OperationMessage operation, CancellationToken cancellationToken) =>
-        registers.ExecuteAsync(Admitted(key), operation, cancellationToken);
+    public Task<AnswersMessage> ExecuteAsync(Guid batch, RequestMessage[] requests) =>
+        clients.ExecuteAsync(AccessFilter.Caller, batch, requests);
 
-    public Task<OutcomeMessage> LocateAsync(string key, CancellationToken cancellationToken) =>
-        registers.LocateAsync(Admitted(key), cancellationToken);
+    public Task<AnswersMessage> CollectAsync(Guid batch) => clients.CollectAsync(batch);
+
+    public Task CancelAsync(Guid batch, int index)
+    {
+        clients.Cancel(batch, index);
+        return Task.CompletedTask;
+    }
 
     public async Task<PageMessage> ListAsync(ListQueryMessage query, CancellationToken cancellationToken)
     {
-        keys.Admit(query.Prefix);
+        clients.Admit(AccessFilter.Caller, AccessRights.Read, query.Prefix, "List");
         var page = await registers.ListAsync(query.ToQuery(), cancellationToken);
         return PageMessage.From(keys.Admitted(page), query.WithValues);
-    }
-
-    private RegisterKey Admitted(string key)
-    {
-        keys.Admit(key);
-        return new RegisterKey(key);
     }
 
     public async Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken)

@@ -15,14 +15,19 @@ internal sealed class SiloRegisters
 {
     private readonly Lazy<RegisterClient> _client;
     private readonly SiloSlots _stores;
+    private readonly LocalAcceptors _local;
     private readonly IGrainFactory _grains;
     private readonly CasPaxosOptions _options;
     private readonly ILogger _logger;
 
     public SiloRegisters(
-        SiloSlots stores, IGrainFactory grains, IOptions<CasPaxosOptions> options, ILogger<SiloRegisters> logger)
+        SiloSlots stores,
+        LocalAcceptors local,
+        IGrainFactory grains,
+        IOptions<CasPaxosOptions> options,
+        ILogger<SiloRegisters> logger)
     {
-        (_stores, _grains, _options, _logger) = (stores, grains, options.Value, logger);
+        (_stores, _local, _grains, _options, _logger) = (stores, local, grains, options.Value, logger);
         _client = new(() =>
         {
             var client = NewClient();
@@ -41,7 +46,8 @@ internal sealed class SiloRegisters
         slot,
         configuration.Incarnations[slot],
         _grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, shard).ToString()),
-        _options.AcceptorTimeout);
+        _options.AcceptorTimeout,
+        () => _local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]));
 
     /// <summary>Applies an operation from a message.</summary>
     public async Task<OutcomeMessage> ExecuteAsync(
@@ -49,8 +55,8 @@ internal sealed class SiloRegisters
     {
         try
         {
-            return Answer(
-                key, await Client.ExecuteOwnAsync(key, operation.ToOperation(), operation.Timeout, cancellationToken));
+            var outcome = Client.ExecuteOwnAsync(key, operation.ToOperation(), operation.Timeout, cancellationToken);
+            return Answer(key, await outcome.ConfigureAwait(false));
         }
         catch (RegisterCanceledException cancelled)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
@@ -38,6 +39,7 @@ internal sealed partial class SiloSlots(
         Timeout = options.Value.Timeout,
         ProposersMax = options.Value.ProposersMax,
         ProposerBytesMax = options.Value.ProposerBytesMax,
+        Proposer = new() { CombineMax = RequestMessage.BatchMax }, // One round for all that a message brings.
     };
 
     /// <summary>

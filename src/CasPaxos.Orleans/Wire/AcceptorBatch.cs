@@ -50,7 +50,7 @@ internal readonly record struct AcceptorCallMessage(
     [property: Id(0)] RequestKind Kind,
     [property: Id(1)] string Key,
     [property: Id(2)] BallotMessage Ballot,
-    [property: Id(3)] byte[]? Value,
+    [property: Id(3)] ReadOnlyMemory<byte> Value,
     [property: Id(4)] BallotMessage Next,
     [property: Id(5)] long Version)
 {
@@ -62,7 +62,7 @@ internal readonly record struct AcceptorCallMessage(
             RequestKind.Accept,
             call.Key.Text,
             BallotMessage.From(accept.Ballot),
-            WireBytes.Of(accept.Value),
+            accept.Value,
             BallotMessage.From(accept.Next),
             0),
         AcceptorRequest.Read => new(RequestKind.Read, call.Key.Text, default, null, default, 0),

@@ -60,10 +60,12 @@ internal sealed class LaneQueue(
         }
         else if (begin)
         {
-            // On another thread, so that the current callers can add their requests to the first batch.
-            _ = Task.Run(SendBatchesAsync);
+            BatchScope.Defer(Start);
         }
     }
+
+    /// <summary>Sends on another thread, so that the current callers can add their requests to the batch.</summary>
+    private void Start() => _ = Task.Run(SendBatchesAsync);
 
     /// <summary>Sends batches as long as requests wait. Never throws.</summary>
     private async Task SendBatchesAsync()
@@ -99,6 +101,7 @@ internal sealed class LaneQueue(
             }
 
             Telemetry.Answered(_tags, began, failure is null);
+            using var together = BatchScope.Begin(); // Replies cause the next requests.
             for (var i = 0; i < batch.Length; i++)
             {
                 batch[i].Target.Receive(slot, batch[i].Attempt, failure ?? replies![i]);

@@ -28,8 +28,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private readonly ConfigurationSource _configurations;
     private readonly Admission.Place _place;
     private readonly Dictionary<long, TaskCompletionSource<Outcome>> _calls = [];
-    private readonly TimeProvider _time;
-    private readonly ITimer _timer;
+    private readonly ProposerTimer _timer;
     private Configuration _configuration; // That of the proposer.
     private List<Mail> _mail = [];
     private List<Mail> _reading = [];
@@ -37,8 +36,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private bool _retired;
     private volatile bool _isCustom; // A custom change was submitted, so application code may run here.
     private long _lastTicket;
-    private Effect.SetTimer _armed = new(0, TimeSpan.Zero);
-    private long _armedAt;
+    private bool _isAdmitted; // The proposer does not know it yet.
     private ProposerCounts _counted;
     private RequestTraces? _traces;
     private string? _lastFailure;
@@ -67,12 +65,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         _shard = shard;
         _hosts = hosts;
         _place = new Admission.Place(this);
-        _time = time;
-        _timer = time.CreateTimer(
-            static host => ((ProposerHost)host!).Post(new Mail.TimerFired()),
-            this,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+        _timer = new ProposerTimer(time, static host => ((ProposerHost)host!).Post(new Mail.TimerFired()), this);
     }
 
     /// <summary>The timestamp of its last use.</summary>
@@ -105,8 +98,8 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
         var call = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         var ticket = Interlocked.Increment(ref _lastTicket);
-        var traces = RequestTraces.OfCurrentOperation(_traces);
-        return Post(new Mail.Submitted(ticket, operation, call, traces), here: true) ? (ticket, call.Task) : null;
+        var mail = new Mail.Submitted(ticket, operation, call, RequestTraces.OfCurrentOperation(_traces));
+        return Post(mail, here: true) ? (ticket, call.Task) : null;
     }
 
     public void Abandon(long ticket, string reason) => Post(new Mail.Abandoned(ticket, reason));
@@ -131,7 +124,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             Volatile.Write(ref _lastFailure, $"slot {slot}: {failure}");
         }
 
-        Post(new Mail.Replied(slot, attempt, reply), here: !_isCustom);
+        Post(new Mail.Replied(slot, attempt, reply), here: true);
     }
 
     /// <summary>Retires the host if nothing is in flight.</summary>
@@ -142,7 +135,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             if (!_retired && !_emptying && _proposer.IsIdle)
             {
                 _retired = true;
-                _timer.Dispose();
+                _timer.Close();
                 Remember(bytes: 0);
             }
 
@@ -150,7 +143,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         }
     }
 
-    void IThreadPoolWorkItem.Execute() => Empty(int.MaxValue);
+    void IThreadPoolWorkItem.Execute() => Empty(isBorrowed: false);
 
     /// <summary>Puts a message into the mailbox, and makes sure that a thread empties it.</summary>
     /// <param name="mail">The message.</param>
@@ -174,9 +167,13 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             _emptying = true;
         }
 
-        if (here)
+        if (here && mail is Mail.Submitted)
         {
-            Empty(rounds: 1);
+            BatchScope.Defer(EmptyHere);
+        }
+        else if (here)
+        {
+            EmptyHere();
         }
         else
         {
@@ -186,9 +183,11 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         return true;
     }
 
-    private void Empty(int rounds)
+    private void EmptyHere() => Empty(isBorrowed: true);
+
+    private void Empty(bool isBorrowed)
     {
-        while (true)
+        for (var round = 0L; ; round++)
         {
             lock (_gate)
             {
@@ -198,9 +197,9 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                     return;
                 }
 
-                if (rounds-- == 0)
+                if (isBorrowed && (round > 0 || _isCustom))
                 {
-                    break; // Do not keep a caller's thread busy with later messages.
+                    break; // Do not keep a caller's thread busy with later messages, or with application code.
                 }
 
                 (_mail, _reading) = (_reading, _mail);
@@ -212,6 +211,12 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                 {
                     Reconfigure();
                     CarryOut(Take(mail));
+                }
+
+                while (_isAdmitted) // Only now, so that all operations in the mailbox share the attempt.
+                {
+                    _isAdmitted = false;
+                    CarryOut(_proposer.Admit(Admission.AttemptDuration));
                 }
             }
 #pragma warning disable CA1031 // A defect in this library. Callers must get the exception, and not wait forever.
@@ -260,27 +265,9 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             case Mail.Learned:
                 return []; // The proposer already has the configuration.
             default:
-                return IsDue() ? _proposer.TimerFired(_armed.Timer) : [];
+                return _timer.FindDue() is { } timer ? _proposer.TimerFired(timer) : [];
         }
     }
-
-    /// <summary>
-    /// False for a timer that was set again while it fired. The new timer is not due yet, and fires later.
-    /// </summary>
-    private bool IsDue()
-    {
-        var left = _armed.Delay - _time.GetElapsedTime(_armedAt);
-        if (left > TimeSpan.Zero)
-        {
-            Start(left);
-        }
-
-        return left <= TimeSpan.Zero;
-    }
-
-    // Rounded up to the resolution of timers. A delay that is rounded down to zero would fire at once, again and again.
-    private void Start(TimeSpan delay) =>
-        _timer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(delay.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
 
     private void CarryOut(IReadOnlyList<Effect> effects)
     {
@@ -291,7 +278,6 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             Remember(_proposer.LastChosen is { } seen ? RecordOverhead + seen.Payload.Length : 0);
         }
 
-        var isAdmitted = false;
         for (var i = 0; i < effects.Count; i++)
         {
             switch (effects[i])
@@ -301,14 +287,14 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                     Send(send);
                     break;
                 case Effect.SetTimer set:
-                    (_armed, _armedAt) = (set, _time.GetTimestamp());
-                    Start(set.Delay);
+                    _timer.Set(set);
                     break;
                 case Effect.RequestAdmission requestAdmission:
-                    isAdmitted = Admission.Enter(_place, requestAdmission.Again);
+                    _isAdmitted = Admission.Enter(_place, requestAdmission.Again);
                     break;
                 case Effect.ReleaseAdmission:
-                    isAdmitted = false;
+                    _isAdmitted = false;
+                    _timer.Stop(); // The attempt has ended. Its timeout would only wake a thread.
                     Admission.Leave(_place);
                     break;
                 case Effect.Answer answer:
@@ -328,11 +314,6 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                     _ = LearnAsync(outdated.Epoch);
                     break;
             }
-        }
-
-        if (isAdmitted)
-        {
-            CarryOut(_proposer.Admit(Admission.AttemptDuration));
         }
     }
 
@@ -388,7 +369,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             left = [.. _reading, .. _mail];
         }
 
-        _timer.Dispose();
+        _timer.Close();
         Remember(bytes: 0);
         Admission.Leave(_place);
         foreach (var call in _calls.Values.Concat(left.OfType<Mail.Submitted>().Select(mail => mail.Call)))

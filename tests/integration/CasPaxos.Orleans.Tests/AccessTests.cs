@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Configuration;
@@ -136,12 +137,39 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         await ExpectAsync(writes, () => client.PutAsync(register, Value));
         await ExpectAsync(writes, () => client.DeleteAsync(register));
 
-        CallerToken.Show(name is null ? null : GuardedCluster.TokenOf(name)); // As for a second try.
-        var other = service.Cluster.Client.GetGrain<IRegisterServiceGrain>(1);
-        await ExpectAsync(writes, () => other.ExecuteAsync(key, Put(), CancellationToken.None));
-        await ExpectAsync(reads, () => other.LocateAsync(key, CancellationToken.None));
-
         Assert.False(service.AcceptorsSawToken);
+    }
+
+    [SkippableFact]
+    public async Task Each_request_of_a_batch_is_checked_by_itself()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        CallerToken.Show(GuardedCluster.TokenOf("reader"));
+        var (silo, batch) = (service.Cluster.Client.GetGrain<IRegisterServiceGrain>(1), Guid.NewGuid());
+        var (forbidden, invalid) = (typeof(UnauthorizedAccessException), typeof(ArgumentException));
+        (RequestMessage Request, Type? Failure)[] cases =
+        [
+            (new(RequestVerb.Locate, "shop/a"), null),
+            (new(RequestVerb.Locate, "other/a"), forbidden),
+            (new(RequestVerb.Execute, "shop/a", Put()), forbidden),
+            (new(RequestVerb.Execute, "shop/a"), invalid),
+            (new(default, "shop/a"), invalid),
+            (new(RequestVerb.Locate, ""), invalid),
+            (new(RequestVerb.ReadPossiblyStale, "shop/b"), null),
+        ];
+
+        var answers = (await silo.ExecuteAsync(batch, [.. cases.Select(one => one.Request)])).Answers.ToList();
+        while (answers.Count < cases.Length)
+        {
+            answers.AddRange((await silo.CollectAsync(batch)).Answers);
+        }
+
+        Assert.All(answers, answer => Assert.Equal(cases[answer.Index].Failure, answer.Failure?.GetType()));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => silo.CollectAsync(Guid.NewGuid()));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => silo.ExecuteAsync(Guid.NewGuid(), new RequestMessage[RequestMessage.BatchMax + 1]));
+        var large = new RequestMessage(RequestVerb.Execute, "a", new() { Name = new('x', RequestMessage.BatchBytes) });
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => silo.ExecuteAsync(Guid.NewGuid(), [large, large]));
     }
 
     [SkippableFact]
@@ -241,7 +269,7 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         }
     }
 
-    private static Wire.OperationMessage Put() => Wire.OperationMessage.From(
+    private static OperationMessage Put() => OperationMessage.From(
         new Operation(new OperationId(Guid.NewGuid()), new Change.Put(Value)),
         TimeSpan.FromMinutes(1));
 

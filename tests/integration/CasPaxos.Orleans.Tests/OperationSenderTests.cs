@@ -41,16 +41,13 @@ public sealed class OperationSenderTests
     [Fact]
     public async Task A_way_that_was_silent_to_that_question_is_not_tried()
     {
-        var routes = new ScriptedRoutes(attempt => attempt == 0 ? Silence() : Answer(Applied))
-        {
-            Position = Known,
-            SilentLocates = 1,
-        };
+        var routes = new ScriptedRoutes(_ => Answer(Applied)) { Position = Known, SilentLocates = 1 };
 
         var outcome = await routes.DeliverAsync(new Change.Increment(1), position: null);
 
         Assert.IsType<Outcome.Applied>(outcome);
         Assert.Null(Assert.Single(routes.Sent).RetryPosition);
+        Assert.Equal((2, 1), (routes.Located, routes.Stays));
     }
 
     // Otherwise, if the service is slower than the timeout, the client would ask forever and ignore every answer.

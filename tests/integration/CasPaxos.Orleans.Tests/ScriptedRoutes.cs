@@ -1,11 +1,12 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>Silos whose answers depend on the number of the try.</summary>
 internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
-    : RegisterRoutes(null!, null!, new RegisterKey("scripted"))
+    : RegisterRoutes(null!, hash: 0)
 {
     /// <summary>The shortest time after which a request is sent again.</summary>
     public static readonly TimeSpan ResendAfter = TimeSpan.FromSeconds(0.2);
@@ -18,6 +19,9 @@ internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
     public List<OperationMessage> Sent { get; } = [];
 
     public int Located { get; private set; }
+
+    /// <summary>How often the sender has asked to use the same silo again.</summary>
+    public int Stays { get; private set; }
 
     public Position? Position { get; init; }
 
@@ -36,20 +40,25 @@ internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
     {
         var operation = new Operation(new OperationId(Guid.NewGuid()), change, retrySince);
         var sender = new OperationSender(
-            this, operation, timeout ?? TimeSpan.FromSeconds(60), new ResponseTimes(ResendAfter, _time), _time);
+            this, new("scripted"), operation, timeout ?? TimeSpan.FromSeconds(60), new(ResendAfter, _time), _time);
         return sender.RunAsync(position, cancellationToken);
     }
 
-    public override Task<OutcomeMessage> ExecuteAsync(
-        int attempt, OperationMessage operation, CancellationToken cancellationToken)
+    public override Task<OutcomeMessage> SendAsync(RequestMessage request, CancellationToken cancellationToken)
     {
+        if (request.Operation is not { } operation)
+        {
+            return LocateAsync(Located++);
+        }
+
         Sent.Add(operation);
-        return answer(attempt);
+        return answer(Sent.Count - 1);
     }
 
-    public override Task<OutcomeMessage> LocateAsync(int attempt, CancellationToken cancellationToken)
+    public override void Stay() => Stays++;
+
+    private Task<OutcomeMessage> LocateAsync(int attempt)
     {
-        Located++;
         var known = new Outcome.Applied(ETag.Absent, Snapshot.Absent);
         return LocateDelay > TimeSpan.Zero ? LateAsync(known, LocateDelay, Position)
             : Throws ? throw new InvalidOperationException("not connected")

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Wire;
-using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -84,7 +83,8 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
         {
             RequestContext.Set("beside", "from a client");
 
-            await watched.Registers.PutAsync(new RegisterKey("with-a-context"), new byte[] { 1 });
+            await watched.Cluster.Client.GetGrain<IRegisterServiceGrain>(0)
+                .ExecuteAsync(Guid.NewGuid(), [new RequestMessage(RequestVerb.Locate, "with-a-context")]);
 
             Assert.NotEmpty(arrived);
             Assert.All(arrived, Assert.Null);

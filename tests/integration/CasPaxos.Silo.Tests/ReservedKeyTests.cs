@@ -42,27 +42,27 @@ public sealed class ReservedKeyTests(SiloFixture silo)
 
     [SkippableTheory]
     [MemberData(nameof(Reserved))]
-    public async Task A_client_s_call_to_a_reserved_register_is_refused_whatever_grain_it_calls(string key)
+    public async Task A_client_s_call_to_a_reserved_register_is_refused_whatever_method_it_calls(string key)
     {
         SiloFixture.Need();
         await using var client = await OrleansClient.ConnectAsync(silo.Silos.Gateways[0]);
         var before = await ReadDirectlyAsync(key);
-        var register = client.Grains.GetGrain<IRegisterGrain>(key);
         var service = client.Grains.GetGrain<IRegisterServiceGrain>(0);
         var put = OperationMessage.From(
             new Operation(new OperationId(Guid.NewGuid()), new Change.Put(new byte[] { 1 })),
             TimeSpan.FromSeconds(5));
+
+        async Task SendAsync(RequestMessage request) =>
+            throw Assert.Single((await service.ExecuteAsync(Guid.NewGuid(), [request])).Answers).Failure!;
 
         foreach (var call in (Func<Task>[])
         [
             () => client.Registers.PutAsync(new RegisterKey(key), new byte[] { 1 }),
             () => client.Registers.GetAsync(new RegisterKey(key)),
             () => client.Registers.ListAsync(key),
-            () => register.ExecuteAsync(put, default),
-            () => register.LocateAsync(default),
-            () => register.ReadPossiblyStaleAsync(default),
-            () => service.ExecuteAsync(key, put, default),
-            () => service.LocateAsync(key, default),
+            () => SendAsync(new(RequestVerb.Execute, key, put)),
+            () => SendAsync(new(RequestVerb.Locate, key)),
+            () => SendAsync(new(RequestVerb.ReadPossiblyStale, key)),
             () => service.ListAsync(ListQueryMessage.From(new ListQuery(key)), default),
         ])
         {

@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using CasPaxos.Orleans.Slots;
+using CasPaxos.Registers.Acceptors;
+
+namespace CasPaxos.Orleans.Acceptors;
+
+/// <summary>
+/// The stores of the acceptor grains that are active on this silo. The proposers of this silo ask them without a
+/// message. Only the grain of an address opens and closes its entry.
+/// </summary>
+internal sealed class LocalAcceptors(SiloSlots stores)
+{
+    private readonly ConcurrentDictionary<AcceptorAddress, ServedStore> _served = new();
+
+    /// <summary>Returns the store with an incarnation; null if no grain on this silo serves it.</summary>
+    public ServedStore? Find(AcceptorAddress address, Guid incarnation) =>
+        _served.TryGetValue(address, out var served)
+        && ReferenceEquals(served.Store, stores.Find(address.Slot, incarnation))
+            ? served
+            : null;
+
+    /// <summary>Returns the store with an incarnation; null if it is no member, as far as this silo knows.</summary>
+    public ServedStore? Open(AcceptorAddress address, Guid incarnation)
+    {
+        // A store that has moved is opened again at its new address.
+        var served = _served.GetValueOrDefault(address);
+        if (stores.Find(address.Slot, incarnation) is { } store && !ReferenceEquals(store, served?.Store))
+        {
+            served?.Queue.Close();
+            _served[address] = served = new ServedStore(
+                store, new AcceptorQueue(address.Slot, store.Acceptor, stores.ClientOptions, TimeProvider.System));
+        }
+
+        return served?.Store.Incarnation == incarnation ? served : null;
+    }
+
+    public void Close(AcceptorAddress address)
+    {
+        if (_served.TryRemove(address, out var served))
+        {
+            served.Queue.Close();
+        }
+    }
+}
