@@ -61,7 +61,7 @@ internal sealed class Measurement(IReadOnlyDictionary<string, string[]>? process
         var (isMeasured, hasEnded) = (false, false);
         var work = Enumerable.Range(0, workers).Select(worker => Task.Run(async () =>
         {
-            var random = new Random(worker);
+            var random = new Random();
             while (!Volatile.Read(ref hasEnded))
             {
                 var began = Stopwatch.GetTimestamp();
@@ -72,19 +72,65 @@ internal sealed class Measurement(IReadOnlyDictionary<string, string[]>? process
             }
         })).ToArray();
         await Task.Delay(duration / 5);
+        await CountAsync(async () =>
+        {
+            Volatile.Write(ref isMeasured, true);
+            await Task.Delay(duration);
+            Volatile.Write(ref isMeasured, false);
+        });
+        Volatile.Write(ref hasEnded, true);
+        await Task.WhenAll(work);
+    }
+
+    /// <summary>
+    /// Starts operations at a fixed rate, whether earlier ones have ended or not (an open loop). A latency counts from
+    /// the time at which the operation was due, so a stall shows in all operations that it delays.
+    /// </summary>
+    /// <param name="rate">Operations a second.</param>
+    /// <param name="duration">For how long operations start. The measured time lasts until all have ended.</param>
+    /// <param name="operation">The operation.</param>
+    public Task RunAtRateAsync(int rate, TimeSpan duration, Func<Task> operation)
+    {
+        async Task RunOneAsync(long due)
+        {
+            if (await SucceedsAsync(operation))
+            {
+                _latencies.RecordValue((long)Stopwatch.GetElapsedTime(due).TotalMicroseconds);
+            }
+        }
+
+        Task StartAll()
+        {
+            var (start, all) = (Stopwatch.GetTimestamp(), new Task[(int)(rate * duration.TotalSeconds)]);
+            for (var i = 0; i < all.Length; i++)
+            {
+                var due = start + (i * Stopwatch.Frequency / rate);
+                while (Stopwatch.GetTimestamp() < due)
+                {
+                    Thread.Sleep(1); // Timers are too coarse.
+                }
+
+                all[i] = RunOneAsync(due);
+            }
+
+            return Task.WhenAll(all);
+        }
+
+        return CountAsync(() => Task.Factory.StartNew(
+            StartAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap());
+    }
+
+    /// <summary>Adds the time, the operations and the CPU time of a period.</summary>
+    private async Task CountAsync(Func<Task> period)
+    {
         var (cpu, operations, start) = (ReadCpu(), _latencies.TotalCount, Stopwatch.GetTimestamp());
-        Volatile.Write(ref isMeasured, true);
-        await Task.Delay(duration);
-        Volatile.Write(ref isMeasured, false);
+        await period();
         Seconds += Stopwatch.GetElapsedTime(start).TotalSeconds;
         Operations += _latencies.TotalCount - operations;
         foreach (var (group, time) in ReadCpu())
         {
             _cpu[group] = _cpu.GetValueOrDefault(group) + time - cpu[group];
         }
-
-        Volatile.Write(ref hasEnded, true);
-        await Task.WhenAll(work);
     }
 
     private Dictionary<string, double> ReadCpu() => processes is null ? [] : CpuTimes.Read(processes);

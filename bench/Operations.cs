@@ -6,7 +6,11 @@ internal static class Operations
     /// <summary>The number of registers that a load uses.</summary>
     public const int Keys = 1000;
 
-    private const int ValueBytes = 128;
+    /// <summary>The size of a value.</summary>
+    public const int ValueBytes = 128;
+
+    /// <summary>Returns the register with a number.</summary>
+    public static RegisterKey Key(int number) => new($"key/{number:D4}");
 
     /// <summary>Returns a new value.</summary>
     public static byte[] Value(Random random)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Npgsql;
@@ -21,8 +20,7 @@ internal static class PostgresBench
     {
         await using var cluster = await PostgresTestCluster.StartAsync();
         var client = new RegisterClient(cluster.Cluster.Configuration, cluster.Cluster.Acceptors);
-        var keys = Enumerable.Range(0, Keys)
-            .Select(i => new RegisterKey(string.Create(CultureInfo.InvariantCulture, $"key/{i:0000}"))).ToArray();
+        var keys = Enumerable.Range(0, Keys).Select(Key).ToArray();
         await using var plain = await PlainTableAsync(cluster.ConnectionStrings[0], concurrencies.Max());
 
         // Creates all rows and warms up all proposers. The first change of a register costs more: see CostBench.

@@ -50,6 +50,19 @@ var costs = new Command(
 };
 costs.SetAction(parsed => CostBench.RunAsync(Json(parsed)));
 
+var statements = new Command(
+    "statements", "Measures the CPU time that a batch of accepts costs a PostgreSQL server. Starts the server.")
+{
+    seconds,
+    json,
+};
+statements.SetAction(async parsed =>
+{
+    var report = new Report("statements", Json(parsed));
+    await StatementBench.RunAsync(TimeSpan.FromSeconds(parsed.GetValue(seconds)), report);
+    report.Print();
+});
+
 var folder = new Option<string>("--folder")
 {
     Description = "The folder for the store. It must be on the disk that you want to measure.",
@@ -86,6 +99,7 @@ return await new RootCommand("Benchmarks of CasPaxos.Orleans. Most compare it wi
     postgres,
     burst,
     costs,
+    statements,
     sqlite,
     size,
 }.Parse(args).InvokeAsync();

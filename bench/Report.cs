@@ -10,12 +10,12 @@ internal sealed class Report(string bench, JsonLines json)
 
     /// <summary>Adds a row for a system, and one for each of its peers.</summary>
     /// <param name="op">The operation.</param>
-    /// <param name="concurrency">The number of concurrent operations.</param>
+    /// <param name="concurrency">The number of concurrent operations; null for an open loop.</param>
     /// <param name="name">The system that is compared with the others.</param>
     /// <param name="ours">Its measurement.</param>
     /// <param name="peers">The other systems and their measurements.</param>
     public void Add(
-        string op, int concurrency, string name, Measurement ours, params (string Name, Measurement Load)[] peers)
+        string op, int? concurrency, string name, Measurement ours, params (string Name, Measurement Load)[] peers)
     {
         AddRow(op, concurrency, name, ours, ratio: null);
         foreach (var (peer, theirs) in peers)
@@ -51,7 +51,7 @@ internal sealed class Report(string bench, JsonLines json)
         AnsiConsole.Write(_table);
     }
 
-    private void AddRow(string op, int concurrency, string system, Measurement load, double? ratio)
+    private void AddRow(string op, int? concurrency, string system, Measurement load, double? ratio)
     {
         var cpu = string.Join(", ", load.Cpu.Select(group => $"{group.Key} {group.Value:N0}"));
         _table.AddRow(
@@ -65,6 +65,7 @@ internal sealed class Report(string bench, JsonLines json)
             $"{load.Errors}",
             $"{load.Unknown}",
             cpu);
-        Console.Error.WriteLine($"{op}, {concurrency} clients, {system}: {load.OpsPerSecond:N0}/s {load.Failure}");
+        var clients = concurrency is null ? "" : $" {concurrency} clients,";
+        Console.Error.WriteLine($"{op},{clients} {system}: {load.OpsPerSecond:N0}/s {load.Failure}");
     }
 }

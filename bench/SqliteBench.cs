@@ -37,9 +37,9 @@ internal sealed class SqliteBench(SqliteAcceptor acceptor, PlainSqlite plain, Ti
 
     private static async Task<List<Cost>> MeasureAllAsync(string folder, TimeSpan duration)
     {
-        await using var store = await EmbeddedStore.CreateAsync(folder);
+        await using var store = await EmbeddedStores.CreateAsync(folder);
         using var plain = new PlainSqlite(Path.Combine(store.Folder, "plain.db"));
-        var bench = new SqliteBench(store.Acceptor, plain, duration);
+        var bench = new SqliteBench(store.Acceptors[0], plain, duration);
         await bench.MeasureAllAsync();
         return bench._costs;
     }

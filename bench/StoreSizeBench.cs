@@ -10,7 +10,7 @@ namespace CasPaxos.Bench;
 /// Measures an embedded store as it grows: the size of its files, the time until it answers after a restart, its rate
 /// and the memory of the process.
 /// </summary>
-internal sealed class StoreSizeBench(EmbeddedStore store, TimeSpan duration)
+internal sealed class StoreSizeBench(EmbeddedStores store, TimeSpan duration)
 {
     private const int Few = 1_000;
     private const int RowsPerBatch = 50;
@@ -28,7 +28,7 @@ internal sealed class StoreSizeBench(EmbeddedStore store, TimeSpan duration)
     /// <param name="duration">The time for each rate.</param>
     public static async Task RunAsync(string folder, int registers, TimeSpan duration)
     {
-        await using var store = await EmbeddedStore.CreateAsync(folder);
+        await using var store = await EmbeddedStores.CreateAsync(folder);
         var bench = new StoreSizeBench(store, duration);
         await bench.FillAsync(Few, bytes: 128);
         await bench.MeasureAsync($"{Few:N0} registers of 128 bytes", Few, bytes: 128);
@@ -41,7 +41,7 @@ internal sealed class StoreSizeBench(EmbeddedStore store, TimeSpan duration)
         await bench.FillAsync(registers, bytes: 128);
         await bench.MeasureAsync($"{registers:N0} registers of 128 bytes", registers, bytes: 128);
 
-        await using var large = await EmbeddedStore.CreateAsync(folder);
+        await using var large = await EmbeddedStores.CreateAsync(folder);
         var ofLarge = new StoreSizeBench(large, duration);
         await ofLarge.FillAsync(Few, bytes: 1 << 20);
         await ofLarge.MeasureAsync($"{Few:N0} registers of 1 MiB", Few, bytes: 1 << 20);

@@ -1,68 +1,32 @@
-using CasPaxos.Testing;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 
 namespace CasPaxos.Bench;
 
-/// <summary>
-/// Three etcd nodes with their default settings, and a client that sends all requests to the leader, which is the
-/// fastest way. Needs the program <c>etcd</c>.
-/// </summary>
-internal sealed class EtcdSubject : ISubject
+/// <summary>A client of one etcd node. Requests to the leader are the fastest.</summary>
+/// <param name="cluster">The nodes. The caller must dispose them.</param>
+/// <param name="node">The node that gets all requests.</param>
+internal sealed class EtcdSubject(EtcdCluster cluster, int node) : ISubject
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-etcd-");
+    private readonly KV.KVClient _client = new(cluster.Channels[node]);
     private readonly ByteString[] _keys =
         [.. Enumerable.Range(0, Operations.Keys).Select(key => ByteString.CopyFromUtf8($"key/{key:0000}"))];
 
-    private readonly LoggedProcess[] _nodes;
-    private GrpcChannel? _channel;
-    private KV.KVClient? _client;
-
-    private EtcdSubject(string[] urls, string[] peerUrls)
-    {
-        var cluster = string.Join(',', peerUrls.Select((url, node) => $"{node}={url}"));
-        _nodes =
-        [
-            .. urls.Select((url, node) => new LoggedProcess(
-                Path.Combine(_folder.FullName, $"{node}.log"),
-                [
-                    "etcd", "--name", $"{node}", "--data-dir", Path.Combine(_folder.FullName, $"{node}"),
-                    "--listen-client-urls", url, "--advertise-client-urls", url,
-                    "--listen-peer-urls", peerUrls[node], "--initial-advertise-peer-urls", peerUrls[node],
-                    "--initial-cluster", cluster,
-                ])),
-        ];
-        Array.ForEach(_nodes, node => node.Start());
-    }
-
-    /// <summary>True if the program is installed.</summary>
-    public static bool IsInstalled => Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator)
-        .Any(folder => File.Exists(Path.Combine(folder, "etcd")));
-
-    public string Name { get; private set; } = "etcd";
+    public string Name => cluster.Name;
 
     public IReadOnlyDictionary<string, string[]> Processes => new Dictionary<string, string[]>
     {
         ["client"] = [$"{Environment.ProcessId}"],
-        ["servers"] = [.. _nodes.Select(node => $"{node.Id}")],
+        ["servers"] = [.. cluster.Nodes.Select(server => $"{server.Id}")],
     };
 
-    public static async Task<EtcdSubject> StartAsync()
-    {
-        string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
-        var subject = new EtcdSubject(urls, [.. urls.Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")]);
-        await subject.ConnectAsync(urls);
-        return subject;
-    }
-
-    public Task WriteAsync(int key, byte[] value) => AskAsync(_client!.PutAsync(Put(_keys[key], value)));
+    public Task WriteAsync(int key, byte[] value) => AskAsync(_client.PutAsync(Put(_keys[key], value)));
 
     public async Task ChangeAsync(int key, byte[] value)
     {
         var read = new RangeRequest { Key = _keys[key] };
-        var current = (await AskAsync(_client!.RangeAsync(read))).Kvs.Single();
+        var current = (await AskAsync(_client.RangeAsync(read))).Kvs.Single();
         while (true)
         {
             var change = await AskAsync(_client.TxnAsync(new TxnRequest
@@ -89,18 +53,9 @@ internal sealed class EtcdSubject : ISubject
         }
     }
 
-    public Task ReadAsync(int key) => AskAsync(_client!.RangeAsync(new RangeRequest { Key = _keys[key] }));
+    public Task ReadAsync(int key) => AskAsync(_client.RangeAsync(new RangeRequest { Key = _keys[key] }));
 
-    public async ValueTask DisposeAsync()
-    {
-        _channel?.Dispose();
-        foreach (var node in _nodes)
-        {
-            await node.DisposeAsync();
-        }
-
-        _folder.Delete(recursive: true);
-    }
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private static PutRequest Put(ByteString key, byte[] value) =>
         new() { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value) };
@@ -115,36 +70,5 @@ internal sealed class EtcdSubject : ISubject
         {
             throw new TimeoutException(failure.Message, failure);
         }
-    }
-
-    /// <summary>Waits until there is a leader, and connects to it.</summary>
-    private async Task ConnectAsync(string[] urls)
-    {
-        for (var attempt = 0; attempt < 300; attempt++)
-        {
-            foreach (var url in urls)
-            {
-                var channel = GrpcChannel.ForAddress(url);
-                try
-                {
-                    var status = await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest());
-                    if (status.Leader == status.Header.MemberId)
-                    {
-                        (_channel, _client, Name) = (channel, new KV.KVClient(channel), $"etcd {status.Version}");
-                        return;
-                    }
-                }
-                catch (RpcException)
-                {
-                    // The node does not serve yet.
-                }
-
-                channel.Dispose();
-            }
-
-            await Task.Delay(100);
-        }
-
-        throw new InvalidOperationException($"etcd has no leader: {_nodes[0].ReadLog()}");
     }
 }

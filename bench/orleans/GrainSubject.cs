@@ -17,6 +17,8 @@ internal sealed class GrainSubject(string name, Process[] processes, IHost clien
             key => client.Services.GetRequiredService<IClusterClient>().GetGrain<IStockGrain>(key)),
     ];
 
+    public IStockGrain this[int key] => _grains[key];
+
     public string Name => name;
 
     public IReadOnlyDictionary<string, string[]> Processes { get; } = new Dictionary<string, string[]>

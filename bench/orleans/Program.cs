@@ -37,6 +37,11 @@ var json = new Option<FileInfo?>("--json")
 };
 var root = new RootCommand("Benchmarks of the service on Orleans. Each command starts the silos and servers it needs.");
 
+var rates = new Option<string>("--rates")
+{
+    Description = "Writes a second in an open loop. Each number gets a run of its own.",
+    DefaultValueFactory = _ => "1000,4000",
+};
 var peers = new Command(
     "peers",
     "Compares the register service on three silos with Orleans' own ADO.NET storage on one PostgreSQL server, and " +
@@ -44,16 +49,39 @@ var peers = new Command(
 {
     store,
     clients,
+    rates,
     seconds,
     json,
 };
-peers.SetAction(async parsed =>
-{
-    var report = new Report($"peers-{parsed.GetValue(store)}", Json(parsed));
-    await PeersBench.RunAsync(IsInPostgres(parsed), Numbers(parsed), Duration(parsed), report);
-    report.Print();
-});
-root.Add(peers);
+AddReport(peers, (parsed, report) => PeersBench.RunAsync(
+    IsInPostgres(parsed), Numbers(parsed, clients), Numbers(parsed, rates), Duration(parsed), report));
+
+AddReport(
+    new Command("contention", "Measures 256 concurrent increments of one register, on three silos.")
+    {
+        store,
+        seconds,
+        json,
+    },
+    (parsed, report) => ContentionBench.RunAsync(IsInPostgres(parsed), Duration(parsed), report));
+
+var dimension = new Argument<Dimension>("dimension") { Description = "What grows." };
+AddReport(
+    new Command("scale", "Measures how the cost of a write grows with slots, values, registers or silos.")
+    {
+        dimension,
+        seconds,
+        json,
+    },
+    (parsed, report) => ScaleBench.RunAsync(parsed.GetValue(dimension), Duration(parsed), report));
+
+AddReport(
+    new Command("regions", "Compares the latencies of registers and of etcd in three simulated regions.")
+    {
+        seconds,
+        json,
+    },
+    (parsed, report) => RegionsBench.RunAsync(Duration(parsed), report));
 
 var storage = new Command(
     "storage",
@@ -65,7 +93,7 @@ var storage = new Command(
     seconds,
     json,
 };
-storage.SetAction(parsed => StorageBench.RunAsync(Numbers(parsed), Duration(parsed), Json(parsed)));
+storage.SetAction(parsed => StorageBench.RunAsync(Numbers(parsed, clients), Duration(parsed), Json(parsed)));
 root.Add(storage);
 
 var registers = new Option<int>("--registers")
@@ -89,13 +117,7 @@ var distance = new Command(
     seconds,
     json,
 };
-distance.SetAction(async parsed =>
-{
-    var report = new Report("distance", Json(parsed));
-    await DistanceBench.RunAsync(Duration(parsed), report);
-    report.Print();
-});
-root.Add(distance);
+AddReport(distance, (parsed, report) => DistanceBench.RunAsync(Duration(parsed), report));
 
 var reminders = new Command(
     "reminders",
@@ -123,13 +145,25 @@ slices.Hidden = true;
 slices.SetAction(parsed => SliceBench.RunAsync(IsInPostgres(parsed)));
 root.Add(slices);
 
+void AddReport(Command command, Func<ParseResult, Report, Task> run)
+{
+    command.SetAction(async parsed =>
+    {
+        var name = command.Options.Contains(store) ? $"{command.Name}-{parsed.GetValue(store)}" : command.Name;
+        var report = new Report(name, Json(parsed));
+        await run(parsed, report);
+        report.Print();
+    });
+    root.Add(command);
+}
+
 bool IsInPostgres(ParseResult parsed) => parsed.GetValue(store) == Postgres;
 
 TimeSpan Duration(ParseResult parsed) => TimeSpan.FromSeconds(parsed.GetValue(seconds));
 
 JsonLines Json(ParseResult parsed) => new(parsed.GetValue(json));
 
-int[] Numbers(ParseResult parsed) =>
-    [.. parsed.GetValue(clients)!.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+static int[] Numbers(ParseResult parsed, Option<string> option) =>
+    [.. parsed.GetValue(option)!.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
 
 return await root.Parse(args).InvokeAsync();

@@ -18,6 +18,10 @@ public interface IStockGrain : IGrainWithIntegerKey
     /// </summary>
     [Alias("Change")]
     Task ChangeAsync(byte[] value);
+
+    /// <summary>Does nothing.</summary>
+    [Alias("Ignore")]
+    Task IgnoreAsync(byte[] value);
 }
 
 /// <summary>The state of the grain.</summary>
@@ -37,6 +41,8 @@ internal sealed class StockGrain([PersistentState("state", GrainSilo.Storage)] I
         state.State.Value = value;
         return state.WriteStateAsync();
     }
+
+    public Task IgnoreAsync(byte[] value) => Task.CompletedTask;
 
     public Task ReloadAsync() => state.ReadStateAsync();
 

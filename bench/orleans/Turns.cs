@@ -7,34 +7,67 @@ namespace CasPaxos.Bench;
 internal static class Turns
 {
     private const int Workers = 64;
+    private const int WarmUpRounds = 5;
 
     private static readonly TimeSpan Turn = TimeSpan.FromSeconds(0.5);
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Writes all values of each system. Then runs the loads until the runtime has compiled the code of all processes,
-    /// which takes half a minute on two cores. The first figures would otherwise be several times too low.
+    /// Writes all values of each system. Then runs the loads until the runtime has compiled the code of all processes.
+    /// The first figures would otherwise be several times too low.
     /// </summary>
-    public static Task WarmUpAsync(ISubject[] subjects, params Func<ISubject, Random, Task>[] loads) =>
-        Task.WhenAll(subjects.Select(async subject =>
+    public static async Task WarmUpAsync(ISubject[] subjects, params Func<ISubject, Random, Task>[] loads)
+    {
+        await Task.WhenAll(subjects.Select(subject => Parallel.ForEachAsync(
+            Enumerable.Range(0, Operations.Keys),
+            new ParallelOptions { MaxDegreeOfParallelism = Workers },
+            async (key, _) => await subject.WriteAsync(key, Operations.Value(Random.Shared)))));
+
+        // The runtime compiles a method up to three times, in the background. Under load, it gets little time for it.
+        for (var round = 0; round < WarmUpRounds; round++)
         {
-            await Parallel.ForEachAsync(
-                Enumerable.Range(0, Operations.Keys),
-                new ParallelOptions { MaxDegreeOfParallelism = Workers },
-                async (key, _) => await subject.WriteAsync(key, Operations.Value(Random.Shared)));
-            foreach (var run in loads)
+            await Task.WhenAll(subjects.Select(subject => Measurement.OfAsync(
+                Workers, WarmUp, (worker, random) => loads[worker % loads.Length](subject, random))));
+            await Task.WhenAll(subjects.Select(WaitUntilIdleAsync));
+        }
+    }
+
+    /// <summary>Waits until a system uses less than a third of a core, but no longer than half a minute.</summary>
+    private static async Task WaitUntilIdleAsync(ISubject subject)
+    {
+        for (var turns = 0; turns < 60; turns++)
+        {
+            var before = CpuTimes.Read(subject.Processes).Values.Sum();
+            await Task.Delay(Turn);
+            if (CpuTimes.Read(subject.Processes).Values.Sum() - before < Turn.TotalMicroseconds / 3)
             {
-                await Measurement.OfAsync(Workers, WarmUp / loads.Length, (_, random) => run(subject, random));
+                return;
             }
-        }));
+        }
+    }
 
     /// <summary>Measures a load.</summary>
     /// <param name="subjects">The systems.</param>
     /// <param name="concurrency">The number of concurrent operations.</param>
     /// <param name="duration">The measured time for each system.</param>
     /// <param name="run">One operation of the load.</param>
-    public static async Task<Dictionary<ISubject, Measurement>> MeasureAsync(
-        ISubject[] subjects, int concurrency, TimeSpan duration, Func<ISubject, Random, Task> run)
+    public static Task<Dictionary<ISubject, Measurement>> MeasureAsync(
+        ISubject[] subjects, int concurrency, TimeSpan duration, Func<ISubject, Random, Task> run) =>
+        MeasureAsync(
+            subjects,
+            duration,
+            (subject, load) => load.RunAsync(concurrency, Turn, (_, random) => run(subject, random)));
+
+    /// <summary>Measures writes that start at a fixed rate, in operations a second.</summary>
+    public static Task<Dictionary<ISubject, Measurement>> MeasureWritesAsync(
+        ISubject[] subjects, int rate, TimeSpan duration) =>
+        MeasureAsync(
+            subjects,
+            duration,
+            (subject, load) => load.RunAtRateAsync(rate, Turn, () => WriteAsync(subject, Random.Shared)));
+
+    private static async Task<Dictionary<ISubject, Measurement>> MeasureAsync(
+        ISubject[] subjects, TimeSpan duration, Func<ISubject, Measurement, Task> turn)
     {
         var measured = subjects.ToDictionary(subject => subject, subject => new Measurement(subject.Processes));
         for (var turns = 0; turns * Turn < duration; turns++)
@@ -42,7 +75,7 @@ internal static class Turns
             // Each round has the reverse order of the last one, so that no system always follows the same other one.
             foreach (var subject in turns % 2 == 0 ? subjects : subjects.Reverse())
             {
-                await measured[subject].RunAsync(concurrency, Turn, (_, random) => run(subject, random));
+                await turn(subject, measured[subject]);
             }
         }
 

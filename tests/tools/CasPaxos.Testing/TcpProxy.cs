@@ -147,6 +147,7 @@ public sealed class TcpProxy : IAsyncDisposable
     private async Task PumpAsync(NetworkStream from, NetworkStream to, bool toServer, Link link)
     {
         var buffer = new byte[65_536];
+        var forwarded = Task.CompletedTask;
         try
         {
             int count;
@@ -171,18 +172,28 @@ public sealed class TcpProxy : IAsyncDisposable
                     continue;
                 }
 
-                if (Delay > TimeSpan.Zero)
+                // Delayed data does not hold up the data behind it, as on a long cable.
+                forwarded = ForwardAsync(forwarded, to, buffer[..count]);
+                if (Delay == TimeSpan.Zero || forwarded.IsFaulted)
                 {
-                    await Task.Delay(Delay);
+                    await forwarded;
                 }
-
-                await to.WriteAsync(buffer.AsMemory(0, count));
             }
+
+            await forwarded;
         }
         catch (Exception failure) when (failure is IOException or ObjectDisposedException)
         {
             // One side has closed its connection. The proxy then closes the other one.
         }
+    }
+
+    private async Task ForwardAsync(Task earlier, NetworkStream to, byte[] data)
+    {
+        var due = Task.Delay(Delay);
+        await earlier;
+        await due;
+        await to.WriteAsync(data);
     }
 
     private sealed class Link(TcpClient client, TcpClient server)
