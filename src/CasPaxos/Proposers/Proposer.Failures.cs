@@ -1,8 +1,26 @@
+using CasPaxos.Records;
+
 namespace CasPaxos.Proposers;
 
 // Attempts that found no quorum: which operations are in doubt, and how long the next attempt waits.
 public sealed partial class Proposer
 {
+    /// <summary>Limits the size of a contested record to 128 KiB of ids.</summary>
+    private const int ContestedIdsMax = 8_192;
+
+    /// <summary>
+    /// Returns how many ids the next record keeps (rule 12). A competitor with operations in doubt may lose many rounds
+    /// in a row. So for a while after a conflict, the setting counts rounds, however many operations they combine.
+    /// </summary>
+    private int IdsToKeep(RegisterRecord record)
+    {
+        var least = _settings.RecentIdsMin;
+        var perRound = record.Recent.Ids.Length / Math.Max(1, record.Recent.Rounds.Length);
+        return Statistics.AcceptRounds < _contestedUntil
+            ? Math.Max(least, (int)Math.Min(ContestedIdsMax, (long)least * perRound))
+            : least;
+    }
+
     /// <summary>The attempt found no quorum. Its operations return to the head of the queue.</summary>
     private void FailAttempt(Phase phase)
     {
@@ -18,6 +36,7 @@ public sealed partial class Proposer
         Statistics.Conflicts += phase.Conflict ? 1 : 0;
         if (phase.Conflict)
         {
+            _contestedUntil = Statistics.AcceptRounds + _settings.RecentIdsMin;
             JumpCounter(_settings.BackoffBase);
         }
 

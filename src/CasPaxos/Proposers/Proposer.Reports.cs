@@ -65,7 +65,7 @@ public sealed partial class Proposer
                 operations.ForEach(pending => pending.ResolveDoubt(report.AcceptedBallot, record));
             }
 
-            return Proposal.Build(record, operations, _catalog, _settings.RecentIdsMin, ballot);
+            return Proposal.Build(record, operations, _catalog, IdsToKeep(record), ballot);
         }
         catch (RecordFormatException exception)
         {

@@ -28,6 +28,7 @@ public sealed partial class Proposer
     private long _timer;
     private bool _backingOff;
     private AdmissionState _admissionState;
+    private long _contestedUntil; // The number of accept rounds at which the last conflict no longer counts.
     private long _fencedBy; // The last epoch that was reported to the host.
 
     /// <summary>Makes a proposer for one register.</summary>

@@ -37,7 +37,8 @@ public sealed record ProposerSettings
 
     /// <summary>
     /// How many ids of the latest operations a record keeps at least, 16 bytes each. With more ids, more changes can
-    /// overtake an operation before its outcome is unknown. Default 64; <see cref="RecentOperations.IdsMin"/> or more.
+    /// overtake an operation before its outcome is unknown. While proposers compete, a record keeps about as many
+    /// rounds, up to 8,192 ids. Default 64; <see cref="RecentOperations.IdsMin"/> or more.
     /// </summary>
     public int RecentIdsMin { get; init; } = 64;
 

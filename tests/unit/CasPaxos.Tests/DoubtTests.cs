@@ -83,6 +83,31 @@ public sealed class DoubtTests
         Assert.IsType<Outcome.Unknown>(x.Answer(ticket));
     }
 
+    [Theory]
+    [InlineData(6, typeof(Outcome.Applied))]
+    [InlineData(20, typeof(Outcome.Unknown))] // The conflict is long ago, and the record is small again.
+    public void After_a_conflict_the_winner_keeps_the_ids_of_more_rounds(int bursts, Type outcome)
+    {
+        var cluster = new Cluster();
+        var (winner, loser) = (cluster.Proposer(), cluster.Proposer(counter: 100));
+        winner.DoMany(1, "o");
+        var ticket = loser.Submit(Append("x"));
+        loser.Exchange(0, 1, 2);
+        loser.Ask(0, 1, 2); // The accept is chosen, but its replies are lost.
+        loser.HoldReplies();
+
+        for (var burst = 0; burst < bursts; burst++)
+        {
+            Enumerable.Range(0, 20).ToList().ForEach(_ => winner.Submit(Append("o")));
+            winner.Run();
+        }
+
+        loser.Run();
+
+        Assert.IsType(outcome, loser.Answer(ticket));
+        Assert.Equal(1, cluster.Read().Count(letter => letter == 'x'));
+    }
+
     /// <summary>
     /// An append of x. One acceptor accepts it. The next attempt prepares, but its accept surely reaches no acceptor.
     /// </summary>
