@@ -17,6 +17,9 @@ internal static class ScaleBench
 {
     private const int Workers = 64;
 
+    /// <summary>Large values get fewer workers. Otherwise they would wait for the disk until they time out.</summary>
+    private const int BytesInFlight = 4 * 1024 * 1024;
+
     public static async Task RunAsync(Dimension dimension, TimeSpan duration, Report report)
     {
         await using var usual = await StartAsync(dimension, size: 3);
@@ -48,9 +51,10 @@ internal static class ScaleBench
                 await Turns.WarmUpAsync([other], WriteAsync);
             }
 
-            var measured = await Turns.MeasureAsync([other, usual], Workers, duration, WriteAsync);
+            var workers = Math.Min(Workers, BytesInFlight / value.Length);
+            var measured = await Turns.MeasureAsync([other, usual], workers, duration, WriteAsync);
             report.Add(
-                $"write, {dimension}: {size:N0}", Workers, other.Name, measured[other], ("usual", measured[usual]));
+                $"write, {dimension}: {size:N0}", workers, other.Name, measured[other], ("usual", measured[usual]));
         }
     }
 
