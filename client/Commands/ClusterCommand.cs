@@ -47,6 +47,12 @@ internal static class ClusterCommand
         Description = "Begins the change although some of the slots that stay do not answer. A quorum must answer.",
     };
 
+    private static readonly Option<bool> AcceptLoss = new("--accept-loss")
+    {
+        Description = "If damage hides the value of a register, keeps its newest intact copy and prints its key. The " +
+            "latest changes of such a register may be lost.",
+    };
+
     public static Command Create()
     {
         var command = new Command(
@@ -80,7 +86,7 @@ internal static class ClusterCommand
                 "Records the new address of a slot whose store has moved with all its data.",
                 ReaddressAsync,
                 Slot, To),
-            Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate),
+            Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate, AcceptLoss),
             Of("abort", "Takes the change under way back. The members stay as they were before it.", AbortAsync),
         };
         return command;
@@ -142,7 +148,17 @@ internal static class ClusterCommand
     private static async Task<int> ResumeAsync(CommandContext context)
     {
         await using var service = await ConnectAsync(context);
-        return await FinishAsync(context, service.ChangesOf(OptionsOf(context)));
+        var printing = new Lock();
+        void Report(RegisterKey key)
+        {
+            lock (printing)
+            {
+                context.Printer.Line($"Register '{key}' may lose its latest changes. Check its value.");
+            }
+        }
+
+        var options = OptionsOf(context) with { AcceptLoss = context.Get(AcceptLoss) ? Report : null };
+        return await FinishAsync(context, service.ChangesOf(options));
     }
 
     private static Task<int> AbortAsync(CommandContext context) => WriteAsync(

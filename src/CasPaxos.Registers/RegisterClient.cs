@@ -183,9 +183,12 @@ public sealed partial class RegisterClient : IRegisterClient
 
     /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
     internal async Task<RewriteResult> RewriteAsync(
-        RegisterKey key, Configuration joint, CancellationToken cancellationToken)
+        RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
     {
-        var rewriter = new Rewriter(key, new ProposerId(Guid.NewGuid()), Microseconds(), joint, _options.Proposer);
+        var rewriter = new Rewriter(key, new ProposerId(Guid.NewGuid()), Microseconds(), joint, _options.Proposer)
+        {
+            AcceptsLoss = acceptsLoss,
+        };
         using var host = new TaskHost(key, rewriter, ShardOf(key), _time);
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellationToken)).Result;
     }

@@ -219,12 +219,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                 continue;
             }
 
-            if (!transaction.TryRead(key, out var row))
-            {
-                replies[i] = Damaged();
-                continue;
-            }
-
+            var row = transaction.Read(key);
             (replies[i], var persist) = Acceptor.Decide(transaction.State with { Row = row }, request);
             if (persist is { } next)
             {
@@ -262,21 +257,12 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         for (var i = 0; i < replies.Length; i++)
         {
             var (key, request) = batch[i];
-            replies[i] = recent.Rows.TryGetValue(key, out var row) || table!.TryRead(key, out row)
-                ? Acceptor.Decide(recent.State with { Row = row }, request).Reply
-                : Damaged();
+            var row = recent.Rows.TryGetValue(key, out var found) ? found : table!.Read(key);
+            replies[i] = Acceptor.Decide(recent.State with { Row = row }, request).Reply;
         }
 
         return replies;
     }
-
-    /// <summary>
-    /// The answer for a damaged row. It is not "refused" either: a refusal names the greatest ballot that the slot can
-    /// have accepted (rule 22), and a damaged row does not show it.
-    /// </summary>
-    private static AcceptorReply.Failed Damaged() => new(
-        MayHaveTakenEffect: false,
-        "the row of this register is damaged: it fails its checksum, and has lost its promise.");
 
     private static Lane LaneOf(IReadOnlyList<AcceptorCall> batch)
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
@@ -14,6 +15,8 @@ namespace CasPaxos.Registers.Membership;
 /// <param name="options">How fast registers are rewritten.</param>
 internal sealed class MembershipChanges(RegisterClient registers, MembershipOptions options)
 {
+    private const int DamagedTriesMax = 10;
+
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Returns the configuration that the cluster uses, and the change under way.</summary>
@@ -261,12 +264,23 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
             .Select(async queue => (queue.Slot, await queue.Acceptor.ScanAsync(request, enough.Token))).ToList();
         var failures = new List<string>();
+        var damaged = new List<(int Slot, ScanPage Page)>();
+        void Add(int slot, ScanPage page) =>
+            step.Add(slot, [.. page.Rows.Select(row => row.Key)], page.Complete, page.Floors);
+
         await foreach (var scan in Task.WhenEach(scans).WithCancellation(CancellationToken.None))
         {
             try
             {
                 var (slot, page) = await scan;
-                step.Add(slot, [.. page.Rows.Select(row => row.Key)], page.Complete, page.Floors);
+                if (page.Rows.All(row => new ValueChecksum(row.Key).IsHeadIntact(row.Value.Span, row.AcceptedBallot)))
+                {
+                    Add(slot, page);
+                }
+                else
+                {
+                    damaged.Add((slot, page));
+                }
             }
             catch (AcceptorUnavailableException failure)
             {
@@ -280,7 +294,14 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             }
         }
 
+        // The damage may be in a key, and then a register is missing in the page. So such pages come last (rule M15).
         cancellationToken.ThrowIfCancellationRequested();
+        damaged.ForEach(one => Add(one.Slot, one.Page));
+        if (step.IsListed)
+        {
+            return;
+        }
+
         throw new AcceptorUnavailableException(
             "Too few of the slots before the change have listed their registers. The change waits, and can be " +
             "resumed. " + string.Join(' ', failures),
@@ -310,25 +331,52 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
 
     private async Task RewriteAsync(RegisterKey key, Configuration joint, CancellationToken cancellationToken)
     {
-        for (var tries = 1; ; tries++)
+        var result = await TryRewriteAsync(key, joint, acceptsLoss: false, cancellationToken);
+
+        // An older value of the configuration register could give an epoch a second configuration (rule M1).
+        var mayLose = key != ConfigurationRecord.Key;
+        if (result == RewriteResult.Damaged && mayLose && options.AcceptLoss is { } report)
         {
-            switch (await registers.RewriteAsync(key, joint, cancellationToken))
+            report(key);
+            result = await TryRewriteAsync(key, joint, acceptsLoss: true, cancellationToken);
+        }
+
+        switch (result)
+        {
+            case RewriteResult.Damaged when mayLose:
+                throw new InvalidOperationException(
+                    $"Register '{key}' is damaged, and its intact copies are no quorum. So its current value is not " +
+                    "known. Bring the missing slots back, and resume the change. If they are lost for good, run " +
+                    "'caspaxos cluster resume --accept-loss'. It keeps the newest intact copy, which may lack the " +
+                    "latest changes of this register.");
+            case RewriteResult.Unreadable:
+                throw new InvalidOperationException(
+                    $"Register '{key}' has contradictory values, or a newer version has written it. So it cannot be " +
+                    "copied. Write the register again with the newest version, and resume the change.");
+            case not RewriteResult.Rewritten:
+                throw new AcceptorUnavailableException(
+                    $"Register '{key}' could not be rewritten in {options.TriesMax} tries, because too few slots " +
+                    "answered. The change waits, and can be resumed.",
+                    mayHaveTakenEffect: false);
+        }
+    }
+
+    /// <summary>A damaged register is tried again too, because a slot with an intact copy may only be slow.</summary>
+    private async Task<RewriteResult> TryRewriteAsync(
+        RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
+    {
+        for (int tries = 1, damaged = 0; ; tries++)
+        {
+            var result = await registers.RewriteAsync(key, joint, acceptsLoss, cancellationToken);
+            damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
+            if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
+                || tries == options.TriesMax
+                || damaged == DamagedTriesMax)
             {
-                case RewriteResult.Rewritten:
-                    return;
-                case RewriteResult.Unreadable:
-                    throw new InvalidOperationException(
-                        $"Register '{key}' is damaged at so many slots that its value is not known. The change " +
-                        "cannot go on. Bring the slots back that are missing, and resume it, or take it back.");
-                case RewriteResult.Incomplete when tries == options.TriesMax:
-                    throw new AcceptorUnavailableException(
-                        $"Register '{key}' could not be rewritten in {tries} tries, because too few slots answered. " +
-                        "The change waits, and can be resumed.",
-                        mayHaveTakenEffect: false);
-                default:
-                    await Task.Delay(RetryAfter, cancellationToken);
-                    break;
+                return result;
             }
+
+            await Task.Delay(RetryAfter, cancellationToken);
         }
     }
 }

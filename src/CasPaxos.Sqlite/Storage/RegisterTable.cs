@@ -43,17 +43,15 @@ internal sealed class RegisterTable(Connection connection)
 
     /// <summary>Reads a row.</summary>
     /// <param name="key">The register.</param>
-    /// <param name="row">The row; null if there is none.</param>
-    /// <returns>False if the row is damaged. Its promise is then lost (rule 21).</returns>
-    public bool TryRead(RegisterKey key, out AcceptorRow? row)
+    /// <returns>Null if there is none; <see cref="AcceptorRow.Lost"/> if it is damaged (rule M15).</returns>
+    public AcceptorRow? Read(RegisterKey key)
     {
         Span<byte> buffer = stackalloc byte[RegisterKey.BytesMax];
         var utf8 = buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
         _read.Bind(1, utf8);
         try
         {
-            row = null;
-            return !_read.Step() || TryReadRow(_read, utf8, out row);
+            return _read.Step() ? ReadRow(_read, utf8) : null;
         }
         finally
         {
@@ -83,7 +81,7 @@ internal sealed class RegisterTable(Connection connection)
     }
 
     /// <summary>Reads a page of rows.</summary>
-    /// <exception cref="StoreException">A row is damaged.</exception>
+    /// <exception cref="StoreException">A key is damaged.</exception>
     public ScanPage Scan(ScanRequest request)
     {
         var prefix = Encoding.UTF8.GetBytes(request.Prefix);
@@ -104,19 +102,23 @@ internal sealed class RegisterTable(Connection connection)
                     break;
                 }
 
+                // The next page begins after the last key. A key in the wrong place would hide the rows before it.
+                if (!RegisterKey.TryFromUtf8(key, out var register) || (rows.Count > 0 && register <= rows[^1].Key))
+                {
+                    throw new StoreException(
+                        $"the key {Convert.ToHexString(key)} or the one before it is damaged. Replace the slot.");
+                }
+
                 if (rows.Count == request.Limit || bytes >= ScanRequest.ValueBytesMax)
                 {
                     return new ScanPage(rows, Complete: false);
                 }
 
-                if (!TryReadRow(_scan, key, out var row) || !RegisterKey.TryFromUtf8(key, out var register))
-                {
-                    throw new StoreException($"the row with the key {Convert.ToHexString(key)} is damaged.");
-                }
+                var row = ReadRow(_scan, key);
 
                 // Count the whole value even if only its head is returned, because SQLite reads all of it. The limit
                 // keeps the transaction short.
-                bytes += row!.Value.Length;
+                bytes += row.Value.Length;
                 rows.Add(ToScanned(register, row, request));
             }
         }
@@ -137,14 +139,13 @@ internal sealed class RegisterTable(Connection connection)
             : row.Value[..RecordHead.BytesMax].ToArray(),
         row.Promised);
 
-    private static bool TryReadRow(Statement statement, ReadOnlySpan<byte> key, out AcceptorRow? row)
+    private static AcceptorRow ReadRow(Statement statement, ReadOnlySpan<byte> key)
     {
         var promised = new Ballot(statement.Number(0), new ProposerId(statement.Id(1)));
         var accepted = new Ballot(statement.Number(2), new ProposerId(statement.Id(3)));
         var value = statement.Bytes(4);
         var isIntact = statement.Number(5) == ChecksumOf(key, promised, accepted, value);
-        row = isIntact ? new AcceptorRow(promised, accepted, value.ToArray()) : null;
-        return isIntact;
+        return isIntact ? new AcceptorRow(promised, accepted, value.ToArray()) : AcceptorRow.Lost;
     }
 
     /// <summary>Returns the checksum over key, promise, accepted ballot and value (rule 21).</summary>

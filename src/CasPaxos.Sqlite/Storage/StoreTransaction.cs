@@ -72,9 +72,9 @@ internal sealed class StoreTransaction : IDisposable
             identity.Incarnation, identity.Configuration, new Floors(_state.Floor, _state.VersionFloor)).Of(row: null);
     }
 
-    /// <inheritdoc cref="RegisterTable.TryRead"/>
-    public bool TryRead(RegisterKey key, out AcceptorRow? row) =>
-        _changes.TryGetValue(key, out row) || Recent.TryFind(key, out row) || _session.Registers.TryRead(key, out row);
+    /// <inheritdoc cref="RegisterTable.Read"/>
+    public AcceptorRow? Read(RegisterKey key) =>
+        _changes.TryGetValue(key, out var row) || Recent.TryFind(key, out row) ? row : _session.Registers.Read(key);
 
     /// <summary>Writes a whole row (rule 4), or deletes it. Copies its value.</summary>
     /// <param name="key">The register.</param>

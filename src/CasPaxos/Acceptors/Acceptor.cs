@@ -30,6 +30,11 @@ public static class Acceptor
             return new(new AcceptorReply.Denied($"This store is no member of the cluster in epoch {state.Epoch}."));
         }
 
+        if (ReferenceEquals(state.Row, AcceptorRow.Lost))
+        {
+            return new(Abstain(request));
+        }
+
         return request switch
         {
             AcceptorRequest.Prepare prepare => Prepare(state, prepare),
@@ -62,6 +67,21 @@ public static class Acceptor
             : $"malformed: the number {number} is more than a century ahead of this acceptor's clock ({now:u}). " +
                 "Correct the clock that is wrong.";
     }
+
+    /// <summary>
+    /// Answers for a row that has lost its promise (rule M15). The row is never written again, because any ballot may
+    /// be below that promise. Reads and prepares get the damaged value, which raises an alarm and is no vote (rule 21).
+    /// </summary>
+    private static AcceptorReply Abstain(AcceptorRequest request) => request switch
+    {
+        AcceptorRequest.Read => new AcceptorReply.Report(AcceptorRow.Lost.Accepted, AcceptorRow.Lost.Value),
+        AcceptorRequest.Prepare => new AcceptorReply.Promised(AcceptorRow.Lost.Accepted, AcceptorRow.Lost.Value),
+
+        // Another copy of the request may have taken effect before the damage (rule 22).
+        _ => new AcceptorReply.Failed(
+            MayHaveTakenEffect: true,
+            "The row of this register fails its checksum, and has lost its promise. Replace the slot."),
+    };
 
     private static Decision Prepare(AcceptorState state, AcceptorRequest.Prepare request)
     {

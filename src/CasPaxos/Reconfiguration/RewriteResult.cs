@@ -12,8 +12,13 @@ public enum RewriteResult
     Incomplete,
 
     /// <summary>
-    /// Slots hold damaged or contradictory records, so that the current one is not known (rule 21). An operator must
-    /// decide.
+    /// Slots hold contradictory records (rule 21), or a record that must be replaced is of a newer format.
     /// </summary>
     Unreadable,
+
+    /// <summary>
+    /// A quorum answered, but too many of its values are damaged, so the current one is not known (rule M15). The other
+    /// slots must answer too, or an operator must decide: see <see cref="Rewriter.AcceptsLoss"/>.
+    /// </summary>
+    Damaged,
 }

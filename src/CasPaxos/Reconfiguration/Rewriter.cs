@@ -14,8 +14,14 @@ namespace CasPaxos.Reconfiguration;
 /// </remarks>
 public sealed class Rewriter : RegisterTask
 {
+    // More changes than a slot can have missed: 30,000 in each second of a year.
+    private const long VersionsSkipped = 1_000_000_000_000;
+
     private readonly TimeSpan _stragglerTimeout;
     private SlotSet _accepted;
+    private SlotSet _implausible; // Slots whose stored ballot is damaged.
+    private SlotSet _excused; // Damaged slots that count as if they had accepted. Only if a loss is accepted.
+    private bool _isContested; // A slot that works has refused, so another try may find more.
     private AcceptorRequest? _hurried; // The request whose time was shortened.
 
     /// <summary>Makes a rewriter for one register.</summary>
@@ -27,6 +33,14 @@ public sealed class Rewriter : RegisterTask
     public Rewriter(
         RegisterKey key, ProposerId id, long counter, Configuration configuration, ProposerSettings settings)
         : base(key, id, counter, configuration, settings) => _stragglerTimeout = settings.StragglerTimeout;
+
+    /// <summary>
+    /// True if an operator accepts that changes may be lost. If a quorum answers, but too many of its values are
+    /// damaged, the newest intact value becomes the current one. Without an intact value, the register becomes absent.
+    /// It gets a new ETag and a far higher version, because the lost changes may have used the next ones (rules 17 and
+    /// 19). Default false.
+    /// </summary>
+    public bool AcceptsLoss { get; init; }
 
     private protected override void OnTimeout() => Proceed();
 
@@ -44,6 +58,12 @@ public sealed class Rewriter : RegisterTask
                 break;
             case AcceptorReply.Refused refused when Request is AcceptorRequest.Prepare && TryOutbid(refused):
                 return;
+            case AcceptorReply.Refused refused when Proposer.IsImplausible(refused.Winner, FirstCounter):
+                _implausible = _implausible.With(slot);
+                break;
+            case AcceptorReply.Refused or AcceptorReply.Fenced or AcceptorReply.Behind:
+                _isContested = true;
+                break;
         }
 
         if (Outstanding.Count == 0)
@@ -60,15 +80,34 @@ public sealed class Rewriter : RegisterTask
 
     private bool HasQuorum => Request is AcceptorRequest.Prepare
         ? Configuration.IsPrepareQuorum(Promises.Slots)
-        : Configuration.IsAcceptQuorum(_accepted);
+        : Configuration.IsAcceptQuorum(_accepted) || IsSalvaged;
+
+    /// <summary>A row that has lost its promise accepts nothing. But it is in no later quorum either.</summary>
+    private bool IsSalvaged => Configuration.IsAcceptQuorum(_accepted.Union(_excused))
+        && _accepted.Intersect(Configuration.Halves[^1].Slots).Count > 0;
+
+    private SlotSet Damaged => Promises.Damaged.Union(_implausible);
+
+    /// <summary>True if the slots that answered the prepare would be a quorum without their damage.</summary>
+    private bool IsHiddenByDamage => Request is AcceptorRequest.Prepare
+        && !HasQuorum
+        && !_isContested
+        && Configuration.IsPrepareQuorum(Promises.Slots.Union(Damaged));
 
     /// <summary>Continues when all slots have answered, or the others have had enough time.</summary>
     private void Proceed()
     {
-        if (!HasQuorum || (Request is AcceptorRequest.Prepare && Promises.IsContradictory))
+        if (Promises.IsContradictory)
         {
-            var isReadable = Configuration.IsPrepareQuorum(Configuration.All.Except(Promises.Damaged));
-            End(isReadable && !Promises.IsContradictory ? RewriteResult.Incomplete : RewriteResult.Unreadable);
+            End(RewriteResult.Unreadable);
+        }
+        else if (IsHiddenByDamage && AcceptsLoss)
+        {
+            Salvage();
+        }
+        else if (!HasQuorum)
+        {
+            End(IsHiddenByDamage ? RewriteResult.Damaged : RewriteResult.Incomplete);
         }
         else if (Request is AcceptorRequest.Accept || Promises.AgreeingOnHighest == Configuration.All)
         {
@@ -82,6 +121,29 @@ public sealed class Rewriter : RegisterTask
             AskToAccept(highest.AcceptedBallot.IsZero
                 ? RecordCodec.Encode(Promises.Decode(highest)).Bytes.ToArray()
                 : highest.Value.ToArray());
+        }
+    }
+
+    private void Salvage()
+    {
+        try
+        {
+            var found = Promises.Slots.Count > 0 ? Promises.Decode(Promises.Highest) : RegisterRecord.None;
+            var record = RegisterRecord.Absent(found.Version + VersionsSkipped);
+            if (!found.IsTombstone)
+            {
+                record = record with
+                {
+                    CreationId = CreationIds.Of(Ballot, 0), IsTombstone = false, Payload = found.Payload,
+                };
+            }
+
+            _excused = Damaged;
+            AskToAccept(RecordCodec.Encode(record).Bytes.ToArray());
+        }
+        catch (RecordFormatException)
+        {
+            End(RewriteResult.Unreadable); // A newer version wrote the record, so it is not replaced.
         }
     }
 

@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Net;
 using CasPaxos.Orleans;
 using CasPaxos.Registers;
+using CasPaxos.Sqlite;
+using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -110,6 +112,39 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.True(read is Outcome.Applied { Current.Exists: true }, read.ToString());
         Assert.True(removed.ExitCode == 0, removed.ToString());
         Assert.True(last.ExitCode == 0, last.ToString());
+    }
+
+    // Rule M15
+    [Fact]
+    public async Task A_damaged_row_stops_the_replacement_of_a_lost_node_until_the_operator_accepts_the_loss()
+    {
+        var starting = Enumerable.Range(1, 3).Select(node => NewHost(node).StartAsync()).ToList();
+        await RunAsync("add", "--with", _nodes[1]);
+        await RunAsync("add", "--with", _nodes[2]);
+        await Task.WhenAll(starting[..2]);
+        var file = new SqliteAcceptorOptions { Path = Path.Combine(_folder.FullName, "1", "registers.db") };
+        await SharedStore.UseAsync(file, store => store.WriteAsync(session =>
+        {
+            session.Connection.Execute(
+                "INSERT INTO register VALUES (CAST('hit' AS BLOB), 0, zeroblob(16), 0, zeroblob(16), x'', 0)");
+            return true;
+        }));
+        var (registers, key) = (_hosts[0].Services.GetRequiredService<IRegisterClient>(), new RegisterKey("hit"));
+        var written = Assert.IsType<Outcome.Applied>(await registers.PutAsync(key, "v"u8.ToArray()));
+        await _hosts[2].StopAsync();
+
+        var stopped = await RunAsync("replace", "--slot", "2", "--with", _nodes[3]);
+        var resumed = await RunAsync("resume", "--accept-loss");
+        await starting[2];
+        CliResult[] removals = [await RunAsync("remove", "--slot", "1"), await RunAsync("remove", "--slot", "3")];
+
+        Assert.True(stopped.ExitCode == 4, stopped.ToString());
+        Assert.Matches("'hit' is damaged.*--accept-loss", stopped.Errors);
+        Assert.All([resumed, .. removals], done => Assert.True(done.ExitCode == 0, done.ToString()));
+        Assert.Contains("'hit' may lose its latest changes", resumed.Text, StringComparison.Ordinal);
+        var kept = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
+        Assert.Equal("v"u8, kept.Current.Payload.Span);
+        Assert.True(kept.ETag.Version > written.ETag.Version);
     }
 
     [Fact]

@@ -18,18 +18,22 @@ public sealed class DamageTests
         await ExecuteAsync(stores, "UPDATE register SET promised_counter = 5 WHERE key = CAST('a' AS BLOB)");
 
         var replies = await stores.Acceptor.AskAsync([PrepareCall("a", B(7)), PrepareCall("b", B(7))], default);
+        var accept = await stores.Acceptor.AcceptAsync("a", B(7), "w");
         var read = await stores.Acceptor.ReadAsync("a");
         var erase = await stores.Acceptor.EraseAsync("a", B(5));
 
-        Assert.All([replies[0], read, erase], reply =>
+        var lost = AcceptorRow.Lost;
+        AssertEqual(new AcceptorReply.Promised(lost.Accepted, lost.Value), replies[0]);
+        AssertEqual(new AcceptorReply.Report(lost.Accepted, lost.Value), read);
+        Assert.All([accept, erase], reply =>
         {
             var failed = Assert.IsType<AcceptorReply.Failed>(reply);
-            Assert.False(failed.MayHaveTakenEffect);
+            Assert.True(failed.MayHaveTakenEffect);
             Assert.Contains("lost its promise", failed.Reason, StringComparison.Ordinal);
         });
         AssertEqual(new AcceptorReply.Promised(B(5), Bytes("v")), replies[1]);
-        await Assert.ThrowsAsync<AcceptorUnavailableException>(
-            () => stores.Acceptor.ScanAsync(new ScanRequest(1, "", null, 10), default));
+        var page = await stores.Acceptor.ScanAsync(new ScanRequest(1, "", null, 10), default);
+        Assert.Equal([lost.Accepted, B(5)], page.Rows.Select(row => row.AcceptedBallot));
     }
 
     [Theory]

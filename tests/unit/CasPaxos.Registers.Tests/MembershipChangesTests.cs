@@ -14,6 +14,7 @@ public sealed class MembershipChangesTests
     private readonly Dictionary<Guid, MemoryAcceptor> _acceptors = [];
     private readonly HashSet<Guid> _lost = [];
     private readonly Configuration _first;
+    private Guid? _garbling; // This member lists the row of register "r" with a damaged key.
 
     public MembershipChangesTests()
     {
@@ -132,6 +133,62 @@ public sealed class MembershipChangesTests
         Assert.Equal(3, (await changes.FinishAsync(progress: null, default)).Configuration.Epoch);
     }
 
+    // T-M6, rule M12
+    [Fact]
+    public async Task Lost_members_stay_members_so_that_a_minority_never_serves()
+    {
+        var (user, key) = (NewClient(), new RegisterKey("r"));
+        var changes = new MembershipChanges(user, new MembershipOptions());
+        _lost.Add(_first.Incarnations[0]);
+        await user.IncrementAsync(key, 1);
+        await user.EraseDeletedAsync("", TimeSpan.Zero);
+        var after = await changes.FinishAsync(progress: null, default); // What every silo may do by itself.
+
+        _lost.Add(_first.Incarnations[1]);
+        var alone = await NewClient(TimeSpan.FromMilliseconds(100), after.Configuration).IncrementAsync(key, 1);
+
+        Assert.True(after.Configuration.IsSameAs(_first));
+        Assert.IsType<Outcome.Unavailable>(alone);
+    }
+
+    // Rule M15
+    [Fact]
+    public async Task A_damaged_key_in_the_list_of_one_member_hides_no_register()
+    {
+        _lost.Add(_first.Incarnations[1]);
+        await NewClient().IncrementAsync(new RegisterKey("r"), 5);
+        _lost.Clear();
+        _garbling = _first.Incarnations[0];
+
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        await changes.WriteAsync(record => record.Begin(Change(), NewMember(), removed: 2), default);
+        await changes.FinishAsync(progress: null, default);
+        _lost.Add(_first.Incarnations[0]);
+
+        Assert.Equal(5, CountIn(await NewClient().GetAsync(new RegisterKey("r"))));
+    }
+
+    // Rule M13
+    [Fact]
+    public async Task A_store_with_the_number_of_a_former_member_is_not_taken_for_it()
+    {
+        var (sleeper, user, key) = (NewClient(), NewClient(), new RegisterKey("r"));
+        await sleeper.IncrementAsync(key, 1);
+        var changes = new MembershipChanges(user, new MembershipOptions());
+        foreach (var slot in new[] { 0, 1 })
+        {
+            await changes.WriteAsync(record => record.Begin(Change(), NewMember(), slot), default);
+            await changes.FinishAsync(progress: null, default);
+        }
+
+        await user.IncrementAsync(key, 1);
+        _lost.Add(_first.Incarnations[2]); // Every quorum now needs the new slot 0.
+
+        Assert.Equal(2, CountIn(await sleeper.GetAsync(key)));
+        Assert.NotNull(sleeper.Configurations.Shards[0].Find(user.Configuration, slot: 0));
+        Assert.Null(sleeper.Configurations.Shards[0].Find(_first, slot: 0));
+    }
+
     private static long CountIn(Outcome outcome) => long.Parse(
         Assert.IsType<Outcome.Applied>(outcome).Current.Payload.Span, CultureInfo.InvariantCulture);
 
@@ -188,8 +245,14 @@ public sealed class MembershipChangesTests
             IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken) =>
             Find().AskAsync(batch, cancellationToken);
 
-        public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
-            Find().ScanAsync(request, cancellationToken);
+        public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
+        {
+            var page = await Find().ScanAsync(request, cancellationToken);
+            return test._garbling != incarnation ? page : page with
+            {
+                Rows = [.. page.Rows.Select(row => row.Key.Text == "r" ? row with { Key = new("s") } : row)],
+            };
+        }
 
         public Task<Configuration?> ConfigureAsync(
             Configuration configuration, CancellationToken cancellationToken) =>

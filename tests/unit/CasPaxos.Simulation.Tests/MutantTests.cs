@@ -52,16 +52,16 @@ public sealed class MutantTests
         Assert.Contains("The messages around it", words, StringComparison.Ordinal);
     }
 
-    /// <summary>If a mutant changes nothing, its assembly behaves like the real code.</summary>
+    /// <summary>A patch that only selects valid quorums causes no violation. The broken rule beside it does.</summary>
     [Fact]
-    public void A_mutant_that_changes_nothing_survives()
+    public void A_mutant_that_breaks_nothing_survives()
     {
-        var harmless = new Mutant(
-            "harmless", "Changes a comment.", new Patch("core/Acceptor.cs", "// Fence first:", "// Fence:"));
+        var broken = MutantCatalog.Find("listed-by-a-prepare-quorum")!;
+        var harmless = new Mutant("harmless", "Selects small prepare quorums.", broken.Patches[^1]);
         var campaign = MutantCompiler.Load(harmless).GetType(typeof(Campaign).FullName!)!;
         var entry = campaign.GetMethod(nameof(Campaign.FindViolation))!;
 
-        var found = (string[])entry.Invoke(null, [1L, 200, 0, false])!;
+        var found = (string[])entry.Invoke(null, [broken.From, 200, 0, false])!;
 
         Assert.Empty(found);
     }

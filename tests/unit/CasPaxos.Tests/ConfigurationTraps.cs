@@ -111,6 +111,18 @@ public sealed class ConfigurationTraps
         Assert.Equal("x", cluster.Read());
     }
 
+    // T-M10: with the new sizes, the one slot that lacks the value is a prepare quorum.
+    [Fact]
+    public void A_register_outlives_a_change_of_the_quorums()
+    {
+        var (cluster, changer) = New(slots: 3);
+        cluster.Proposer().DoThrough(Put("x"), 1, 2);
+
+        changer.Change(record => record.Begin(new(Id(500), "ada"), prepareQuorum: 1, acceptQuorum: 3));
+
+        Assert.Equal("x+", Show(cluster.Proposer(counter: 50).DoThrough(Append("+"), 0, 1, 2)));
+    }
+
     private static (Cluster Cluster, Changer Changer) New(int slots, int? prepare = null, int? accept = null)
     {
         var cluster = new Cluster(slots, prepare, accept);

@@ -5,11 +5,11 @@ namespace CasPaxos.Tests;
 /// <summary>The quorums of a change of the slots (rule 18).</summary>
 public sealed class JointConfigurationTests
 {
-    private const int SlotsMax = 5;
+    private const int SlotsMax = 7;
 
     /// <summary>
-    /// Checks every change of up to five slots, with all sizes of quorums: a prepare of one epoch meets every accept of
-    /// its own epoch and of both neighbours. So it finds what they have chosen.
+    /// Checks every change of up to seven slots, with all sizes of quorums: a prepare of one epoch meets every accept
+    /// of its own epoch and of both neighbours. So it finds what they have chosen.
     /// </summary>
     [Fact]
     public void Quorums_of_neighbouring_epochs_have_a_slot_in_common()
@@ -28,11 +28,36 @@ public sealed class JointConfigurationTests
                     }
                 }
 
+                AssertMeet(joint, joint.Abort(), joint.All);
+                AssertMeet(joint.Abort(), joint, joint.All);
                 changes++;
             }
         }
 
         Assert.True(changes > 1000, $"{changes} changes");
+    }
+
+    /// <summary>
+    /// A rewritten value is chosen in both halves, so the change may be finished or aborted, and the next one may
+    /// follow. A value that is not rewritten can be lost.
+    /// </summary>
+    [Fact]
+    public void A_quorum_of_a_change_is_one_after_it_however_it_ends()
+    {
+        var unsafeWithoutRewrite = 0;
+        foreach (var joint in Stable(epoch: 1).SelectMany(ChangesOf))
+        {
+            var (finished, aborted) = (joint.Finish(default), joint.Abort());
+            foreach (var holders in SetsOf(joint.All))
+            {
+                var (before, after) = (aborted.IsAcceptQuorum(holders), finished.IsAcceptQuorum(holders));
+                Assert.True(joint.IsAcceptQuorum(holders) == (before && after));
+                Assert.True(joint.IsReadQuorum(holders) == (before && after && joint.IsPrepareQuorum(holders)));
+                unsafeWithoutRewrite += before && finished.IsPrepareQuorum(joint.All.Except(holders)) ? 1 : 0;
+            }
+        }
+
+        Assert.NotEqual(0, unsafeWithoutRewrite);
     }
 
     /// <summary>What a prepare or an accept quorum of the old slots has stored is in a complete list.</summary>
@@ -118,11 +143,9 @@ public sealed class JointConfigurationTests
 
     private static void AssertMeet(Configuration prepares, Configuration accepts, SlotSet all)
     {
-        var quorums = SetsOf(all).Where(accepts.IsAcceptQuorum).ToList();
-        foreach (var promised in SetsOf(all).Where(prepares.IsPrepareQuorum))
-        {
-            Assert.DoesNotContain(quorums, accepted => accepted.Intersect(promised).Count == 0);
-        }
+        // A quorum stays one if slots are added. So it is enough to try all other slots together.
+        Assert.DoesNotContain(
+            SetsOf(all), slots => prepares.IsPrepareQuorum(slots) && accepts.IsAcceptQuorum(all.Except(slots)));
     }
 
     private static IEnumerable<SlotSet> SetsOf(SlotSet all) =>

@@ -164,7 +164,7 @@ public sealed class RewriterTests
         _cluster.Damage(0, Flip);
         _cluster.Damage(1, Flip);
 
-        Assert.Equal(RewriteResult.Unreadable, _cluster.Rewriter().Rewrite());
+        Assert.Equal(RewriteResult.Damaged, _cluster.Rewriter().Rewrite());
     }
 
     private static AcceptorRow Flip(AcceptorRow row)

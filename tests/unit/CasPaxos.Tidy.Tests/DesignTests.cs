@@ -63,7 +63,9 @@ public sealed partial class DesignTests
         Regex.IsMatch(File.ReadAllText(Path.Combine(Repository.Root, file)), $@"{code}\b");
 
     /// <summary>A rule of the page, up to the next rule or heading.</summary>
-    [GeneratedRegex(@"^(?<code>\d+)\. \*\*.*?(?=^\d+\. |^#)", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex(
+        @"^((?<code>\d+)\. \*\*|- \*\*(?<code>M\d+)\. ).*?(?=^\d+\. |^- |^#)",
+        RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Rule();
 
     /// <summary>A trap of the page, which is a row of a table.</summary>
@@ -74,7 +76,8 @@ public sealed partial class DesignTests
     /// For example rules 2 to 4, rules 1, 6 and 19, a test of rule 09, or a trap. It may continue on the next line.
     /// </summary>
     [GeneratedRegex(
-        @"\b[Rr]ules?[\s/]+(?<code>\d+)((,| and| to)[\s/]+(?<code>\d+))*|\bRule_(?<code>\d+)_|\b(?<code>T-[A-Z]\d+)\b")]
+        @"\b[Rr]ules?[\s/]+(?<code>M?\d+)((,| and| to)[\s/]+(?<code>M?\d+))*"
+        + @"|\bRule_(?<code>\d+)_|\b(?<code>T-[A-Z]\d+)\b")]
     private static partial Regex Citation();
 
     /// <summary>The name of a test, or of a mutant.</summary>

@@ -155,7 +155,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         }
         else if (step.Left.Count == 0)
         {
-            Write(step.ToChange());
+            var change = (Change.CompareAndSwap)step.ToChange();
+            world.Invariants.Epochs!.Stepped(ConfigurationCodec.Decode(change.Payload.Span).Configuration);
+            Write(change);
         }
         else
         {
@@ -175,6 +177,8 @@ internal sealed class Controller(World world, int index) : IReplyTarget
                 }
                 else
                 {
+                    var isDamaged = end is Effect.Rewrite { Result: RewriteResult.Damaged };
+                    world.Statistics.Add(Count.RewritesStoppedByDamage, isDamaged ? 1 : 0);
                     After(Scenario.Millisecond, end is null ? Begin : Read);
                 }
             }).Begin();

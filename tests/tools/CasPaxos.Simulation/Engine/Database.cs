@@ -23,6 +23,7 @@ internal sealed class Database
     private readonly AcceptorRow?[] _durable;
     private readonly AcceptorRow?[] _running;
     private readonly Queue<Batch> _waiting = new();
+    private readonly Dictionary<int, AcceptorRow> _lost = []; // What lost rows held. Only the invariants see it.
     private StoreState _store; // Durable, like the rows.
     private StoreState _next; // After the batch that runs.
     private Batch? _batch;
@@ -55,6 +56,8 @@ internal sealed class Database
 
     public bool HasDuplicate { get; set; }
 
+    public bool HasLostRows => _lost.Count > 0;
+
     /// <summary>The durable state of a register.</summary>
     public AcceptorState Stored(int register) => _store.Of(_durable[register]);
 
@@ -72,6 +75,7 @@ internal sealed class Database
     {
         Crash();
         Array.Clear(_durable);
+        _lost.Clear();
         _store = new StoreState(incarnation);
         IsUp = true;
     }
@@ -148,6 +152,18 @@ internal sealed class Database
         var value = row.Value.ToArray();
         value[random.Between(0, value.Length - 1)] ^= (byte)(1 << random.Between(0, 7));
         _durable[register] = row with { Value = value };
+        return true;
+    }
+
+    /// <summary>Lets a row fail the checksum of the store. Does nothing while a batch is written.</summary>
+    public bool TryLose(int register)
+    {
+        if (_batch is not null || _durable[register] is not { } row || !_lost.TryAdd(register, row))
+        {
+            return false;
+        }
+
+        _durable[register] = AcceptorRow.Lost;
         return true;
     }
 
@@ -240,7 +256,7 @@ internal sealed class Database
         {
             if (_store != store || _durable[i] != _running[i])
             {
-                var before = store.Of(_durable[i]);
+                var before = store.Of(_durable[i] != _running[i] && _lost.Remove(i, out var lost) ? lost : _durable[i]);
                 _durable[i] = _running[i];
                 _world.Invariants.Stored(Index, i, before, Stored(i));
             }

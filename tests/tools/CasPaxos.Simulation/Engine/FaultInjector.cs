@@ -22,6 +22,7 @@ internal sealed class FaultInjector(World world)
         }
 
         Repeat(faults.DamageEvery, Damage);
+        Repeat(faults.RowLossEvery, world.Supply.LoseRow);
     }
 
     /// <summary>Damages always the same slot, so that a quorum of the other slots holds the chosen values.</summary>

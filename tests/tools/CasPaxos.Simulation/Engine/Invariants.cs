@@ -24,12 +24,16 @@ internal sealed class Invariants
     public Invariants(World world)
     {
         _world = world;
+        Epochs = world.Scenario.Faults.ReconfigureEvery > 0 ? new EpochBallots(world) : null;
         _values = new ChosenValues[world.Keys.Length];
         for (var i = 0; i < _values.Length; i++)
         {
             _values[i] = new ChosenValues(world, i);
         }
     }
+
+    /// <summary>Checks ballots across changes of the configuration; null in a scenario without such changes.</summary>
+    public EpochBallots? Epochs { get; }
 
     /// <summary>The first violation; null if there is none.</summary>
     public Breach? Breach { get; private set; }
@@ -50,6 +54,7 @@ internal sealed class Invariants
     /// <summary>Called when a proposer sends a request.</summary>
     public void Sent(IReplyTarget sender, Effect.Send send)
     {
+        Epochs?.Sent(sender.Register, send.Request);
         switch (send.Request)
         {
             case AcceptorRequest.Prepare prepare:
@@ -86,7 +91,9 @@ internal sealed class Invariants
         var (values, slot, all) = (_values[request.Register], request.Send.Slot, request.Send.Configuration.All);
         switch (request.Request, reply)
         {
-            case (AcceptorRequest.Prepare prepare, AcceptorReply.Promised):
+            case (AcceptorRequest.Prepare prepare, AcceptorReply.Promised promised)
+                when promised.AcceptedBallot != AcceptorRow.Lost.Accepted:
+                Epochs?.Promised(request, prepare.Ballot);
                 values.Sealed.Promised(slot, prepare.Ballot, all);
                 break;
             case (AcceptorRequest.Accept accept, AcceptorReply.Accepted accepted):

@@ -19,7 +19,8 @@ internal static class PossibleReads
         var rows = new AcceptorRow[configuration.Incarnations.Length];
         foreach (var slot in configuration.All)
         {
-            if (world.FindStore(configuration.Incarnations[slot]) is { IsRefused: false } store)
+            if (world.FindStore(configuration.Incarnations[slot]) is { IsRefused: false } store
+                && store.Stored(register).Row != AcceptorRow.Lost)
             {
                 slots = slots.With(slot);
                 rows[slot] = store.Stored(register).Row ?? Nothing;

@@ -52,6 +52,9 @@ internal sealed record FaultRates
 
     /// <summary>Between flipped bits in the accepted rows of one slot; see <see cref="Scenario.MayDamage"/>.</summary>
     public long DamageEvery { get; init; }
+
+    /// <summary>Between rows that fail the checksum of their store, and lose their promise (rule M15).</summary>
+    public long RowLossEvery { get; init; }
 }
 
 /// <summary>The parameters of a run. They depend on the seed and on nothing else.</summary>

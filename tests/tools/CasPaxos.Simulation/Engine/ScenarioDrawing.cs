@@ -21,7 +21,10 @@ internal static class ScenarioDrawing
         return scenario with
         {
             RoomMax = RoomOf(seed),
-            Faults = scenario.Faults with { DamageEvery = scenario.MayDamage ? DamageOf(seed) : 0 },
+            Faults = scenario.Faults with
+            {
+                DamageEvery = scenario.MayDamage ? DamageOf(seed) : 0, RowLossEvery = RowLossOf(seed),
+            },
             ReusesNames = seed % 32 == 5,
             LyingSlot = LyingSlotOf(seed, scenario),
             ErasesLive = seed % 4 == 3,
@@ -35,6 +38,9 @@ internal static class ScenarioDrawing
 
     /// <summary>In three of every sixteen seeds, bits flip in the rows of one slot.</summary>
     private static long DamageOf(long seed) => seed % 16 is 3 or 8 or 12 ? (1 + (seed / 16 % 10)) * 2 * Millisecond : 0;
+
+    /// <summary>Rows are lost in one of every sixteen seeds. Half of these seeds change the configuration.</summary>
+    private static long RowLossOf(long seed) => seed % 32 is 16 or 26 ? (1 + (seed / 32 % 10)) * 5 * Millisecond : 0;
 
     /// <summary>A slot may lie only if the other slots contain a quorum of each kind.</summary>
     private static int? LyingSlotOf(long seed, Scenario scenario) =>

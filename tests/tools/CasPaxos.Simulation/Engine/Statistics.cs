@@ -29,6 +29,7 @@ internal enum Count
     ActivationCrashes,
     EraserCrashes,
     DatabasesLost,
+    RowsLost,
     ValuesDamaged,
 
     Applied,
@@ -69,6 +70,9 @@ internal enum Count
     RecreatedAfterErase,
     DamageFound,
     RequestsFenced,
+    RewritesStoppedByDamage,
+    SlotNumbersReused,
+    ChangesAborted,
     Reconfigurations,
 }
 

@@ -51,13 +51,29 @@ internal sealed class StoreSupply(World world)
     /// <summary>Empties the database of a slot, if the others can do without it. It returns under a new name.</summary>
     public void LoseOne()
     {
-        var incarnation = world.Random.Pick<Guid>(world.Configuration.Incarnations.AsSpan());
-        if (world.FindStore(incarnation) is { } lost && Possible.All(configuration => HasQuorum(configuration, lost)))
+        if (DrawDispensable() is { } lost)
         {
             world.Statistics.Add(Count.DatabasesLost);
             world.Trace.Add(-1, $"acceptor {lost.Index} loses its data");
             lost.Initialize(world.Random.NextGuid());
         }
+    }
+
+    /// <summary>Destroys a row with its promise, at a slot that the others can do without (rule M15).</summary>
+    public void LoseRow()
+    {
+        var register = world.Random.Between(0, world.Keys.Length - 1);
+        if (DrawDispensable() is { } store && store.TryLose(register))
+        {
+            world.Statistics.Add(Count.RowsLost);
+            world.Trace.Add(register, $"acceptor {store.Index} loses its row");
+        }
+    }
+
+    private Database? DrawDispensable()
+    {
+        var store = world.FindStore(world.Random.Pick<Guid>(world.Configuration.Incarnations.AsSpan()));
+        return Possible.All(configuration => HasQuorum(configuration, store)) ? store : null;
     }
 
     private bool HasQuorum(Configuration configuration, Database? lost)
@@ -66,7 +82,7 @@ internal sealed class StoreSupply(World world)
         foreach (var slot in configuration.All)
         {
             var store = world.FindStore(configuration.Incarnations[slot]);
-            left = store is null || store == lost ? left : left.With(slot);
+            left = store is null or { HasLostRows: true } || store == lost ? left : left.With(slot);
         }
 
         return configuration.IsPrepareQuorum(left) && configuration.IsAcceptQuorum(left);

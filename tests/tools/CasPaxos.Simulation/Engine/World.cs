@@ -119,6 +119,11 @@ internal sealed class World
     {
         if (configuration.Epoch > Configuration.Epoch)
         {
+            var reused = configuration.All.Except(Configuration.All)
+                .Intersect(SlotSet.First(Configuration.Members.Length));
+            var isAborted = Configuration.IsJoint && configuration.Halves[0] != Configuration.Halves[1];
+            Statistics.Add(Count.SlotNumbersReused, reused.Count);
+            Statistics.Add(Count.ChangesAborted, isAborted ? 1 : 0);
             Configuration = configuration;
             Invariants.Decided();
         }

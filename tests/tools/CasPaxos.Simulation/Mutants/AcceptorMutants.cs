@@ -143,6 +143,29 @@ internal static class AcceptorMutants
                 "            Damaged = Damaged.With(slot);\n            return false;\n",
                 "            (accepted, value) = (Ballot.Zero, default);\n")),
         new(
+            "lost-row-takes-an-accept",
+            "The next accept replaces a row that has lost its promise.",
+            new Patch(
+                Rules,
+                "ReferenceEquals(state.Row, AcceptorRow.Lost)",
+                "ReferenceEquals(state.Row, AcceptorRow.Lost) && request is not AcceptorRequest.Accept")),
+        new(
+            "lost-row-copied-from-a-quorum",
+            "A row that has lost its promise gets the value that an accept quorum of the other slots holds.",
+            new Patch(
+                Database,
+                "var state = _next.Of(_running[request.Register]);",
+                """
+                if (_running[request.Register] == AcceptorRow.Lost && request.Request is AcceptorRequest.Accept late
+                    && _world.Databases.Count(other => other.Stored(request.Register).Accepted == late.Ballot)
+                        >= _world.Configuration.AcceptQuorum)
+                {
+                    _running[request.Register] = new AcceptorRow(late.Ballot, late.Ballot, late.Value);
+                }
+
+                var state = _next.Of(_running[request.Register]);
+                """)) { From = 950 },
+        new(
             "erase-compares-nothing",
             "An erase removes the row even if another value was accepted since (trap T-G6).",
             new Patch(Rules, "row.Accepted != request.Accepted || ", "")),

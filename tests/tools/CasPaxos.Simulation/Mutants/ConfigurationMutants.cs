@@ -1,10 +1,6 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>
-/// Broken changes of the configuration (rule 18). Three further mistakes show in hardly any seed: a prepare quorum is
-/// enough to list the registers, rows with only a promise are not listed, or ballots begin below the floor. The unit
-/// tests in <c>ConfigurationTraps</c> have exact traces of them.
-/// </summary>
+/// <summary>Broken changes of the configuration (rule 18, and rules M1 to M15).</summary>
 internal static class ConfigurationMutants
 {
     private const string Configurations = "core/Configuration.cs";
@@ -124,7 +120,50 @@ internal static class ConfigurationMutants
         New(
             "listed-by-one-slot",
             "The registers of one slot count as all registers.",
-            new Patch(Halves, "Slots.Count - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "1")) with { From = 17_000 },
+            new Patch(Halves, "Slots.Count - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "1")) with { From = 2_200 },
+        New(
+            "listed-by-a-prepare-quorum",
+            "As many slots as a prepare quorum are enough to list the registers.",
+            new Patch(Halves, "Slots.Count - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "PrepareQuorum"),
+
+            // This patch breaks nothing. It selects the valid quorums for which the first one makes a difference.
+            new Patch(
+                Controlling,
+                "ScenarioDrawing.Quorums(_random, after)",
+                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 4_600 },
+        New(
+            "promises-not-listed",
+            "Rows that hold only a promise are not listed.",
+            new Patch(Databases, "_durable[register] is not null", "_durable[register] is { Accepted.IsZero: false }")),
+        New(
+            "listed-before-the-fence",
+            "The registers are listed before the change begins, while the slots still serve the old configuration.",
+            new Patch(
+                Databases,
+                "public bool HasDuplicate { get; set; }",
+                "public bool HasDuplicate { get; set; }\n    public AcceptorRow?[]? Listed;"),
+            new Patch(Databases, "_durable[register] is not null", "(Listed ?? _durable)[register] is not null"),
+            new Patch(
+                Controlling,
+                "var next = DrawChange(configuration);",
+                """
+                var next = DrawChange(configuration);
+                Array.ForEach(world.Databases, store => store.Listed = store.BackUp().Rows);
+                """)),
+        New(
+            "ballot-outlives-its-epoch",
+            "A proposer skips the prepare because of promises that it got under an older configuration.",
+            new Patch("core/Proposer.cs", "            _prepared = null;\n", ""),
+            new Patch("core/PreparedBallot.cs", "_configuration == configuration && ", "")),
+        New(
+            "attempt-in-two-epochs",
+            "An attempt prepares under one configuration, and sends its accept under a newer one (trap T-P14).",
+            new Patch(
+                "core/Proposer.Attempts.cs", "BeginAccept(prepare.Configuration,", "BeginAccept(_configuration,")),
+        New(
+            "loss-accepted-unasked",
+            "If damage hides the current value, a change takes the newest intact one without asking an operator.",
+            new Patch(Rewriting, "IsHiddenByDamage && AcceptsLoss", "IsHiddenByDamage")) with { From = 1_350 },
         New(
             "next-change-too-early",
             "A change begins before all registers are rewritten for the one before it.",

@@ -42,7 +42,7 @@ internal static class RecordMutants
         new(
             "followed-past-itself",
             "The first position of an operation moves forward, past the change that another try made.",
-            new Patch(Waiting, "&& chosen.Recent.Age(Operation.Id) is null\n", "")) { From = 5_000 },
+            new Patch(Waiting, "&& chosen.Recent.Age(Operation.Id) is null\n", "")) { From = 5_500 },
         new(
             "retry-of-a-lower-version",
             "A retry is applied to a record of a lower version than its position, though other tries may follow.",
@@ -132,7 +132,7 @@ internal static class RecordMutants
             new Patch(
                 Rounds,
                 "case AcceptorReply.Refused refused when refused.AcceptedBallot < accept.Ballot:",
-                "case AcceptorReply.Refused:")) { From = 2_400 },
+                "case AcceptorReply.Refused:")) { From = 4_650 },
         new(
             "silence-is-harmless",
             "An operation whose accept got no answer is reported as unavailable.",

@@ -55,10 +55,13 @@ internal sealed class Cluster
         return new EraserDriver(this, register, core);
     }
 
-    public RewriterDriver Rewriter(string register = "r", long counter = 0)
+    public RewriterDriver Rewriter(string register = "r", long counter = 0, bool acceptsLoss = false)
     {
         var id = new ProposerId(Make.Id(++_names));
-        var core = new Rewriter(new RegisterKey(register), id, counter, Configuration, Settings);
+        var core = new Rewriter(new RegisterKey(register), id, counter, Configuration, Settings)
+        {
+            AcceptsLoss = acceptsLoss,
+        };
         return new RewriterDriver(this, register, core);
     }
 
