@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Restores and builds the solution, audits the packages, and runs all suites, the simulator and its mutants. Warnings
-# are errors. The last line is: N passed, N failed, N skipped. The exit status is 0 only if nothing failed.
+# Restores and builds the solution, audits the packages, and runs all suites, the simulator, its mutants and the model.
+# Warnings are errors. The last line is: N passed, N failed, N skipped. The exit status is 0 only if nothing failed.
 #
 #   SEEDS=1000000 ./test.sh      runs more seeds in the simulator (default 10000)
 set -uo pipefail
@@ -75,7 +75,7 @@ export DOTNET_TieredPGO=0
 
 # The simulator runs at the same time as the suites, with the lowest priority. It has a virtual clock, so it does not
 # matter how slowly it runs.
-simulations=("--seeds $seeds" "--mutants")
+simulations=("--seeds $seeds" "--mutants" "--model")
 for i in "${!simulations[@]}"; do
     # shellcheck disable=SC2086 # The shell must split the options from their values.
     nice -n 19 dotnet run -c Release --no-build --project tests/tools/CasPaxos.Simulation -- ${simulations[i]} \

@@ -36,6 +36,16 @@ internal static class SimulationCommand
         Description = "Run one mutant by name: with --seed this seed, otherwise seeds until one catches it.",
     };
 
+    private static readonly Option<bool> Model = new("--model")
+    {
+        Description = "Instead of seeds, explore all executions of a few small scenarios. Also with mutants.",
+    };
+
+    private static readonly Option<bool> Deep = new("--deep")
+    {
+        Description = "With --model: explore longer executions. This takes about 10 minutes.",
+    };
+
     private static readonly Option<FileInfo?> Export = new("--export")
     {
         Description = "Write all histories as JSON lines to this file, in the checker's format.",
@@ -48,7 +58,7 @@ internal static class SimulationCommand
             + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
             + "the seed.")
         {
-            Seeds, First, Seed, Trace, Mutants, Rare, Mutant, Export,
+            Seeds, First, Seed, Trace, Mutants, Rare, Mutant, Model, Deep, Export,
         };
         command.Validators.Add(static result =>
         {
@@ -71,6 +81,13 @@ internal static class SimulationCommand
     {
         var first = result.GetValue(First);
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
+        if (result.GetValue(Model))
+        {
+            return result.GetValue(Mutants) || mutant is not null
+                ? ModelReport.RunMutants(mutant, output)
+                : ModelReport.Run(result.GetValue(Deep), output);
+        }
+
         if (result.GetValue(Mutants))
         {
             var isRare = result.GetValue(Rare);

@@ -24,7 +24,8 @@ internal static class MutantCompiler
 
     private static readonly CSharpParseOptions Language = new(LanguageVersion.CSharp14);
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
-    private static readonly Lazy<CSharpCompilation> Original = new(Compile);
+    private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "engine/"));
+    private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
 
     /// <summary>Returns the files that the patches change, with the patches applied.</summary>
     /// <exception cref="InvalidOperationException">A patch does not fit.</exception>
@@ -49,7 +50,7 @@ internal static class MutantCompiler
         return changed;
     }
 
-    /// <summary>Loads the broken assembly in its own context.</summary>
+    /// <summary>Loads the broken assembly in its own context, with the engine or the exhaustive model.</summary>
     /// <remarks>
     /// The context is never unloaded. The assemblies are small, and the runtime has crashed when some were unloaded
     /// while others ran.
@@ -57,9 +58,9 @@ internal static class MutantCompiler
     /// <exception cref="InvalidOperationException">
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
-    public static Assembly Load(Mutant mutant)
+    public static Assembly Load(Mutant mutant, bool forModel = false)
     {
-        var compilation = Original.Value;
+        var compilation = (forModel ? Model : Engine).Value;
         foreach (var (file, source) in Apply(mutant))
         {
             var old = compilation.SyntaxTrees.First(tree => tree.FilePath == file);
@@ -79,12 +80,15 @@ internal static class MutantCompiler
         return new AssemblyLoadContext(mutant.Name).LoadFromStream(image);
     }
 
-    private static CSharpCompilation Compile()
+    private static CSharpCompilation Compile(params string[] prefixes)
     {
         var trees = new List<SyntaxTree> { Parse("usings.cs", ImplicitUsings) };
         foreach (var (file, source) in Sources)
         {
-            trees.Add(Parse(file, source));
+            if (Array.Exists(prefixes, prefix => file.StartsWith(prefix, StringComparison.Ordinal)))
+            {
+                trees.Add(Parse(file, source));
+            }
         }
 
         var options = new CSharpCompilationOptions(

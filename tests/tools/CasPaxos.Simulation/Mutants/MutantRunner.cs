@@ -40,6 +40,11 @@ internal static class MutantRunner
     /// <summary>Runs a seed under a mutant. Describes the violation, and lists all messages.</summary>
     public static string Explain(Mutant mutant, long seed) => Call<string>(mutant, nameof(Campaign.Explain), seed);
 
+    /// <summary>Explores a scenario of the exhaustive model under a mutant of the core.</summary>
+    public static (long States, string? Violation, bool IsDeepEnough) Explore(Mutant mutant, ModelScenario scenario) =>
+        ((long, string?, bool))MutantCompiler.Load(mutant, forModel: true).GetType(typeof(ExhaustiveModel).FullName!)!
+            .GetMethod(nameof(ExhaustiveModel.Explore))!.Invoke(null, [scenario.Name, false])!;
+
     private static T Call<T>(Mutant mutant, string method, params object[] arguments)
     {
         var type = MutantCompiler.Load(mutant).GetType(typeof(Campaign).FullName!)!;

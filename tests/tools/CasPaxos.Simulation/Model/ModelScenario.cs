@@ -1,0 +1,78 @@
+namespace CasPaxos.Simulation;
+
+/// <summary>A few processes on one register with three slots. A change adds a fourth one.</summary>
+/// <param name="Name">What happens.</param>
+/// <param name="Depth">The most steps of an execution.</param>
+/// <param name="DepthMax">The same in the deep campaign.</param>
+/// <param name="Processes">Makes each process, with a number of additional rounds.</param>
+internal sealed record ModelScenario(string Name, int Depth, int DepthMax, params Func<int, ModelProcess>[] Processes)
+{
+    public static readonly RegisterKey Key = new("r");
+
+    public static readonly Configuration First = Configuration.Majority(Id(9), 1, [Id(1), Id(2), Id(3)]);
+
+    public static readonly ModelScenario[] All =
+    [
+        new("two writers", 13, 16, Proposer("ab", 3), Proposer("c", 4))
+        {
+            Catches = ["one-trip-without-promise", "accept-below-promise", "first-value-adopted"],
+        },
+        new("writer and reader", 13, 18, Proposer("ab", 3), Proposer("R", 3, counter: 30))
+        {
+            Before = "x", Catches = ["read-from-minority", "answer-without-agreement"],
+        },
+        new("sealed read", 13, 20, Proposer("ab", 3), Proposer("Sc", 4, counter: 11))
+        {
+            Catches = ["seal-by-a-quorum", "seal-by-prepare-only", "seal-with-one-silent-slot"],
+        },
+        new("erasure", 13, 16, Proposer("a", 2), Proposer("b", 2, counter: 30), Eraser)
+        {
+            Before = "xD",
+            Catches = ["erase-at-a-quorum", "erase-without-floor", "erase-without-version-floor"],
+        },
+        new("replacement", 11, 14, Proposer("a", 2), Proposer("b", 2, counter: 30), Controller)
+        {
+            Before = "x",
+            Catches = ["rewritten-for-the-old-half", "listed-by-one-slot", "prepare-by-the-new-half"],
+        },
+        new("replacement and seal", 11, 14, Proposer("a", 2, counter: 30), Proposer("S", 3), Controller)
+        {
+            Catches = ["accept-by-the-old-half", "no-fence"],
+        },
+        new("replacement and erasure", 12, 15, Proposer("a", 2), Eraser, Controller)
+        {
+            Before = "xD", Behind = 2, Catches = ["erase-in-the-new-half"],
+        },
+        new("lost row", 13, 16, Proposer("a", 3), Proposer("b", 3))
+        {
+            Before = "x", LosesRow = true, Catches = ["lost-row-takes-an-accept", "damage-is-a-vote"],
+        },
+    ];
+
+    /// <summary>Operations that are done before the first step.</summary>
+    public string Before { get; init; } = "";
+
+    /// <summary>The slot that misses the last of these operations: 0 or 2.</summary>
+    public int Behind { get; init; }
+
+    /// <summary>True if the row of slot 1 may lose its promise at any step (rule M15).</summary>
+    public bool LosesRow { get; init; }
+
+    /// <summary>
+    /// How many replies may be lost while a process waits for them. Three processes have too many states for that.
+    /// Their replies are lost only after a timeout or a quorum.
+    /// </summary>
+    public int LossesMax => Processes.Length > 2 ? 0 : 1;
+
+    /// <summary>The mutants that the scenario must catch.</summary>
+    public string[] Catches { get; init; } = [];
+
+    public static Guid Id(int number) => new(number, 0, 0, new byte[8]);
+
+    private static Func<int, ModelProcess> Proposer(string operations, int rounds, long counter = 10) =>
+        more => new ModelProposer(operations, rounds + more, counter);
+
+    private static ModelEraser Eraser(int more) => new(3 + more);
+
+    private static ModelController Controller(int more) => new(2 + more);
+}
