@@ -57,6 +57,12 @@ internal static class ClusterCommand
         Description = "Begins the change although some of the slots that stay do not answer. A quorum must answer.",
     };
 
+    private static readonly Option<bool> AcceptLoss = new("--accept-loss")
+    {
+        Description = "If damage hides the value of a register, keeps its newest intact copy and prints its key. The " +
+            "latest changes of such a register may be lost.",
+    };
+
     private static string Operator => $"{Environment.UserName} on {Environment.MachineName}";
 
     public static Command Create()
@@ -95,7 +101,7 @@ internal static class ClusterCommand
                 "Records the new address of a slot whose store has moved with all its data.",
                 ReaddressAsync,
                 Slot, To),
-            Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate),
+            Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate, AcceptLoss),
             Of("abort", "Takes the change under way back. The members are then those before it.", AbortAsync, Reason),
         };
         return command;
@@ -182,9 +188,10 @@ internal static class ClusterCommand
     private static async Task<int> RunAsync(
         CommandContext context, Func<DirectService, MembershipChanges, ClusterReport, Task> run)
     {
-        var options = OptionsOf(context);
+        var report = new ClusterReport(context.Printer);
+        var options = OptionsOf(context) with { AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null };
         await using var service = await ConnectAsync(context);
-        await run(service, service.ChangesOf(options), new ClusterReport(context.Printer));
+        await run(service, service.ChangesOf(options), report);
         return ExitCodes.Applied;
     }
 

@@ -11,6 +11,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
     /// <summary>The shortest time between two lines of progress.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
+    private readonly Lock _printing = new();
     private readonly Stopwatch _clock = new();
     private ConfigurationRecord? _first; // The change, when this command first saw it.
     private TimeSpan _next;
@@ -49,6 +50,16 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         }
 
         Members(record);
+    }
+
+    /// <summary>Names a damaged register whose loss the operator has accepted. Safe for concurrent use.</summary>
+    public void Loss(RegisterKey key)
+    {
+        lock (_printing)
+        {
+            Action<string> print = printer.Json ? line => printer.Note(line) : printer.Line;
+            print($"Register '{key}' may lose its latest changes. Check its value.");
+        }
     }
 
     public void Members(ConfigurationRecord record) => Print(record, MemberLines);

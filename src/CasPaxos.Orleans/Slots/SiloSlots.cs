@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
@@ -38,6 +39,7 @@ internal sealed partial class SiloSlots(
         Timeout = options.Value.Timeout,
         ProposersMax = options.Value.ProposersMax,
         ProposerBytesMax = options.Value.ProposerBytesMax,
+        Proposer = new() { CombineMax = RequestMessage.BatchMax }, // One round for all that a message brings.
     };
 
     /// <summary>
@@ -91,7 +93,14 @@ internal sealed partial class SiloSlots(
 
             if (configuration.Epoch > Configuration.Epoch)
             {
+                var before = Current.Slots.OfType<OpenedSlot>();
                 _view = ToView(_cluster!, configuration);
+                foreach (var left in before.Where(slot => configuration.FindSlot(slot.Incarnation) is null))
+                {
+                    // If it knows the members, processes with its address still find the cluster. It may be lost.
+                    Task.Run(() => left.Acceptor.ConfigureAsync(configuration, CancellationToken.None)).Ignore();
+                }
+
                 LogOpened(configuration.ClusterId, configuration.Epoch, configuration.Slots);
             }
         }

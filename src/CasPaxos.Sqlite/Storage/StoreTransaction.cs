@@ -72,9 +72,9 @@ internal sealed class StoreTransaction : IDisposable
             identity.Incarnation, identity.Configuration, new Floors(_state.Floor, _state.VersionFloor)).Of(row: null);
     }
 
-    /// <inheritdoc cref="RegisterTable.TryRead"/>
-    public bool TryRead(RegisterKey key, out AcceptorRow? row) =>
-        _changes.TryGetValue(key, out row) || Recent.TryFind(key, out row) || _session.Registers.TryRead(key, out row);
+    /// <inheritdoc cref="RegisterTable.Read"/>
+    public AcceptorRow? Read(RegisterKey key) =>
+        _changes.TryGetValue(key, out var row) || Recent.TryFind(key, out row) ? row : _session.Registers.Read(key);
 
     /// <summary>Writes a whole row (rule 4), or deletes it. Copies its value.</summary>
     /// <param name="key">The register.</param>
@@ -91,10 +91,11 @@ internal sealed class StoreTransaction : IDisposable
         var moved = _moved;
         if (_changes.Count > 0)
         {
-            _bytes += _recent.Add(++_entry, _changes);
+            _bytes += _recent.Add(++_entry, _changes, Recent);
 
-            // Twice as many rows as were written. So the old generation has moved before the young one is large.
-            moved = Move(2 * _changes.Count);
+            // Rows that change again need not move. So the move begins when the young generation is half full. With
+            // twice as many rows as were written, it ends when that generation is full.
+            moved = _bytes < _generationBytes / 2 ? moved : Move(2 * _changes.Count);
         }
 
         _session.Commit();
