@@ -45,11 +45,15 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
         Skip.If(missing is not null, missing);
         var campaign = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.dll");
 
-        var (succeeded, text) = await Processes.TryRunAsync(Processes.Command(
-            "dotnet", "exec", campaign, "members", "--store", "mixed", "--acts", "wiped", "--gap", "600"));
+        await using var run = new LoggedProcess(
+            Path.GetTempFileName(),
+            ["dotnet", "exec", campaign, "members", "--store", "mixed", "--acts", "wiped", "--gap", "600"]);
+        run.Start();
+        var (exitCode, text) = (await run.WaitForExitAsync(TimeSpan.FromMinutes(15)), run.ReadLog());
+        File.Delete(run.Log);
 
         output.WriteLine(text);
-        Assert.True(succeeded, text);
+        Assert.True(exitCode == 0, text);
     }
 
     /// <summary>Kills the command that begins the change, and continues with another one.</summary>
