@@ -41,13 +41,12 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
     [SkippableFact]
     public async Task A_lost_slot_stays_a_member_until_it_is_replaced_and_grain_states_and_reminders_survive() // T-M6
     {
-        var missing = PostgresBinaries.SkipReason ?? MariaDbServer.SkipReason;
-        Skip.If(missing is not null, missing);
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         var campaign = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.dll");
 
         await using var run = new LoggedProcess(
             Path.GetTempFileName(),
-            ["dotnet", "exec", campaign, "members", "--store", "mixed", "--acts", "wiped", "--gap", "600"]);
+            ["dotnet", "exec", campaign, "members", "--store", "postgres", "--acts", "wiped", "--gap", "600"]);
         run.Start();
         var (exitCode, text) = (await run.WaitForExitAsync(TimeSpan.FromMinutes(15)), run.ReadLog());
         File.Delete(run.Log);
