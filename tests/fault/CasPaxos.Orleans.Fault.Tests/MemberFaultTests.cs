@@ -71,7 +71,7 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
             await first.KillAsync();
         }
 
-        await cluster.ChangeMembersAsync("resume");
+        await cluster.ChangeMembersAsync("resume --rate 2000"); // Otherwise the change keeps its low rate.
         await cluster.Silos[2].WaitUntilReadyAsync();
     }
 }
