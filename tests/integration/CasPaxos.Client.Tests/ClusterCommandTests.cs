@@ -135,12 +135,13 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         var stopped = await RunAsync("replace", "--slot", "2", "--with", _nodes[3]);
         var resumed = await RunAsync("resume", "--accept-loss");
+        Assert.True(resumed.ExitCode == 0, resumed.ToString());
         await starting[2];
         CliResult[] removals = [await RunAsync("remove", "--slot", "1"), await RunAsync("remove", "--slot", "3")];
 
         Assert.True(stopped.ExitCode == 4, stopped.ToString());
         Assert.Matches("'hit' is damaged.*--accept-loss", stopped.Errors);
-        Assert.All([resumed, .. removals], done => Assert.True(done.ExitCode == 0, done.ToString()));
+        Assert.All(removals, done => Assert.True(done.ExitCode == 0, done.ToString()));
         Assert.Contains("'hit' may lose its latest changes", resumed.Text, StringComparison.Ordinal);
         var kept = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
         Assert.Equal("v"u8, kept.Current.Payload.Span);

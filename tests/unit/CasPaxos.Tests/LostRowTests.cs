@@ -69,6 +69,7 @@ public sealed class LostRowTests
         _cluster.Stop(1);
 
         Assert.Equal([0], reader.Damaged);
+        Assert.NotNull(_cluster.Row(3));
         Assert.Equal("x", _cluster.Read());
     }
 
