@@ -21,7 +21,7 @@ internal static class Fingerprint
 
     public static UInt128 Of(object? thing) => thing switch
     {
-        null or ChangeCatalog or ProposerSettings or ProposerStatistics or Random => 0, // Without influence.
+        null or ChangeCatalog or ProposerSettings or Random => 0, // Without influence.
         string text => OfBytes(MemoryMarshal.AsBytes(text.AsSpan())),
         IConvertible number => Mix(1, unchecked((ulong)number.ToInt64(null))),
         Guid id => Mix(2, Unsafe.BitCast<Guid, UInt128>(id)),
