@@ -34,6 +34,7 @@ internal sealed class AcceptorGrain(
         }
 
         // If the slot's own silo has returned, this activation ends, and the next call activates the acceptor there.
+        // It also ends if the slot has left the cluster.
         this.RegisterGrainTimer(
             static self => self.GoHome(),
             this,
@@ -135,7 +136,8 @@ internal sealed class AcceptorGrain(
 
     private Task GoHome()
     {
-        if (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress))
+        if (!stores.All.Contains(_address.Slot)
+            || (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress)))
         {
             DeactivateOnIdle();
         }

@@ -22,16 +22,21 @@ internal sealed class LocalAcceptors(SiloSlots stores)
     /// <summary>Returns the store with an incarnation; null if it is no member, as far as this silo knows.</summary>
     public ServedStore? Open(AcceptorAddress address, Guid incarnation)
     {
+        if (stores.Find(address.Slot, incarnation) is not { } store)
+        {
+            return null;
+        }
+
         // A store that has moved is opened again at its new address.
         var served = _served.GetValueOrDefault(address);
-        if (stores.Find(address.Slot, incarnation) is { } store && !ReferenceEquals(store, served?.Store))
+        if (!ReferenceEquals(store, served?.Store))
         {
             served?.Queue.Close();
             _served[address] = served = new ServedStore(
                 store, new AcceptorQueue(address.Slot, store.Acceptor, stores.ClientOptions, TimeProvider.System));
         }
 
-        return served?.Store.Incarnation == incarnation ? served : null;
+        return served;
     }
 
     public void Close(AcceptorAddress address)

@@ -93,7 +93,14 @@ internal sealed partial class SiloSlots(
 
             if (configuration.Epoch > Configuration.Epoch)
             {
+                var before = Current.Slots.OfType<OpenedSlot>();
                 _view = ToView(_cluster!, configuration);
+                foreach (var left in before.Where(slot => configuration.FindSlot(slot.Incarnation) is null))
+                {
+                    // If it knows the members, processes with its address still find the cluster. It may be lost.
+                    Task.Run(() => left.Acceptor.ConfigureAsync(configuration, CancellationToken.None)).Ignore();
+                }
+
                 LogOpened(configuration.ClusterId, configuration.Epoch, configuration.Slots);
             }
         }
@@ -116,7 +123,11 @@ internal sealed partial class SiloSlots(
         var slots = cluster.Open(configuration);
         var listing = slots.Index().Where(slot => slot.Item is { CanList: true })
             .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Index));
-        return new View(configuration, slots, listing, ToLabels(slots.Select(slot => slot?.Address)));
+
+        // If a store is replaced at its own address, the silo there belongs to the new one.
+        var addresses = slots.Select((slot, number) => configuration.Halves[^1].Slots.Contains(number)
+            || slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
+        return new View(configuration, slots, listing, ToLabels(addresses));
     }
 
     /// <summary>Returns the slots by the labels of the silos next to them.</summary>
