@@ -76,7 +76,7 @@ internal sealed class PostgresSlotVerifier(
             var server = await ServerFacts.ReadAsync(connection, deadline.Token);
             var database = server.Problem is null ? await DatabaseFacts.ReadAsync(connection, deadline.Token) : null;
             problem = server.Problem ?? FindProblem(database, expected) ?? FindTwin(server.Name)
-                ?? await admitAsync(connection, database!.Identity.Configuration ?? FindNewest(), deadline.Token);
+                ?? await admitAsync(connection, FindNewest(database!.Identity.Configuration), deadline.Token);
         }
         catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
         {
@@ -94,14 +94,14 @@ internal sealed class PostgresSlotVerifier(
         StoredIdentity.FindProblem(database?.Identity, expected.ClusterId, expected.Incarnation);
 
     /// <summary>
-    /// Returns the configuration by which a database without one is admitted. Such a database may be an old copy of a
-    /// member, made before it joined.
+    /// Returns the configuration by which a database is admitted. Its own one may name witnesses that have left. A
+    /// database without one may be an old copy of a member, made before it joined.
     /// </summary>
-    private Configuration? FindNewest()
+    private Configuration? FindNewest(Configuration? stored)
     {
         lock (_gate)
         {
-            return _servers.Select(seen => seen.Configuration).MaxBy(configuration => configuration?.Epoch);
+            return _servers.Select(seen => seen.Configuration).Append(stored).MaxBy(known => known?.Epoch);
         }
     }
 

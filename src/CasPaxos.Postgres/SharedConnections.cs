@@ -1,4 +1,3 @@
-using CasPaxos.Acceptors;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
@@ -133,9 +132,7 @@ internal sealed class SharedConnections
 
     private Task<string?> AdmitAsync(
         NpgsqlConnection connection, Configuration? configuration, CancellationToken deadline) =>
-        Marks.AdmitAsync(
-            new PostgresMarks(connection, _key.Identity.Incarnation, deadline),
-            configuration is null ? 0 : Openings.AnswersNeeded(configuration)); // No other slot is known.
+        Marks.AdmitAsync(new PostgresMarks(connection, _key.Identity.Incarnation, deadline), configuration);
 
     private async Task UseStoreAsync(Func<IMarkedStore, Task> use)
     {

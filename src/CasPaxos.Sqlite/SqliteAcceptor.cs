@@ -347,9 +347,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                 return store;
             }
 
-            return store.Serves
-                || await _marks.AdmitAsync(new StoreMarks(store), Openings.AnswersNeeded(configuration))
-                    is not { } reason
+            return store.Serves || await _marks.AdmitAsync(new StoreMarks(store), configuration) is not { } reason
                 ? store
                 : throw new StoreException(reason);
         }

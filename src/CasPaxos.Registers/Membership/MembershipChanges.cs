@@ -165,7 +165,7 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
         var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
             .Select(async queue => (queue.Slot, await queue.Acceptor.ScanAsync(request, enough.Token))).ToList();
         var failures = new List<string>();
-        var damaged = new List<(int Slot, ScanPage Page)>();
+        var pages = new List<(int Slot, ScanPage Page)>();
         void Add(int slot, ScanPage page) =>
             step.Add(slot, [.. page.Rows.Select(row => row.Key)], page.Complete, page.Floors);
 
@@ -174,13 +174,10 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
             try
             {
                 var (slot, page) = await scan;
-                if (page.Rows.All(row => new ValueChecksum(row.Key).IsHeadIntact(row.Value.Span, row.AcceptedBallot)))
+                pages.Add((slot, page));
+                if (page.Rows.All(IsIntact))
                 {
                     Add(slot, page);
-                }
-                else
-                {
-                    damaged.Add((slot, page));
                 }
             }
             catch (AcceptorUnavailableException failure)
@@ -197,17 +194,39 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
 
         // The damage may be in a key, and then a register is missing in the page. So such pages come last (rule M15).
         cancellationToken.ThrowIfCancellationRequested();
-        damaged.ForEach(one => Add(one.Slot, one.Page));
-        if (step.IsListed)
+        pages.FindAll(one => !one.Page.Rows.All(IsIntact)).ForEach(one => Add(one.Slot, one.Page));
+        if (!step.IsListed)
         {
-            return;
+            throw new AcceptorUnavailableException(
+                "Too few of the slots before the change have listed their registers. The change waits, and can be " +
+                "resumed. " + string.Join(' ', failures),
+                mayHaveTakenEffect: false);
         }
 
-        throw new AcceptorUnavailableException(
-            "Too few of the slots before the change have listed their registers. The change waits, and can be " +
-            "resumed. " + string.Join(' ', failures),
-            mayHaveTakenEffect: false);
+        if (failures.Count > 0)
+        {
+            CheckKeys(pages.SelectMany(one => one.Page.Rows));
+        }
     }
+
+    /// <summary>
+    /// Stops at a damaged row whose key no other slot confirms. A slot that has not answered may have the true key.
+    /// </summary>
+    private void CheckKeys(IEnumerable<ScannedRow> listed)
+    {
+        foreach (var rows in listed.GroupBy(row => row.Key).Where(rows => rows.Count() == 1 && !rows.All(IsIntact)))
+        {
+            (options.AcceptLoss ?? throw Damaged(rows.Key))(rows.Key);
+        }
+    }
+
+    private static bool IsIntact(ScannedRow row) =>
+        new ValueChecksum(row.Key).IsHeadIntact(row.Value.Span, row.AcceptedBallot);
+
+    private static InvalidOperationException Damaged(RegisterKey key) => new(
+        $"Register '{key}' is damaged, and its intact copies are no quorum. So its current value is not known. Bring " +
+        "the missing slots back, and resume the change. If the slot that leaves is lost for good, run 'caspaxos " +
+        "cluster resume --accept-loss'. It keeps the newest intact copy, which may lack the latest changes.");
 
     /// <summary>Rewrites the listed registers, not more than so many in a second.</summary>
     private async Task RewriteAsync(ChangeStep step, int rate, CancellationToken cancellationToken)
@@ -249,11 +268,7 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
         switch (result)
         {
             case RewriteResult.Damaged when mayLose:
-                throw new InvalidOperationException(
-                    $"Register '{key}' is damaged, and its intact copies are no quorum. So its current value is not " +
-                    "known. Bring the missing slots back, and resume the change. If they are lost for good, run " +
-                    "'caspaxos cluster resume --accept-loss'. It keeps the newest intact copy, which may lack the " +
-                    "latest changes of this register.");
+                throw Damaged(key);
             case RewriteResult.Unreadable:
                 throw new InvalidOperationException(
                     $"Register '{key}' has contradictory values, or a newer version has written it. So it cannot be " +

@@ -48,14 +48,16 @@ internal sealed class SlotMarks(
     /// <summary>Lets the store serve, if it has all marks that the other slots know.</summary>
     /// <param name="store">The store, over the connection that will be used for it.</param>
     /// <param name="needed">How many other slots must answer.</param>
+    /// <param name="isJoining">True while the change that adds this store is in progress.</param>
     /// <returns>Why the store does not serve; null if it does.</returns>
-    public async Task<string?> AdmitAsync(IMarkedStore store, int needed)
+    public async Task<string?> AdmitAsync(IMarkedStore store, int needed, bool isJoining = false)
     {
         var opening = await store.ReadAsync();
         if (opening is { Serves: false, PutBack: null })
         {
             // Quorums may need a new member at once, so it does not wait long for a slot that hangs.
-            var answers = await AskAsync(others(), mark: null, enough: opening.Marks.Count == 0 ? needed : null);
+            var isNew = isJoining && opening.Marks.Count == 0;
+            var answers = await AskAsync(others(), mark: null, enough: isNew ? needed : null);
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
             switch (Openings.Judge(opening.Marks, [.. answers.Values], needed))
             {
@@ -82,6 +84,12 @@ internal sealed class SlotMarks(
 
         return opening.PutBack;
     }
+
+    /// <summary>Does the same by a configuration; null for a store that no configuration lists yet.</summary>
+    public Task<string?> AdmitAsync(IMarkedStore store, Configuration? configuration) => AdmitAsync(
+        store,
+        configuration is null ? 0 : Openings.AnswersNeeded(configuration),
+        isJoining: configuration?.FindSlot(incarnation) is { } slot && !configuration.Halves[0].Slots.Contains(slot));
 
     /// <summary>Call it after a write to the store, also if the write may have failed.</summary>
     public void Written()

@@ -7,6 +7,9 @@ namespace CasPaxos.Sqlite.Storage;
 /// <summary>The store as its writer sees it. Not safe for concurrent use.</summary>
 internal sealed class StoreTransaction : IDisposable
 {
+    /// <summary>A commit moves a row for so many bytes. Otherwise a few large values would fill the log.</summary>
+    private const int BytesPerMove = 1024;
+
     private readonly StoreSession _session;
     private readonly RecentTable _recent;
     private readonly int _generationBytes;
@@ -15,7 +18,7 @@ internal sealed class StoreTransaction : IDisposable
     private AcceptorState _state;
     private long _entry; // The id of the last entry of recent rows.
     private long _oldEntry; // The id of the last entry of the old generation.
-    private int _bytes; // The size of the entries of the young generation.
+    private long _bytes; // The size of the entries of the young generation.
     private KeyValuePair<RegisterKey, AcceptorRow?>[] _old = []; // The rows of the old generation, to be moved.
     private int _moved; // How many of them are in the table.
 
@@ -88,20 +91,23 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>Makes all changes since <see cref="Begin"/> durable, and shows them to the readers.</summary>
     public void Commit()
     {
-        var moved = _moved;
+        var (moved, bytes) = (_moved, 0);
         if (_changes.Count > 0)
         {
-            _bytes += _recent.Add(++_entry, _changes, Recent);
+            bytes = _recent.Add(++_entry, _changes, Recent);
 
             // Rows that change again need not move. So the move begins when the young generation is half full. With
             // twice as many rows as were written, it ends when that generation is full.
-            moved = _bytes < _generationBytes / 2 ? moved : Move(2 * _changes.Count);
+            if (_bytes + bytes >= _generationBytes / 2)
+            {
+                moved = Move(Math.Max(2 * _changes.Count, bytes / BytesPerMove));
+            }
         }
 
         _session.Commit();
         Recent.Add(_changes, _identity, _state);
         _changes.Clear();
-        _moved = moved;
+        (_moved, _bytes) = (moved, _bytes + bytes);
         if (_bytes >= _generationBytes && _moved == _old.Length)
         {
             BeginGeneration();

@@ -68,12 +68,14 @@ internal sealed class Proposal
     /// <param name="catalog">The available changes.</param>
     /// <param name="recentIdsMin">How many ids to keep at least.</param>
     /// <param name="ballot">The ballot of the accept; zero if no accept may follow.</param>
+    /// <param name="contestedIds">How many ids to keep for competing proposers, if that is more.</param>
     public static Proposal Build(
         RegisterRecord current,
         IEnumerable<PendingOperation> operations,
         ChangeCatalog catalog,
         int recentIdsMin = RecentOperations.IdsMin,
-        Ballot ballot = default)
+        Ballot ballot = default,
+        int contestedIds = 0)
     {
         var proposal = new Proposal(current, recentIdsMin, ballot);
         foreach (var pending in operations)
@@ -87,7 +89,7 @@ internal sealed class Proposal
         proposal.Record = proposal._current.Remember(
             [.. proposal._applied.Select(applied => applied.Id)],
             [.. proposal._finalized],
-            recentIdsMin,
+            Math.Max(recentIdsMin, contestedIds),
             proposal._reach);
         return proposal;
     }

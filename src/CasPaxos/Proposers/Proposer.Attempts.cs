@@ -28,8 +28,7 @@ public sealed partial class Proposer
         {
             // A sealed read may use the ballot too, but then it needs an accept. The promise was given before the read
             // began, so attempts of others may have ended since (rule 20).
-            var proposal = Proposal.Build(
-                _prepared.Record, operations, _catalog, IdsToKeep(_prepared.Record), _prepared.Ballot);
+            var proposal = Propose(_prepared.Record, operations, _prepared.Ballot);
             if (proposal.NeedsAccept || proposal.Seals)
             {
                 Statistics.OneRoundTrips++;

@@ -9,16 +9,15 @@ public sealed partial class Proposer
     private const int ContestedIdsMax = 8_192;
 
     /// <summary>
-    /// Returns how many ids the next record keeps (rule 12). A competitor with operations in doubt may lose many rounds
-    /// in a row. So for a while after a conflict, the setting counts rounds, however many operations they combine.
+    /// Returns how many ids the next record keeps for competitors (rule 12); 0 if there was no recent conflict. A
+    /// competitor with operations in doubt may lose many rounds in a row. So the setting then counts rounds, not ids.
     /// </summary>
-    private int IdsToKeep(RegisterRecord record)
+    private int ContestedIds(RegisterRecord record)
     {
-        var least = _settings.RecentIdsMin;
         var perRound = record.Recent.Ids.Length / Math.Max(1, record.Recent.Rounds.Length);
         return Statistics.AcceptRounds < _contestedUntil
-            ? Math.Max(least, (int)Math.Min(ContestedIdsMax, (long)least * perRound))
-            : least;
+            ? (int)Math.Min(ContestedIdsMax, (long)_settings.RecentIdsMin * perRound)
+            : 0;
     }
 
     /// <summary>The attempt found no quorum. Its operations return to the head of the queue.</summary>

@@ -46,6 +46,9 @@ public sealed partial class Proposer
         return true;
     }
 
+    private Proposal Propose(RegisterRecord record, List<PendingOperation> operations, Ballot ballot) =>
+        Proposal.Build(record, operations, _catalog, _settings.RecentIdsMin, ballot, ContestedIds(record));
+
     /// <summary>
     /// Applies operations to the reported record. Returns null if the record is not understood; all operations are then
     /// answered. If a read quorum agrees on the record, this may first end the doubt about some operations.
@@ -65,7 +68,7 @@ public sealed partial class Proposer
                 operations.ForEach(pending => pending.ResolveDoubt(report.AcceptedBallot, record));
             }
 
-            return Proposal.Build(record, operations, _catalog, IdsToKeep(record), ballot);
+            return Propose(record, operations, ballot);
         }
         catch (RecordFormatException exception)
         {

@@ -20,7 +20,6 @@ public sealed class Rewriter : RegisterTask
     private readonly TimeSpan _stragglerTimeout;
     private SlotSet _accepted;
     private SlotSet _implausible; // Slots whose stored ballot is damaged.
-    private SlotSet _excused; // Damaged slots that count as if they had accepted. Only if a loss is accepted.
     private bool _isContested; // A slot that works has refused, so another try may find more.
     private AcceptorRequest? _hurried; // The request whose time was shortened.
 
@@ -38,7 +37,7 @@ public sealed class Rewriter : RegisterTask
     /// True if an operator accepts that changes may be lost. If a quorum answers, but too many of its values are
     /// damaged, the newest intact value becomes the current one. Without an intact value, the register becomes absent.
     /// It gets a new ETag and a far higher version, because the lost changes may have used the next ones (rules 17 and
-    /// 19). Default false.
+    /// 19). All slots that stay must answer. Default false.
     /// </summary>
     public bool AcceptsLoss { get; init; }
 
@@ -83,16 +82,20 @@ public sealed class Rewriter : RegisterTask
         : Configuration.IsAcceptQuorum(_accepted) || IsSalvaged;
 
     /// <summary>A row that has lost its promise accepts nothing. But it is in no later quorum either.</summary>
-    private bool IsSalvaged => Configuration.IsAcceptQuorum(_accepted.Union(_excused))
+    private bool IsSalvaged => AcceptsLoss
+        && Configuration.IsAcceptQuorum(_accepted.Union(Damaged))
         && _accepted.Intersect(Configuration.Halves[^1].Slots).Count > 0;
 
     private SlotSet Damaged => Promises.Damaged.Union(_implausible);
 
-    /// <summary>True if the slots that answered the prepare would be a quorum without their damage.</summary>
-    private bool IsHiddenByDamage => Request is AcceptorRequest.Prepare
-        && !HasQuorum
-        && !_isContested
-        && Configuration.IsPrepareQuorum(Promises.Slots.Union(Damaged));
+    /// <summary>True if the slots that answered would be a quorum without their damage.</summary>
+    private bool IsHiddenByDamage => !HasQuorum && !_isContested && (Request is AcceptorRequest.Prepare
+        ? Configuration.IsPrepareQuorum(Promises.Slots.Union(Damaged))
+        : Configuration.IsAcceptQuorum(_accepted.Union(Damaged)));
+
+    /// <summary>A slot that stays and has not answered may have the newest intact value.</summary>
+    private bool MaySalvage => Request is AcceptorRequest.Prepare
+        && Configuration.Halves[^1].Slots.Except(Promises.Slots.Union(Damaged)).Count == 0;
 
     /// <summary>Continues when all slots have answered, or the others have had enough time.</summary>
     private void Proceed()
@@ -101,7 +104,7 @@ public sealed class Rewriter : RegisterTask
         {
             End(RewriteResult.Unreadable);
         }
-        else if (IsHiddenByDamage && AcceptsLoss)
+        else if (IsHiddenByDamage && AcceptsLoss && MaySalvage)
         {
             Salvage();
         }
@@ -138,7 +141,6 @@ public sealed class Rewriter : RegisterTask
                 };
             }
 
-            _excused = Damaged;
             AskToAccept(RecordCodec.Encode(record).Bytes.ToArray());
         }
         catch (RecordFormatException)

@@ -56,5 +56,21 @@ public sealed class LogTests
         Assert.InRange(files.Steps - between, 2, 10);
     }
 
+    [Fact]
+    public async Task Large_values_after_many_small_ones_do_not_fill_the_file()
+    {
+        await using var stores = await TestStores.CreateAsync(
+            configure: options => options with { GenerationBytes = 50_000 }, inMemory: true);
+        await stores.Acceptor.AskAsync([.. Enumerable.Range(0, 1000).Select(i => PrepareCall($"{i}", B(1)))], default);
+
+        for (var step = 1; step <= 100; step++)
+        {
+            await stores.Acceptor.AcceptAsync("large", B(step), Noise(new Random(step), 100_000));
+        }
+
+        await stores.CloseAsync();
+        Assert.InRange(new FileInfo(stores.Options[0].Path).Length, 100_000, 3_000_000);
+    }
+
     private static string Noise(Random random, int length) => random.GetHexString(length);
 }

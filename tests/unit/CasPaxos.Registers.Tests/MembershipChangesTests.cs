@@ -14,6 +14,7 @@ public sealed partial class MembershipChangesTests
     private readonly Dictionary<Guid, MemoryAcceptor> _acceptors = [];
     private readonly HashSet<Guid> _lost = [];
     private readonly Configuration _first;
+    private Guid? _unlisting; // The scans of this member fail.
     private Guid? _garbling; // This member lists the row of register "r" with a damaged key.
 
     public MembershipChangesTests()
@@ -166,6 +167,9 @@ public sealed partial class MembershipChangesTests
 
         var changes = new MembershipChanges(NewClient(), new MembershipOptions());
         await changes.WriteAsync(record => record.Begin(Change(), NewMember(), removed: 2), default);
+        _unlisting = _first.Incarnations[2]; // It has the only intact copy.
+        await Assert.ThrowsAsync<InvalidOperationException>(() => changes.FinishAsync(progress: null, default));
+        _unlisting = null;
         await changes.FinishAsync(progress: null, default);
         _lost.Add(_first.Incarnations[0]);
 
@@ -251,7 +255,9 @@ public sealed partial class MembershipChangesTests
 
         public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
         {
-            var page = await Find().ScanAsync(request, cancellationToken);
+            var page = test._unlisting == incarnation
+                ? throw new AcceptorUnavailableException("It does not list.", mayHaveTakenEffect: false)
+                : await Find().ScanAsync(request, cancellationToken);
             return test._garbling != incarnation ? page : page with
             {
                 Rows = [.. page.Rows.Select(row => row.Key.Text == "r" ? row with { Key = new("s") } : row)],

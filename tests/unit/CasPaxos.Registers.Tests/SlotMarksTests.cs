@@ -79,13 +79,16 @@ public sealed class SlotMarksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_store_does_not_wait_for_a_slot_that_hangs()
+    public async Task Only_a_store_that_is_joining_does_not_wait_for_a_slot_that_hangs()
     {
         using var marks = new SlotMarks(_me, () => _others, use => use(_store), Timeout.InfiniteTimeSpan);
         Add();
         Add().Hangs = true;
 
-        Assert.Null(await marks.AdmitAsync(_store, needed: 1).WaitAsync(TimeSpan.FromMinutes(1)));
+        // A store without marks may also be an early copy of a member. Only the silent slot may know this.
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => marks.AdmitAsync(_store, needed: 1).WaitAsync(TimeSpan.FromSeconds(0.5)));
+        Assert.Null(await marks.AdmitAsync(_store, needed: 1, isJoining: true).WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     private FakeWitness Add()

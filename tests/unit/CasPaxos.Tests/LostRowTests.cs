@@ -134,6 +134,37 @@ public sealed class LostRowTests
         Assert.Equal(RewriteResult.Incomplete, _cluster.Rewriter(acceptsLoss: true).Rewrite());
     }
 
+    [Fact]
+    public void No_loss_is_accepted_while_a_slot_that_stays_is_silent()
+    {
+        _cluster.Proposer().Do(Put("x"));
+        LoseRow();
+        _cluster.Damage(1, _ => AcceptorRow.Lost);
+        _cluster.BeginChange(Store(100), removed: 0);
+
+        _cluster.Stop(2);
+        Assert.Equal(RewriteResult.Damaged, _cluster.Rewriter(acceptsLoss: true).Rewrite());
+        _cluster.Start(2);
+        Assert.Equal(RewriteResult.Rewritten, _cluster.Rewriter(acceptsLoss: true).Rewrite());
+
+        Assert.Equal("x", Text(FinishAndRead().Payload));
+    }
+
+    [Fact]
+    public void An_operator_can_replace_a_lost_row_that_every_accept_quorum_needs()
+    {
+        var cluster = new Cluster(prepare: 2, accept: 3);
+        cluster.Proposer().Do(Put("x"));
+        cluster.Damage(0, _ => AcceptorRow.Lost);
+        cluster.BeginChange(Store(100), removed: 0);
+
+        Assert.Equal(RewriteResult.Damaged, cluster.Rewriter().Rewrite());
+        Assert.Equal(RewriteResult.Rewritten, cluster.Rewriter(acceptsLoss: true).Rewrite());
+
+        cluster.FinishChange();
+        Assert.Equal("x", cluster.Read());
+    }
+
     private void LoseRow() => _cluster.Damage(0, _ => AcceptorRow.Lost);
 
     /// <summary>Only slots 0 and 2 get the latest value. Slot 0 is damaged, and slot 2 is being replaced.</summary>

@@ -163,7 +163,9 @@ internal static class ConfigurationMutants
         New(
             "loss-accepted-unasked",
             "If damage hides the current value, a change takes the newest intact one without asking an operator.",
-            new Patch(Rewriting, "IsHiddenByDamage && AcceptsLoss", "IsHiddenByDamage")) with { From = 1_350 },
+            new Patch(Rewriting, "IsSalvaged => AcceptsLoss", "IsSalvaged => true"),
+            new Patch(Rewriting, " && AcceptsLoss && MaySalvage", " && Request is AcceptorRequest.Prepare"))
+            with { From = 1_350 },
         New(
             "next-change-too-early",
             "A change begins before all registers are rewritten for the one before it.",
