@@ -184,7 +184,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         var open = await Assert.ThrowsAsync<PostgresClusterException>(
             () => PostgresCluster.OpenAsync([acceptor.ConnectionString], Patient));
 
-        Assert.Contains("its tables have format 1, this library reads 5", ask.Message, StringComparison.Ordinal);
-        Assert.Contains("its tables have format 1, this library reads 5", open.Message, StringComparison.Ordinal);
+        Assert.Contains("its tables have format 1, this library reads 6", ask.Message, StringComparison.Ordinal);
+        Assert.Contains("its tables have format 1, this library reads 6", open.Message, StringComparison.Ordinal);
     }
 }
