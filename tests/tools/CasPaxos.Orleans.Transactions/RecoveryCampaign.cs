@@ -59,6 +59,11 @@ public static class RecoveryCampaign
 
             return new RecoveryResult(done, pairs.Committed, pairs.Aborted, pairs.InDoubt, problems);
         }
+        catch (TimeoutException)
+        {
+            silos.ForEach(silo => report?.Invoke(silo.ReadLog())); // Only the silos know why a grain does not answer.
+            throw;
+        }
         finally
         {
             foreach (var silo in silos)
