@@ -148,6 +148,18 @@ public sealed class Configuration
         return new Configuration(ClusterId, Epoch + 1, members, Halves, Floors);
     }
 
+    /// <summary>
+    /// Makes new registers begin above a version, for an import from another cluster (rule 19). Slots and quorums stay,
+    /// so this needs no joint configuration.
+    /// </summary>
+    /// <param name="version">The new version floor. A lower one than the present floor has no effect.</param>
+    /// <exception cref="InvalidOperationException">A change is under way.</exception>
+    public Configuration RaiseVersionFloor(long version)
+    {
+        CheckStable();
+        return new Configuration(ClusterId, Epoch + 1, Members, Halves, Floors.Merge(new Floors(default, version)));
+    }
+
     /// <summary>The id of the cluster.</summary>
     public Guid ClusterId { get; }
 

@@ -219,7 +219,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
 
     /// <summary>
     /// Draws a change of a stable configuration: a slot has moved, joins, leaves, or both joins and leaves, and the
-    /// quorums may get other sizes. A slot that has lost its data leaves first.
+    /// quorums may get other sizes. Or an import raises the version floor. A slot that has lost its data leaves first.
     /// </summary>
     private ConfigurationRecord DrawChange(Configuration before)
     {
@@ -234,7 +234,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         var some = _random.Pick<int>([.. slots]);
         if (lost is null && _random.Chance(0.1))
         {
-            return new ConfigurationRecord(before.Readdress(some, $"address {before.Epoch}"));
+            return new ConfigurationRecord(some % 2 == 0
+                ? before.Readdress(some, $"address {before.Epoch}")
+                : before.RaiseVersionFloor(before.Floors.Version + (10 * before.Epoch)));
         }
 
         var removed = lost ?? (slots.Count == SlotsMax || _random.Chance(0.6) ? some : null);
