@@ -55,8 +55,7 @@ internal static partial class CommandLineProgram
 
         if (parsed.Action is not HelpWithExamples && FindMistake(parsed) is { } mistake)
         {
-            var command = parsed.CommandResult.Command;
-            var help = command is RootCommand ? "caspaxos --help" : $"caspaxos {command.Name} --help";
+            var help = string.Join(' ', ["caspaxos", .. PathOf(parsed), "--help"]);
             return await ComplainAsync($"{mistake}\nSee {help}.");
         }
 
@@ -77,11 +76,26 @@ internal static partial class CommandLineProgram
         return ExitCodes.Usage;
     }
 
+    /// <summary>Returns the words that name the command, such as <c>cluster</c> and <c>show</c>.</summary>
+    public static IEnumerable<string> PathOf(ParseResult parsed) =>
+        Children(parsed.RootCommandResult).OfType<CommandResult>().Select(result => result.Command.Name);
+
     /// <summary>Sets the method that runs a command.</summary>
     public static void SetAction(Command command, Func<CommandContext, Task<int>> body) =>
         command.Action = new CommandAction(body);
 
-    private static RootCommand CreateRoot()
+    /// <summary>Makes a command with these arguments and options.</summary>
+    public static Command Of(
+        string name, string description, Func<CommandContext, Task<int>> body, params Symbol[] symbols)
+    {
+        var command = new Command(name, description);
+        symbols.OfType<Argument>().ToList().ForEach(command.Add);
+        symbols.OfType<Option>().ToList().ForEach(command.Add);
+        SetAction(command, body);
+        return command;
+    }
+
+    internal static RootCommand CreateRoot()
     {
         var root = new RootCommand(
             "Reads and changes the registers of a CASPaxos service: linearizable values under keys. They survive the " +
@@ -106,6 +120,14 @@ internal static partial class CommandLineProgram
             ListCommand.Create(),
             StatusCommand.Create(),
             ClusterCommand.Create(),
+            InspectCommand.Create(),
+            VerifyCommand.Create(),
+            ExportCommand.Export(),
+            RestoreCommand.Import(),
+            ExportCommand.Backup(),
+            RestoreCommand.Restore(),
+            ExportCommand.Salvage(),
+            CheckCommand.Create(),
             ContextCommand.Create(),
             BenchCommand.Create(),
             ImportCommand.Create(),

@@ -30,6 +30,9 @@ internal static class ExitCodes
     /// <summary>The result could not be written to standard output, whatever it was.</summary>
     public const int OutputLost = 8;
 
+    /// <summary>A check or a job has run to its end, and has found something that needs attention.</summary>
+    public const int Problems = 9;
+
     /// <summary>Ctrl-C. Shells use this number too.</summary>
     public const int Interrupted = 130;
 
@@ -49,6 +52,7 @@ internal static class ExitCodes
           6    cannot connect, or another failure
           7    forbidden: the caller has no right to this register; nothing was changed
           8    the result could not be written to standard output; the outcome of a change is on standard error
+          9    a check or a job has run to its end, and has printed problems that need attention
           130  interrupted by Ctrl-C; what is known about the operation is printed
           141  the reader of standard output has gone; the outcome of a change is on standard error
         """;

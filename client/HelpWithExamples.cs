@@ -72,6 +72,24 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos status --json | jq '.slots[] | select(.serves | not)'
               caspaxos status --direct "$SLOT0" --direct "$SLOT1" --direct "$SLOT2"
             """,
+        ["cluster"] =
+            """
+              caspaxos cluster show
+              caspaxos cluster replace --slot 1 --with http://db3:7070 --dry-run
+              caspaxos cluster move-to embedded --slot 0 --with http://node0:7070
+            """,
+        ["inspect"] = "  caspaxos inspect basket/ada",
+        ["verify"] =
+            """
+              caspaxos verify
+              caspaxos verify --repair --rate 5000
+            """,
+        ["export"] = "  caspaxos export baskets.jsonl --prefix basket/",
+        ["import"] = "  caspaxos import monday.jsonl.gz --prefix basket/ --overwrite --dry-run",
+        ["backup"] = "  caspaxos backup monday.jsonl.gz --rate 10000",
+        ["restore"] = "  caspaxos restore monday.jsonl.gz --direct http://new0:7070",
+        ["salvage"] = "  caspaxos salvage saved.jsonl --from /var/lib/caspaxos",
+        ["check"] = "  caspaxos check perf --directory /var/lib/caspaxos --peer db1:7070 --peer db2:7070",
         ["context"] =
             """
               caspaxos context
@@ -109,10 +127,9 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         configuration.Output = output;
 
         // The program's file name differs from the name of its command.
-        var command = parseResult.CommandResult.Command;
         output.Write(text.ToString().Replace("caspaxos-cli", "caspaxos", StringComparison.Ordinal));
         output.WriteLine("Examples:");
-        output.WriteLine(Examples[command is RootCommand ? "" : command.Name]);
+        output.WriteLine(Examples[CommandLineProgram.PathOf(parseResult).FirstOrDefault("")]);
         output.WriteLine();
         output.WriteLine(Everywhere);
         output.WriteLine();

@@ -37,6 +37,7 @@ internal static class SiloApplication
         services.AddHttpContextAccessor();
         services.AddSingleton<HttpAccess>();
         services.AddSingleton<ClusterApi>();
+        services.AddSingleton<MaintenanceApi>();
         services.AddSingleton<HttpRegisters>();
         services.AddSingleton(provider =>
             ActivatorUtilities.CreateInstance<RegisterApi>(provider, provider.GetRequiredService<HttpRegisters>()));

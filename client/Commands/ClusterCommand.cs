@@ -2,6 +2,7 @@ using System.CommandLine;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
+using static CasPaxos.Client.CommandLineProgram;
 
 namespace CasPaxos.Client;
 
@@ -63,7 +64,9 @@ internal static class ClusterCommand
             "latest changes of such a register may be lost.",
     };
 
-    private static string Operator => $"{Environment.UserName} on {Environment.MachineName}";
+    private static readonly Argument<string> Kind =
+        new Argument<string>("KIND") { Description = "The kind of the new store." }
+            .AcceptOnlyFromAmong("embedded", "postgres");
 
     public static Command Create()
     {
@@ -73,7 +76,7 @@ internal static class ClusterCommand
             "Shows and changes the members of a cluster. Needs --direct with the address of a node, or the " +
             "connection string of a database.")
         {
-            Of("show", "Shows the members and the change under way.", ShowAsync),
+            ShowCommand.Create(),
             Of("history", "Shows who has changed the members, when and why.", HistoryAsync),
             Of("watch", "Shows the progress of the change under way until it has ended.", WatchAsync),
             Of(
@@ -81,6 +84,11 @@ internal static class ClusterCommand
                 "Replaces a slot by an empty store. The old store may be lost. Clients continue to work.",
                 context => ChangeAsync(context, Required(context, Slot), RequiredText(context, With)),
                 [Slot, With, .. ofChanges]),
+            Of(
+                "move-to",
+                "Replaces a slot by an empty store of another kind. All silos must be able to reach this kind.",
+                MoveAsync,
+                [Kind, Slot, With, .. ofChanges]),
             Of(
                 "add",
                 "Adds a slot.",
@@ -107,21 +115,11 @@ internal static class ClusterCommand
         return command;
     }
 
-    private static Command Of(
-        string name, string description, Func<CommandContext, Task<int>> body, params Option[] options)
-    {
-        var command = new Command(name, description);
-        foreach (var option in options)
-        {
-            command.Options.Add(option);
-        }
-
-        CommandLineProgram.SetAction(command, body);
-        return command;
-    }
-
-    private static Task<int> ShowAsync(CommandContext context) => RunAsync(
-        context, async (_, changes, report) => report.Members(await changes.ReadAsync(context.Token)));
+    private static Task<int> MoveAsync(CommandContext context) =>
+        RequiredText(context, With) is var added && NodeAccess.IsAddress(added) == (context.Get(Kind) == "embedded")
+            ? ChangeAsync(context, Required(context, Slot), added)
+            : throw CommandFailedException.Usage(
+                "For embedded, --with must be the address of a node. For postgres, it must be a connection string.");
 
     private static Task<int> HistoryAsync(CommandContext context) => RunAsync(
         context, async (_, changes, report) => report.History(await changes.ReadAsync(context.Token)));
@@ -147,7 +145,7 @@ internal static class ClusterCommand
                 PrepareQuorum = context.Get(Prepare),
                 AcceptQuorum = context.Get(Accept),
                 AllowDegraded = context.Get(AllowDegraded),
-                By = Operator,
+                By = Job.Operator,
                 Reason = context.Get(Reason),
                 RegistersPerSecond = context.Get(Rate),
                 IfEpoch = context.Get(IfEpoch),
@@ -172,7 +170,7 @@ internal static class ClusterCommand
         RunAsync(context, (_, changes, report) => FinishAsync(context, changes, report));
 
     private static Task<int> AbortAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
-        report.Members(await DecideAsync(changes.AbortAsync(Operator, context.Get(Reason), context.Token))));
+        report.Members(await DecideAsync(changes.AbortAsync(Job.Operator, context.Get(Reason), context.Token))));
 
     private static Task<int> ReaddressAsync(CommandContext context)
     {
@@ -181,7 +179,7 @@ internal static class ClusterCommand
         {
             using var moved = service.FindNewMember(address);
             report.Members(
-                await DecideAsync(changes.ReaddressAsync(slot, moved.Address, moved, Operator, context.Token)));
+                await DecideAsync(changes.ReaddressAsync(slot, moved.Address, moved, Job.Operator, context.Token)));
         });
     }
 
@@ -190,8 +188,8 @@ internal static class ClusterCommand
     {
         var report = new ClusterReport(context.Printer);
         var options = OptionsOf(context) with { AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null };
-        await using var service = await ConnectAsync(context);
-        await run(service, service.ChangesOf(options), report);
+        await using var service = await context.ConnectDirectAsync();
+        await run(service, new MembershipChanges(service.Client, options), report);
         return ExitCodes.Applied;
     }
 
@@ -233,13 +231,6 @@ internal static class ClusterCommand
                 $"cluster resume', or take it back with 'caspaxos cluster abort'. {CommandRunner.Sentence(failure)}");
         }
     }
-
-    private static async Task<DirectService> ConnectAsync(CommandContext context) =>
-        context.Settings is ConnectionSettings.Direct direct
-            ? await DirectService.OpenAsync(direct, context.Token)
-            : throw CommandFailedException.Usage(
-                "This command talks to the stores themselves. Name one or more of them with --direct: the address of " +
-                "a node, or the connection string of a database.");
 
     private static MembershipOptions OptionsOf(CommandContext context) => context.Get(Rate) is not < 1 and var rate
         ? new MembershipOptions { RegistersPerSecond = rate }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 
 namespace CasPaxos.Client;
@@ -57,8 +58,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
     {
         lock (_printing)
         {
-            Action<string> print = printer.Json ? line => printer.Note(line) : printer.Line;
-            print($"Register '{key}' may lose its latest changes. Check its value.");
+            printer.Detail($"Register '{key}' may lose its latest changes. Check its value.");
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         if (planned.Change is { Total: { } total } change)
         {
             var rate = change.RegistersPerSecond ?? MembershipOptions.RegistersPerSecondDefault;
-            var time = Describe(TimeSpan.FromSeconds(total / rate));
+            var time = Job.Describe(TimeSpan.FromSeconds(total / rate));
             lines.Add($"It copies about {total:N0} registers, which takes {time} or more.");
         }
 
@@ -91,17 +91,9 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
 
     /// <summary>Returns a line of progress.</summary>
     public static string Describe(MemberChangeProgress change) =>
-        (change.Total > change.Registers
-            ? $"{change.Registers:N0} of about {change.Total:N0} registers copied " +
-                $"({100 * change.Registers / change.Total} %)"
-            : $"{change.Registers:N0} registers copied")
-        + (change.RegistersPerSecond is { } rate ? $", {rate:N0} a second" : "")
-        + (change.TimeLeft is { Ticks: > 0 } left ? $", about {Describe(left)} left" : "");
+        Job.Describe(new JobProgress(change.Registers, change.Total, change.RegistersPerSecond), "copied");
 
-    private static string Describe(TimeSpan time) =>
-        time.TotalMinutes < 2 ? $"{time.TotalSeconds:N0} s" : $"{time.TotalMinutes:N0} min";
-
-    private static IEnumerable<string> MemberLines(ClusterMembers cluster)
+    public static IEnumerable<string> MemberLines(ClusterMembers cluster)
     {
         var slots = cluster.Members.Count(member => member.State != MemberState.Leaves);
         var table = new TextTable("SLOT", "ADDRESS", "STATE");

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using CasPaxos.Changes;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 
@@ -23,6 +25,44 @@ internal sealed class CommandContext(
     public T Get<T>(Argument<T> argument) => parsed.GetRequiredValue(argument);
 
     public T? Get<T>(Option<T> option) => parsed.GetValue(option);
+
+    /// <summary>Prints the result of the command, as JSON or as lines.</summary>
+    /// <returns>The exit code.</returns>
+    public int Finish(int exitCode, object document, IEnumerable<string> lines)
+    {
+        if (printer.Json)
+        {
+            var command = parsed.CommandResult.Command.Name;
+            printer.Raw(Documents.Write(Documents.Join(new { command, exitCode }, document)));
+        }
+        else
+        {
+            printer.Line(string.Join('\n', lines));
+        }
+
+        return exitCode;
+    }
+
+    /// <summary>
+    /// Connects to the stores themselves: those of --direct, or those of the cluster on this machine.
+    /// </summary>
+    /// <param name="catalog">The limits of changes; null for the defaults.</param>
+    public Task<DirectService> ConnectDirectAsync(ChangeCatalog? catalog = null) => DirectService.OpenAsync(
+        Settings switch
+        {
+            ConnectionSettings.Direct direct => direct,
+            { Origin: ConnectionOrigin.Context { Cluster.Slots: var (stores, secret) } } => new(
+                stores,
+                secret is null ? null : NodeAccess.Read(stores, secret, tls: null, Settings.Timeout),
+                AllowSharedServer: true,
+                Settings.Origin,
+                Settings.Timeout),
+            _ => throw CommandFailedException.Usage(
+                "This command talks to the stores themselves. Name one or more of them with --direct: the address of " +
+                "a node, or the connection string of a database."),
+        },
+        Token,
+        catalog);
 
     /// <summary>Connects to the service, or fails within a few seconds.</summary>
     public async Task<IRegisterService> ConnectAsync()

@@ -55,9 +55,9 @@ internal static class ImportCommand
         DefaultValueFactory = _ => "grains",
     };
 
-    private static readonly Option<int> ValueBytesMax = new("--value-bytes-max")
+    public static readonly Option<int> ValueBytesMax = new("--value-bytes-max")
     {
-        Description = "The ValueBytesMax of the grain storage.",
+        Description = "The ValueBytesMax of the silos or of the grain storage.",
         HelpName = "BYTES",
         DefaultValueFactory = _ => ChangeCatalog.PayloadBytesDefault,
     };
@@ -122,11 +122,13 @@ internal static class ImportCommand
                 "--key-prefix must be 1 to 64 printable ASCII characters, without / and %.");
         }
 
-        var bytes = context.Get(ValueBytesMax);
-        return bytes is >= ValueBytesLeast and <= ValueBytesMost
-            ? new ImportSettings(prefix, bytes, context.Get(Overwrite), context.Get(DryRun))
-            : throw CommandFailedException.Usage($"--value-bytes-max must be {ValueBytesLeast} to {ValueBytesMost}.");
+        return new ImportSettings(prefix, ReadValueBytesMax(context), context.Get(Overwrite), context.Get(DryRun));
     }
+
+    public static int ReadValueBytesMax(CommandContext context) =>
+        context.Get(ValueBytesMax) is >= ValueBytesLeast and <= ValueBytesMost and var bytes
+            ? bytes
+            : throw CommandFailedException.Usage($"--value-bytes-max must be {ValueBytesLeast} to {ValueBytesMost}.");
 
     private static NpgsqlDataSource OpenSource(CommandContext context)
     {

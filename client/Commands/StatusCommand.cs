@@ -68,23 +68,26 @@ internal static class StatusCommand
             PrintAll(printer, StoreTable(status.Slots));
         }
 
-        foreach (var slot in status.Slots.Where(slot => !slot.Serves))
+        foreach (var line in DescribeProblems(status.Slots)
+            .Concat(warnings.Select(warning => Redaction.Apply($"Warning: {warning}"))))
         {
-            printer.Line(Redaction.Apply($"Slot {slot.Slot} does not serve: {slot.Problem}"));
-        }
-
-        foreach (var warning in warnings)
-        {
-            printer.Line(Redaction.Apply($"Warning: {warning}"));
+            printer.Line(line);
         }
     }
 
-    private static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
+    public static IEnumerable<string> DescribeProblems(IEnumerable<SlotStatusInfo> slots) =>
+        Redact(slots).Where(slot => !slot.Serves).Select(slot => $"Slot {slot.Slot} does not serve: {slot.Problem}");
+
+    /// <summary>Masks passwords in the problems of slots.</summary>
+    public static IEnumerable<SlotStatusInfo> Redact(IEnumerable<SlotStatusInfo> slots) =>
+        slots.Select(slot => slot with { Problem = slot.Problem is { } problem ? Redaction.Apply(problem) : null });
+
+    public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
     {
-        var table = new TextTable("SILO", "NAME", "STATE", "SLOT");
+        var table = new TextTable("SILO", "NAME", "STATE", "SLOT", "VERSION");
         foreach (var silo in silos)
         {
-            table.Add(silo.Address ?? "-", silo.Name ?? "-", silo.State, Text(silo.Slot));
+            table.Add(silo.Address ?? "-", silo.Name ?? "-", silo.State, Text(silo.Slot), silo.Version ?? "-");
         }
 
         return table;
@@ -158,13 +161,7 @@ internal static class StatusCommand
         json.WritePropertyName("silos");
         JsonSerializer.Serialize(json, status.Silos, JsonSerializerOptions.Web);
         json.WritePropertyName("slots");
-        JsonSerializer.Serialize(
-            json,
-            status.Slots.Select(slot => slot with
-            {
-                Problem = slot.Problem is { } problem ? Redaction.Apply(problem) : null,
-            }),
-            JsonSerializerOptions.Web);
+        JsonSerializer.Serialize(json, Redact(status.Slots), JsonSerializerOptions.Web);
         json.WritePropertyName("warnings");
         JsonSerializer.Serialize(json, warnings, JsonSerializerOptions.Web);
     }

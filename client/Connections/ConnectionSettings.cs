@@ -86,8 +86,10 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             ? NodeAccess.Read(
                 addresses, ReadSecret(parsed, GlobalOptions.SecretFile, environment, "SECRET"), tls, timeout)
             : null;
+        var shared = parsed.GetValue(GlobalOptions.SharedServer)
+            || environment("CASPAXOS_ALLOW_SHARED_SERVER") is "1" or "true";
         return kind == "--direct"
-            ? new Direct(values, nodes, parsed.GetValue(GlobalOptions.SharedServer), origin, timeout)
+            ? new Direct(values, nodes, shared, origin, timeout)
             {
                 ClusterId = parsed.GetValue(GlobalOptions.ExpectCluster),
             }
@@ -98,7 +100,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
                 nodes,
                 kind == "--clustering-connection" ? values[0] : null,
                 kind == "--clustering-database" ? values : [],
-                parsed.GetValue(GlobalOptions.SharedServer),
+                shared,
                 clusterId ?? context?.ClusterId ?? "default",
                 serviceId ?? context?.ServiceId ?? "default",
                 ReadSecret(parsed, GlobalOptions.TokenFile, environment, "TOKEN") ?? context?.Token,

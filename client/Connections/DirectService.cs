@@ -4,6 +4,7 @@ using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using Npgsql;
@@ -33,9 +34,8 @@ internal sealed class DirectService : IRegisterService
 
     public IReadOnlyList<string> Warnings => _cluster.Warnings;
 
-    /// <summary>Changes the members of the cluster.</summary>
-    /// <param name="options">How fast registers are rewritten.</param>
-    public MembershipChanges ChangesOf(MembershipOptions options) => new(_registers, options);
+    /// <summary>The registers, with access to single slots.</summary>
+    public RegisterClient Client => _registers;
 
     /// <summary>Prepares an empty store to become a member; see <see cref="NewMember"/>.</summary>
     /// <param name="address">The address of its node, or its connection string.</param>
@@ -80,6 +80,9 @@ internal sealed class DirectService : IRegisterService
             .Where(slot => slot.Item is not null)
             .Select(async slot => (slot.Index, await slot.Item!.StatusAsync(cancellationToken)))));
 
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        ClusterSurvey.TakeAsync(_registers, cancellationToken);
+
     public async ValueTask DisposeAsync()
     {
         var acceptors = _cluster.Open(_registers.Configuration).Select(slot => slot?.Acceptor);
@@ -109,6 +112,7 @@ internal sealed class DirectService : IRegisterService
         slot.RowsEstimate,
         [])
     {
+        Version = slot.Version,
         Store = slot.Store is { } store
             ? new StoreStatusInfo(
                 store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)

@@ -78,7 +78,8 @@ internal static class GlobalOptions
 
     public static readonly Option<bool> SharedServer = new("--allow-shared-server")
     {
-        Description = "For development, with --direct and --clustering-database: several slots may be on one server.",
+        Description = "For development, with --direct and --clustering-database: several slots may be on one " +
+            "server. CASPAXOS_ALLOW_SHARED_SERVER.",
         Recursive = true,
     };
 

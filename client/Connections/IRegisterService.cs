@@ -1,5 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 
@@ -20,4 +21,7 @@ internal interface IRegisterService : IAsyncDisposable
 
     /// <summary>The status of the service. Without silos, the lists of silos and acceptors are empty.</summary>
     Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken);
+
+    /// <summary>The members, their lag and their sizes.</summary>
+    Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken);
 }

@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Acceptors;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -87,6 +88,9 @@ internal sealed class SiloService : IRegisterService
 
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) =>
         _registers.StatusAsync(cancellationToken);
+
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        _registers.SurveyAsync(cancellationToken);
 
     public async ValueTask DisposeAsync()
     {

@@ -26,6 +26,13 @@ internal sealed class Printer : IDisposable
     /// <summary>Prints a line of the result.</summary>
     public void Line(string text) => _output.Write(Encoding.UTF8.GetBytes(text + "\n"));
 
+    /// <summary>Prints a line of the result. Beside JSON, it goes to standard error.</summary>
+    public void Detail(string text)
+    {
+        Action<string> print = Json ? line => Note(line) : Line;
+        print(text);
+    }
+
     /// <summary>
     /// Prints bytes without changes. On a terminal, adds a line break if needed, so that the prompt is on its own line.
     /// </summary>

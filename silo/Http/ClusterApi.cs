@@ -2,9 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Access;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace CasPaxos.Silo;
 
@@ -23,41 +21,16 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapMethods(Members, [HttpMethods.Get, HttpMethods.Head], Of(ShowAsync));
-        routes.MapPost(Change, Of(BeginAsync));
-        routes.MapDelete(Change, Of(AbortAsync));
-        routes.MapPost($"{Change}/resume", Of(context => RecordAsync(context, "resume", cluster.ResumeAsync)));
-        routes.MapPut($"{Members}/members/{{slot:int}}", Of(ReaddressAsync));
+        routes.MapMethods(Members, [HttpMethods.Get, HttpMethods.Head], access.ForAdmins(ShowAsync));
+        routes.MapPost(Change, access.ForAdmins(BeginAsync));
+        routes.MapDelete(Change, access.ForAdmins(AbortAsync));
+        routes.MapPost(
+            $"{Change}/resume",
+            access.ForAdmins(context => RecordAsync(context, "resume", cluster.ResumeAsync)));
+        routes.MapPut($"{Members}/members/{{slot:int}}", access.ForAdmins(ReaddressAsync));
     }
 
-    /// <summary>Executes a request of a caller who has the right, and translates failures.</summary>
-    private RequestDelegate Of(Func<HttpContext, Task> handle) => context => access.AdmitAsync(
-        context,
-        context.Request.Path,
-        async () =>
-        {
-            try
-            {
-                CallerOf(context).Demand(Orleans.AccessRights.Admin);
-                await handle(context);
-            }
-            catch (UnauthorizedAccessException forbidden)
-            {
-                await Answers.ForbiddenAsync(context, forbidden.Message);
-            }
-            catch (BadRequestException wrong)
-            {
-                await Answers.BadRequestAsync(context, wrong.Message, wrong.Status);
-            }
-            catch (RegisterException failure)
-            {
-                await Answers.UnavailableAsync(context, failure.Message);
-            }
-        });
-
-    private static Caller CallerOf(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
-
-    private static string NameOf(HttpContext context) => CallerOf(context).Name ?? "HTTP";
+    private static string NameOf(HttpContext context) => HttpAccess.CallerOf(context).Name ?? "HTTP";
 
     private Task AbortAsync(HttpContext context)
     {
@@ -117,7 +90,7 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
         finally
         {
             audit.ChangedMembers(
-                CallerOf(context), what, $"status {context.Response.StatusCode}");
+                HttpAccess.CallerOf(context), what, $"status {context.Response.StatusCode}");
         }
     }
 

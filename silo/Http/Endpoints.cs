@@ -39,6 +39,7 @@ internal static class Endpoints
                 : next(context));
 
         application.Services.GetRequiredService<ClusterApi>().Map(application);
+        application.Services.GetRequiredService<MaintenanceApi>().Map(application);
         application.MapMethods(ApiDescription.Path, GetOrHead, ApiDescription.Get);
         application.MapMethods("/health/live", GetOrHead, async (HttpContext context) =>
         {

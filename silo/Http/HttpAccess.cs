@@ -1,4 +1,7 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace CasPaxos.Silo;
 
@@ -26,6 +29,36 @@ internal sealed class HttpAccess(AccessControl access, AuditLog audit)
         return access.Identify(
             token, connection.ClientCertificate, (object?)connection.RemoteIpAddress ?? "an unknown address", count);
     }
+
+    /// <summary>Returns the caller of a request that was admitted.</summary>
+    public static Caller CallerOf(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
+
+    /// <summary>Executes requests of callers with the right Admin, and translates failures.</summary>
+    public RequestDelegate ForAdmins(Func<HttpContext, Task> handle) => context => AdmitAsync(
+        context,
+        context.Request.Path,
+        async () =>
+        {
+            try
+            {
+                CallerOf(context).Demand(Orleans.AccessRights.Admin);
+                await handle(context);
+            }
+            catch (UnauthorizedAccessException forbidden)
+            {
+                await Answers.ForbiddenAsync(context, forbidden.Message);
+            }
+            catch (BadRequestException wrong)
+            {
+                await Answers.BadRequestAsync(context, wrong.Message, wrong.Status);
+            }
+            catch (Exception failure)
+                when (failure is RegisterException or AcceptorUnavailableException && !context.Response.HasStarted)
+            {
+                // After the start of a response, the server logs the failure, and breaks the connection.
+                await Answers.UnavailableAsync(context, failure.Message);
+            }
+        });
 
     /// <summary>Passes a request for registers on with its caller, or rejects it.</summary>
     public async Task AdmitAsync(HttpContext context, string target, Func<Task> handle)

@@ -3,6 +3,9 @@ namespace CasPaxos.Silo;
 /// <summary>The stores of a development cluster's registers.</summary>
 internal interface ILocalStores : IAsyncDisposable
 {
+    /// <summary>How the command line reaches the stores.</summary>
+    Local.LocalSlots Slots { get; }
+
     /// <summary>Starts what must run before the silos.</summary>
     Task StartAsync(CancellationToken cancellationToken);
 

@@ -71,7 +71,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 ClusterId,
                 [.. _gateways.Select(port => $"127.0.0.1:{port}")],
                 [.. _silos.Select(silo => silo.HttpUrl.ToString())],
-                token),
+                token) with { Slots = _stores.Slots },
             TokenFile);
     }
 

@@ -27,7 +27,10 @@ internal sealed record LocalContext(
     string Token)
 {
     /// <summary>The only version that this program writes and reads.</summary>
-    public const int CurrentVersion = 2;
+    public const int CurrentVersion = 3;
+
+    /// <summary>The stores, for the commands that talk to them; null if they are not known.</summary>
+    public LocalSlots? Slots { get; init; }
 
     /// <summary>True while the process that runs the cluster exists.</summary>
     [JsonIgnore]
@@ -86,4 +89,13 @@ internal sealed record LocalContext(
             return null;
         }
     }
+}
+
+/// <summary>The stores of a cluster on this machine.</summary>
+/// <param name="Stores">The address or the connection string of each one.</param>
+/// <param name="Secret">The secret that nodes require; null for databases.</param>
+internal sealed record LocalSlots(IReadOnlyList<string> Stores, string? Secret)
+{
+    /// <summary>Leaves out the secrets.</summary>
+    public override string ToString() => $"{Stores.Count} stores";
 }

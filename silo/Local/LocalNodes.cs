@@ -14,6 +14,8 @@ internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
     private string _secret = "";
     private string _clientSecret = "";
 
+    public Local.LocalSlots Slots => new([.. _nodes.Select(Text)], _secret);
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         _secret = await LocalSecret.FindAsync(Path.Combine(folder, "cluster-secret"), cancellationToken);

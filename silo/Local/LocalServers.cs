@@ -19,6 +19,8 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
     private readonly List<LocalPostgres> _servers = [];
 
+    public Local.LocalSlots Slots => new(ConnectionStrings, Secret: null);
+
     private string[] ConnectionStrings => [.. _servers.Select(server => server.ConnectionString("postgres"))];
 
     public async Task StartAsync(CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans;
 
@@ -160,6 +161,17 @@ public sealed class GrainRegisterClient : IRegisterClient
     /// <exception cref="RegisterGrainUnavailableException">No silo answered.</exception>
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken = default) =>
         AskAsync(_times, _options.Timeout, OfAnySilo(static (silo, stop) => silo.StatusAsync(stop)), cancellationToken);
+
+    /// <summary>
+    /// Returns the members, their lag and their sizes. If a silo is too old for this, another one is asked.
+    /// </summary>
+    /// <exception cref="RegisterGrainUnavailableException">No silo answered.</exception>
+    internal async Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        Documents.Read<ClusterSurvey>(await AskAsync(
+            _pageTimes,
+            _options.Timeout + ClusterSurvey.MeasuringMax,
+            OfAnySilo(static (silo, stop) => silo.SurveyAsync(stop)),
+            cancellationToken));
 
     private RegisterRoutes RoutesOf(RegisterKey key) => new(_routes, StableHash.ComputeHash(key.Text));
 

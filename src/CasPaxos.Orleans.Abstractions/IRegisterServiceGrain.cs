@@ -35,4 +35,8 @@ internal interface IRegisterServiceGrain : IGrainWithIntegerKey
     /// <summary>Returns the silos, slots and acceptors, as this silo sees them.</summary>
     [Alias("Status")]
     Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the members, their lag and their sizes, as JSON. Needs the right Admin.</summary>
+    [Alias("Survey")]
+    Task<byte[]> SurveyAsync(CancellationToken cancellationToken);
 }

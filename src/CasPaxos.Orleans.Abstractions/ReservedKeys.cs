@@ -3,7 +3,7 @@ namespace CasPaxos.Orleans;
 /// <summary>
 /// The keys that hold the state of Orleans itself. A change of it there can stop or mislead silos. So these keys are
 /// closed to clients of the service and to HTTP, unless <c>CasPaxosOptions.ClientsMayUseReservedKeys</c> opens them
-/// (rule 25). This list is complete.
+/// (rule 25).
 /// </summary>
 public static class ReservedKeys
 {
@@ -21,4 +21,7 @@ public static class ReservedKeys
 
     /// <summary>The prefixes of all reserved keys.</summary>
     public static IReadOnlyList<string> Prefixes { get; } = [Membership, Reminders, Directory, Grains];
+
+    /// <summary>The prefixes of keys that describe running processes. An import leaves them out.</summary>
+    internal static IReadOnlyList<string> OfProcesses { get; } = [Membership, Directory];
 }

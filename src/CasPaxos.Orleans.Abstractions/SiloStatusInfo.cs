@@ -10,4 +10,9 @@ public sealed record SiloStatusInfo(
     [property: Id(0)] string? Address,
     [property: Id(1)] string? Name,
     [property: Id(2)] string State,
-    [property: Id(3)] int? Slot);
+    [property: Id(3)] int? Slot)
+{
+    /// <summary>The version of its CasPaxos packages; null if it names none.</summary>
+    [Id(4)]
+    public string? Version { get; init; }
+}

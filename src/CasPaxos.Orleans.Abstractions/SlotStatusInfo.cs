@@ -26,4 +26,8 @@ public sealed record SlotStatusInfo(
     /// <summary>The store of a slot that a node carries; null for others, or if it is not open.</summary>
     [Id(7)]
     public StoreStatusInfo? Store { get; init; }
+
+    /// <summary>The version of the node that carries the slot; null for other slots, or if it names none.</summary>
+    [Id(8)]
+    public string? Version { get; init; }
 }

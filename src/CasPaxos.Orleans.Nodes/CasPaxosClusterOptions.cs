@@ -74,7 +74,7 @@ public sealed class CasPaxosClusterOptions
     /// <summary>The store of this node.</summary>
     internal SqliteAcceptorOptions Store => new()
     {
-        Path = Path.Combine(DataDirectory!, "registers.db"),
+        Path = Path.Combine(DataDirectory!, SqliteAcceptorOptions.FileOfNode),
         AllowAnyFileSystem = AllowAnyFileSystem,
     };
 

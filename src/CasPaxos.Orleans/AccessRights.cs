@@ -17,7 +17,9 @@ public enum AccessRights
     Write = 2,
 
     /// <summary>
-    /// See the names and addresses of silos, and why a slot does not serve. Gives no access to registers.
+    /// See the names and addresses of silos, and why a slot does not serve. Change the members. Alone, it gives no
+    /// access to registers. Together with <see cref="Read"/> or <see cref="Write"/>, it allows exports or imports,
+    /// which include the reserved keys.
     /// </summary>
     Admin = 4,
 }

@@ -86,6 +86,21 @@ public sealed class CasPaxosOptions
     public TimeSpan EraseInterval { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
+    /// Time between two verifications, in which one silo compares the copies of all registers; 0 for none. Default 10
+    /// min; at most 30 days.
+    /// </summary>
+    public TimeSpan VerifyInterval { get; set; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>
+    /// Most registers that a verification reads in a second. Each 4 KiB of values count as one more. Default 500; 1 or
+    /// more.
+    /// </summary>
+    public int VerifyRate { get; set; } = 500;
+
+    /// <summary>True if a verification repairs the copies that it can repair. Default true.</summary>
+    public bool VerifyRepairs { get; set; } = true;
+
+    /// <summary>
     /// Rules for callers from outside the cluster, by Orleans or HTTP: who may use the service, and for what; the same
     /// on every silo. Default none: everybody who reaches a silo can read and change all registers that are not
     /// reserved. Changes of the rules in the configuration take effect without a restart.

@@ -58,6 +58,12 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
         errors.AboveZero(options.TombstoneAge, TimeSpan.MaxValue, nameof(options.TombstoneAge));
         errors.NotBelowZero(options.StartTimeout, nameof(options.StartTimeout));
         errors.NotBelowZero(options.EraseInterval, nameof(options.EraseInterval));
+        errors.Within(options.VerifyRate, 1, int.MaxValue, nameof(options.VerifyRate));
+        if (options.VerifyInterval != TimeSpan.Zero)
+        {
+            errors.AboveZero(options.VerifyInterval, TimeSpan.FromDays(30), nameof(options.VerifyInterval));
+        }
+
         return errors.Build();
     }
 

@@ -10,12 +10,12 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
 {
     private readonly List<ListedRegister> _listed = [];
     private readonly List<UnreadableRegister> _unreadable = [];
-    private readonly List<(RegisterKey Key, ETag Latest)> _disputed = [];
+    private readonly List<(RegisterKey Key, ETag Latest, bool IsDamaged)> _disputed = [];
 
     /// <summary>
     /// Registers on which no quorum agrees, with the latest ETag found for each. They must be read, and then added.
     /// </summary>
-    public IReadOnlyList<(RegisterKey Key, ETag Latest)> Disputed => _disputed;
+    public IReadOnlyList<(RegisterKey Key, ETag Latest, bool IsDamaged)> Disputed => _disputed;
 
     /// <summary>Adds the rows that acceptors have for a register.</summary>
     /// <param name="key">The register.</param>
@@ -30,7 +30,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
             // damaged.
             if (isDamaged)
             {
-                _disputed.Add((key, ETag.Absent));
+                _disputed.Add((key, ETag.Absent, isDamaged));
             }
 
             return;
@@ -39,7 +39,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
         try
         {
             var found = withValues ? Whole(key, latest) : Head(key, latest);
-            var agreeing = rows.Where(found => IsSame(found.Row, latest))
+            var agreeing = rows.Where(found => found.Holds(latest))
                 .Aggregate(default(SlotSet), static (slots, found) => slots.With(found.Slot));
             if (configuration.IsReadQuorum(agreeing))
             {
@@ -47,7 +47,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
             }
             else
             {
-                _disputed.Add((key, found.ETag));
+                _disputed.Add((key, found.ETag, isDamaged));
             }
         }
         catch (RecordFormatException failure)
@@ -87,15 +87,9 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
     private static ListedRegister Head(RegisterKey key, ScannedRow row) =>
         new(key, RecordCodec.DecodeHead(row.Value.Span).ETag);
 
-    private static bool IsSame(ScannedRow row, ScannedRow latest) =>
-        row.AcceptedBallot == latest.AcceptedBallot && row.Value.Span.SequenceEqual(latest.Value.Span);
-
     private static ListedRegister Whole(RegisterKey key, ScannedRow row)
     {
         var view = RecordCodec.Decode(row.Value).View;
         return new ListedRegister(key, view.ETag) { Value = view.Payload };
     }
 }
-
-/// <summary>A row and its slot.</summary>
-internal readonly record struct FoundRow(int Slot, ScannedRow Row);

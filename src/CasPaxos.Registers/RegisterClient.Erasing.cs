@@ -31,7 +31,7 @@ public sealed partial class RegisterClient
     /// <param name="cancellationToken">Stops the erasure. The next call repeats what was not finished.</param>
     public async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
-        _ = key.Text;
+        SystemKeys.Refuse(key);
         return (await EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
     }
 
@@ -80,7 +80,7 @@ public sealed partial class RegisterClient
         var query = new ListQuery(prefix);
         do
         {
-            var page = await ScanAsync(query, awaited, cancellationToken);
+            var page = await ScanAsync(query, awaited, isPatient: false, cancellationToken);
             awaited = page.Answered; // A slot that does not answer delays only one page.
             var deleted = new List<(RegisterKey Key, Position Tombstone)>();
             foreach (var group in page.Rows)
@@ -167,8 +167,8 @@ public sealed partial class RegisterClient
         var repaired = 0;
         foreach (var batch in keys.Chunk(ErasingPace.Batch))
         {
-            var outcomes = await Task.WhenAll(batch.Select(key => ExecuteAsync(
-                key, NewRead(new Change.SealedRead()), timeout: null, cancellationToken)));
+            var outcomes = await Task.WhenAll(batch.Select(key => ExecuteAnyAsync(
+                key, NewOperation(new Change.SealedRead()), timeout: null, cancellationToken)));
             repaired += outcomes.Count(outcome => outcome is Outcome.Applied);
         }
 

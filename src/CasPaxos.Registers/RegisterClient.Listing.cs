@@ -18,9 +18,9 @@ public sealed partial class RegisterClient
     {
         ArgumentNullException.ThrowIfNull(query);
         query.Validate();
-        var scan = await ScanAsync(query, awaited: default, cancellationToken);
+        var scan = await ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
         var page = new PageBuilder(query.WithValues, scan.Configuration);
-        foreach (var group in scan.Rows)
+        foreach (var group in scan.Rows.Where(static group => !SystemKeys.Contains(group.Key)))
         {
             var intact = Intact(group, query.WithValues);
             page.Add(group.Key, intact, isDamaged: intact.Length < group.Count());
@@ -45,11 +45,11 @@ public sealed partial class RegisterClient
         }
 
         var outcomes = await Task.WhenAll(page.Disputed.Select(
-            found => ExecuteAsync(found.Key, NewRead(new Change.Read()), time, cancellationToken)));
+            found => ExecuteAnyAsync(found.Key, NewOperation(new Change.Read()), time, cancellationToken)));
         var lagging = new List<RegisterKey>();
         for (var i = 0; i < outcomes.Length; i++)
         {
-            var (key, latest) = page.Disputed[i];
+            var (key, latest, isDamaged) = page.Disputed[i];
             switch (outcomes[i])
             {
                 case Outcome.Applied { Current: var current }:
@@ -60,7 +60,7 @@ public sealed partial class RegisterClient
                     }
 
                     break;
-                case Outcome.Unavailable { Unreadable: true } unavailable:
+                case Outcome.Unavailable unavailable when unavailable.Unreadable || isDamaged:
                     page.Add(new UnreadableRegister(key, unavailable.Reason));
                     break;
                 case Outcome.Unavailable unavailable:
@@ -72,7 +72,7 @@ public sealed partial class RegisterClient
 
         // The page does not depend on the result.
         await Task.WhenAll(lagging.Select(
-            key => ExecuteAsync(key, NewRead(new Change.SealedRead()), time, cancellationToken)));
+            key => ExecuteAnyAsync(key, NewOperation(new Change.SealedRead()), time, cancellationToken)));
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ public sealed partial class RegisterClient
         return [.. intact];
     }
 
-    private static Operation NewRead(Change change) => new(new OperationId(Guid.NewGuid()), change);
+    private static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
 
     /// <summary>
     /// Returns a page of the rows of at least a read quorum of slots. The number of concurrent scans is limited; others
@@ -108,8 +108,10 @@ public sealed partial class RegisterClient
     /// </summary>
     /// <param name="query">The page to scan.</param>
     /// <param name="awaited">See <see cref="ScanSlotsAsync"/>.</param>
+    /// <param name="isPatient">True to give the awaited slots the whole time of the page.</param>
     /// <param name="cancellationToken">Stops the scan.</param>
-    private async Task<FoundPage> ScanAsync(ListQuery query, SlotSet awaited, CancellationToken cancellationToken)
+    internal async Task<FoundPage> ScanAsync(
+        ListQuery query, SlotSet awaited, bool isPatient, CancellationToken cancellationToken)
     {
         var time = query.PageTime(_options.Timeout);
         if (!await _scans.WaitAsync(time, cancellationToken))
@@ -128,7 +130,7 @@ public sealed partial class RegisterClient
                 var configuration = _configurations.Current;
                 try
                 {
-                    return await ScanSlotsAsync(configuration, query, time, awaited, cancellationToken);
+                    return await ScanSlotsAsync(configuration, query, time, awaited, isPatient, cancellationToken);
                 }
                 catch (AcceptorUnavailableException)
                 {
@@ -156,12 +158,14 @@ public sealed partial class RegisterClient
     /// Slots whose pages are wanted in addition to the quorum. The scan waits for them for up to
     /// <see cref="StragglersMax"/> after the quorum.
     /// </param>
+    /// <param name="isPatient">True to wait for them until the time limit.</param>
     /// <param name="cancellationToken">Stops the scan.</param>
     private async Task<FoundPage> ScanSlotsAsync(
         Configuration configuration,
         ListQuery query,
         TimeSpan time,
         SlotSet awaited,
+        bool isPatient,
         CancellationToken cancellationToken)
     {
         var request = new ScanRequest(configuration.Epoch, query.Prefix, query.After, query.Limit)
@@ -200,7 +204,7 @@ public sealed partial class RegisterClient
                     return new FoundPage(configuration, answered, pages);
                 }
 
-                if (!isHurried)
+                if (!isHurried && !isPatient)
                 {
                     isHurried = true;
                     deadline.Change(StragglersMax, Timeout.InfiniteTimeSpan);
@@ -216,39 +220,5 @@ public sealed partial class RegisterClient
                 string.Join(' ', failures.Select(failure => failure.Message)), // One may be down, another cannot list.
                 mayHaveTakenEffect: false,
                 failures.FirstOrDefault());
-    }
-
-    /// <summary>The pages of several slots, combined.</summary>
-    private sealed class FoundPage
-    {
-        public FoundPage(Configuration configuration, SlotSet answered, Dictionary<int, ScanPage> pages)
-        {
-            (Configuration, Answered) = (configuration, answered);
-
-            // If a page is not the last one, its slot has not reported what it holds after the end of the page.
-            foreach (var (_, page) in pages)
-            {
-                if (!page.Complete && (Next is null || page.Rows[^1].Key < Next))
-                {
-                    Next = page.Rows[^1].Key;
-                }
-            }
-
-            Rows = pages.SelectMany(page => page.Value.Rows.Select(row => new FoundRow(page.Key, row)))
-                .Where(found => Next is null || found.Row.Key <= Next)
-                .GroupBy(found => found.Row.Key)
-                .OrderBy(group => group.Key);
-        }
-
-        public Configuration Configuration { get; }
-
-        /// <summary>The slots that answered.</summary>
-        public SlotSet Answered { get; }
-
-        /// <summary>The rows by register.</summary>
-        public IEnumerable<IGrouping<RegisterKey, FoundRow>> Rows { get; }
-
-        /// <summary>The key after which the next page begins; null if this is the last one.</summary>
-        public RegisterKey? Next { get; }
     }
 }

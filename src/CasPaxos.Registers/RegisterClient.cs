@@ -1,6 +1,5 @@
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Slots;
@@ -115,11 +114,17 @@ public sealed partial class RegisterClient : IRegisterClient
     }
 
     /// <summary>Does the same as <see cref="ExecuteAsync"/>, for bytes that nobody changes any more.</summary>
-    internal async Task<Outcome> ExecuteOwnAsync(
+    internal Task<Outcome> ExecuteOwnAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
     {
-        _ = key.Text; // Throws for default(RegisterKey), which names no register.
-        _catalog.Validate(operation.Change);
+        SystemKeys.Refuse(key); // Also throws for default(RegisterKey), which names no register.
+        return ExecuteAnyAsync(key, operation, timeout, cancellationToken);
+    }
+
+    private async Task<Outcome> ExecuteAnyAsync(
+        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        CatalogOf(key).Validate(operation.Change);
         RegisterClientOptions.ThrowIfTooLong(timeout);
         cancellationToken.ThrowIfCancellationRequested();
         using var activity = Telemetry.Source.StartActivity("caspaxos.operation");
@@ -139,7 +144,7 @@ public sealed partial class RegisterClient : IRegisterClient
     /// <inheritdoc/>
     public async Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
-        _ = key.Text;
+        SystemKeys.Refuse(key);
         var host = _hosts.Find(key);
         return host?.LastSeen is { } seen
             ? new Outcome.Applied(seen.ETag, seen) { Position = host.Position }
@@ -180,18 +185,6 @@ public sealed partial class RegisterClient : IRegisterClient
 
     /// <summary>The configuration of the cluster, and the connections to its acceptors.</summary>
     internal ConfigurationSource Configurations => _configurations;
-
-    /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
-    internal async Task<RewriteResult> RewriteAsync(
-        RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
-    {
-        var rewriter = new Rewriter(key, new ProposerId(Guid.NewGuid()), Microseconds(), joint, _options.Proposer)
-        {
-            AcceptsLoss = acceptsLoss,
-        };
-        using var host = new TaskHost(key, rewriter, ShardOf(key), _time);
-        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellationToken)).Result;
-    }
 
     /// <summary>
     /// The position on which the acceptors last agreed here, tombstones included; null if it is not remembered.
@@ -243,13 +236,16 @@ public sealed partial class RegisterClient : IRegisterClient
             new ProposerId(Guid.NewGuid()),
             Microseconds(),
             configuration,
-            _catalog,
+            CatalogOf(key),
             _options.Proposer,
             Random.Shared),
         ShardOf(key),
         _hosts,
         _configurations,
         _time);
+
+    /// <summary>An application's limit for its values must not stop the cluster from describing itself.</summary>
+    private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? new ChangeCatalog() : _catalog;
 
     private Shard ShardOf(RegisterKey key) => _configurations.Shards[_shardOf(key)];
 

@@ -61,6 +61,18 @@ public static class Telemetry
     /// <summary>Registers that this process has copied for changes of the members.</summary>
     public const string CopiedRegisters = "caspaxos.change.copied";
 
+    /// <summary>
+    /// The registers whose newest ballot a slot lacked in the last verification, or in the one under way if they are
+    /// more. Those for which it did not answer count too. Only the silo that verifies reports it. Tag: slot.
+    /// </summary>
+    public const string SlotBehind = "caspaxos.slot.behind";
+
+    /// <summary>The copies in a slot that the verification could not repair; as <see cref="SlotBehind"/>.</summary>
+    public const string SlotUnrepaired = "caspaxos.slot.unrepaired";
+
+    /// <summary>The size of the records in a slot, in bytes; as <see cref="SlotBehind"/>.</summary>
+    public const string SlotSize = "caspaxos.slot.size";
+
     internal static readonly ActivitySource Source = new(Name);
 
     private static readonly Meter Meter = new(Name);

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Storage;
@@ -132,6 +133,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                     return new SlotStatus(Problem: null, state.Epoch, state.Floor, state.VersionFloor)
                     {
                         Store = Measure(serving, mark.Mark),
+                        Version = Versions.Software,
                     };
                 },
                 cancellationToken);

@@ -5,6 +5,9 @@ namespace CasPaxos.Sqlite;
 /// <summary>The location and the limits of an embedded store.</summary>
 public sealed record SqliteAcceptorOptions
 {
+    /// <summary>The name of the store in the data directory of a node.</summary>
+    internal const string FileOfNode = "registers.db";
+
     private const long Mebibyte = 1024 * 1024;
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Google.Protobuf;
@@ -116,7 +117,13 @@ internal sealed class SessionServer(
         }
 
         var hello = input.Current.Body;
-        if (Parse(Hello.Parser, hello).Nonce.Length != NonceBytes)
+        var greeting = Parse(Hello.Parser, hello);
+        if (Versions.FindConflict(greeting.ProtocolMin, greeting.ProtocolMax) is { } conflict)
+        {
+            throw new MalformedException(conflict);
+        }
+
+        if (greeting.Nonce.Length != NonceBytes)
         {
             throw new MalformedException($"The nonce of a Hello must have {NonceBytes} bytes.");
         }
@@ -124,6 +131,8 @@ internal sealed class SessionServer(
         var welcome = new Welcome
         {
             Nonce = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(NonceBytes)),
+            ProtocolMin = Versions.ProtocolMin,
+            ProtocolMax = Versions.Protocol,
             Sealed = secrets is not null,
             FrameBytesMax = options.FrameBytesMax,
             SessionSeconds = (int)options.SessionMax.TotalSeconds / 2, // Allows for slow clocks and pauses of clients.

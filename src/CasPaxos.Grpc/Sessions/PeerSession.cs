@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Security.Cryptography;
 using CasPaxos.Grpc.Wire;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using Google.Protobuf;
 using Grpc.Core;
@@ -186,6 +187,8 @@ internal sealed class PeerSession : IDisposable
         var hello = new Hello
         {
             Nonce = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(NonceBytes)),
+            ProtocolMin = Versions.ProtocolMin,
+            ProtocolMax = Versions.Protocol,
         }.ToByteString();
         await _call.RequestStream.WriteAsync(new Frame { Body = hello });
         if (!await _call.ResponseStream.MoveNext(_end.Token))
@@ -195,6 +198,11 @@ internal sealed class PeerSession : IDisposable
 
         var body = _call.ResponseStream.Current.Body;
         var welcome = Welcome.Parser.ParseFrom(body);
+        if (Versions.FindConflict(welcome.ProtocolMin, welcome.ProtocolMax) is { } conflict)
+        {
+            throw new MalformedException(conflict);
+        }
+
         if (welcome.Sealed != secrets.Count > 0)
         {
             // Never fall back to a session without seals if a secret is set. An attacker on the network could have

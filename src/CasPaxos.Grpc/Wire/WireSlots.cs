@@ -57,7 +57,10 @@ internal static class WireSlots
 
     public static Status ToWire(this SlotStatus status)
     {
-        var message = new Status { Problem = status.Problem ?? "", Floor = status.Floor?.ToWire() };
+        var message = new Status
+        {
+            Problem = status.Problem ?? "", Floor = status.Floor?.ToWire(), Version = status.Version ?? "",
+        };
         if (status.Epoch is { } epoch)
         {
             message.Epoch = epoch;
@@ -95,6 +98,7 @@ internal static class WireSlots
         status.HasVersionFloor ? status.VersionFloor : null,
         status.HasRowsEstimate ? status.RowsEstimate : null)
     {
+        Version = NullIfEmpty(status.Version),
         Store = status.Store is { Mark: { } mark } store && mark.ToMark() is var (opening, number)
             ? new CasPaxos.Registers.Slots.StoreFigures(
                 store.FileBytes,

@@ -115,7 +115,8 @@ internal sealed class AcceptorGrain(
             status.Store is { } store
                 ? new StoreStatusInfo(
                     store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
-                : null));
+                : null,
+            status.Version));
     }
 
     private string Unknown => $"The configuration of this silo has no such store in slot {_address.Slot}.";

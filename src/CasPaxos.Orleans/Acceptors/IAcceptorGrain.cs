@@ -49,4 +49,5 @@ internal sealed record AcceptorDescription(
     [property: Id(3)] string? Floor,
     [property: Id(4)] long? VersionFloor,
     [property: Id(5)] long? RowsEstimate,
-    [property: Id(6)] StoreStatusInfo? Store = null);
+    [property: Id(6)] StoreStatusInfo? Store = null,
+    [property: Id(7)] string? Version = null);

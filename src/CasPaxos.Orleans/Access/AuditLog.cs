@@ -35,6 +35,9 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
     public void ChangedMembers(Caller caller, string change, string outcome) =>
         LogMembers(_logger, caller.Name, Printable(change), Printable(outcome), caller.Remote);
 
+    /// <summary>Logs a permitted request to verify, export or import registers.</summary>
+    public void BeganJob(Caller caller, string job) => LogJob(_logger, caller.Name, Printable(job), caller.Remote);
+
     /// <summary>Logs that a known caller lacked a right.</summary>
     public void Refused(Caller caller, string call, string key, string reason) =>
         LogRefused(_logger, caller.Name, call, Printable(key), caller.Remote, Printable(reason));
@@ -69,6 +72,9 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
         "{Principal} requested a change of the members, '{Change}': {Outcome}. From {Remote}.")]
     private static partial void LogMembers(
         ILogger logger, string? principal, string change, string outcome, object remote);
+
+    [LoggerMessage(7005, LogLevel.Information, "{Principal} requested '{Job}'. From {Remote}.")]
+    private static partial void LogJob(ILogger logger, string? principal, string job, object remote);
 
     [LoggerMessage(7002, LogLevel.Warning, "{Principal} was refused {Call} of '{Key}', from {Remote}: {Reason}")]
     private static partial void LogRefused(

@@ -24,6 +24,11 @@ internal sealed class ClientKeys(IOptions<CasPaxosOptions> options, IEnumerable<
     /// <exception cref="UnauthorizedAccessException">The register is reserved. Nothing was sent.</exception>
     public void Admit(string key)
     {
+        if (SystemKeys.Contains(key))
+        {
+            throw new UnauthorizedAccessException(SystemKeys.Refusal);
+        }
+
         if (Find(key) is { } prefix)
         {
             throw new UnauthorizedAccessException(

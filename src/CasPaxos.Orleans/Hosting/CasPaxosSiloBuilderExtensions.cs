@@ -82,12 +82,16 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();
         services.AddSingleton<IGrainPropertiesProvider, SlotLabel>();
+        services.AddSingleton<IGrainPropertiesProvider, SiloVersions.Label>();
+        services.AddSingleton<SiloVersions>();
         services.AddSingleton<SiloRegisters>();
+        services.AddSingleton<ServiceReporter>();
         services.AddSingleton<ClientKeys>();
         services.AddSingleton<ClientRequests>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundEraser>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundVerifier>();
         services.AddSingleton<SiloCluster>();
         services.AddSingleton<IRegisterCluster>(provider => provider.GetRequiredService<SiloCluster>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

@@ -1,5 +1,6 @@
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
@@ -91,9 +92,10 @@ internal sealed partial class MembershipChanges
         var now = await ReadAsync(cancellationToken);
         _ = now.Configuration.Readdress(slot, address);
         await moved.CheckMovedAsync(slot, now.Configuration.Members[slot], cancellationToken);
-        return await WriteAsync(
-            record => Note(
-                record, new(record.Configuration.Readdress(slot, address)), by, $"slot {slot} moved to {address}"),
+        return await RecordAsync(
+            record => new(record.Configuration.Readdress(slot, address)),
+            by,
+            $"slot {slot} moved to {address}",
             cancellationToken);
     }
 
@@ -101,6 +103,12 @@ internal sealed partial class MembershipChanges
     /// <inheritdoc cref="WriteAsync" path="/exception"/>
     public Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
         WriteAsync(record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
+
+    /// <summary>Changes the configuration register, and adds an event to its history.</summary>
+    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    public Task<ConfigurationRecord> RecordAsync(
+        Func<ConfigurationRecord, ConfigurationRecord> next, string? by, string what, CancellationToken cancellation) =>
+        WriteAsync(record => Note(record, next(record), by, what), cancellation);
 
     /// <summary>Says what the change under way does.</summary>
     public static string Describe(ConfigurationRecord record)
@@ -222,26 +230,9 @@ internal sealed partial class MembershipChanges
     }
 
     /// <summary>Counts the registers of a slot, for the estimate of the time left; null if it fails.</summary>
-    private async Task<long?> CountAsync(IAcceptor acceptor, CancellationToken cancellationToken)
-    {
-        var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, options.PageSize);
-        try
-        {
-            for (var count = 0L; ;)
-            {
-                var page = await acceptor.ScanAsync(request, cancellationToken);
-                count += page.Rows.Count;
-                if (page.Complete)
-                {
-                    return count;
-                }
-
-                request = request with { After = page.Rows[^1].Key };
-            }
-        }
-        catch (AcceptorUnavailableException)
-        {
-            return null;
-        }
-    }
+    private Task<long?> CountAsync(IAcceptor acceptor, CancellationToken cancellationToken) =>
+        new Pace(registers.Time).TryCountAsync(
+            acceptor,
+            new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, options.PageSize),
+            cancellationToken);
 }

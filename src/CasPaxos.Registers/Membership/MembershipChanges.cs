@@ -116,19 +116,8 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
         return (record, current.ETag);
     }
 
-    private async Task<(Snapshot Current, bool IsApplied)> ExecuteAsync(
-        Change change, CancellationToken cancellationToken)
-    {
-        var operation = new Operation(new OperationId(Guid.NewGuid()), change);
-        var outcome = await registers.ExecuteAsync(
-            ConfigurationRecord.Key, operation, timeout: null, cancellationToken);
-        return outcome switch
-        {
-            Outcome.Applied applied => (applied.Current, true),
-            Outcome.Refused refused => (refused.Current, false),
-            _ => throw registers.ToException(ConfigurationRecord.Key, outcome),
-        };
-    }
+    private Task<(Snapshot Current, bool IsApplied)> ExecuteAsync(Change change, CancellationToken cancellationToken) =>
+        registers.DecideAsync(ConfigurationRecord.Key, change, cancellationToken);
 
     private List<IAcceptor> Acceptors() =>
         [.. registers.Configurations.Shards[0].Queues.Select(queue => queue.Acceptor)];

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using CasPaxos.Acceptors;
+using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Proposers;
@@ -37,6 +39,20 @@ internal sealed class Shard
             || now.Configuration.Incarnations.ElementAtOrDefault(slot) == configuration.Incarnations[slot]
             ? now.Queues[slot]
             : null;
+    }
+
+    /// <summary>Sends a request to its slot. The target gets exactly one reply.</summary>
+    public void Send(RegisterKey key, Effect.Send send, IReplyTarget target)
+    {
+        if (Find(send.Configuration, send.Slot) is { } queue)
+        {
+            queue.Enqueue(key, send.Request, send.Attempt, target);
+        }
+        else
+        {
+            target.Receive(send.Slot, send.Attempt, new AcceptorReply.Failed(
+                MayHaveTakenEffect: false, "The acceptor has left the cluster."));
+        }
     }
 
     /// <summary>Uses a newer configuration. Members that stay keep their queues.</summary>

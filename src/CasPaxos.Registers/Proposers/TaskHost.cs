@@ -66,25 +66,12 @@ internal sealed class TaskHost : IReplyTarget, IDisposable
             switch (effect)
             {
                 case Effect.Send send:
-                    Send(send);
+                    _shard.Send(_key, send, this);
                     break;
                 case Effect.Erasure or Effect.Rewrite:
                     _end.TrySetResult(effect);
                     break;
             }
-        }
-    }
-
-    private void Send(Effect.Send send)
-    {
-        if (_shard.Find(send.Configuration, send.Slot) is { } queue)
-        {
-            queue.Enqueue(_key, send.Request, send.Attempt, this);
-        }
-        else
-        {
-            Receive(send.Slot, send.Attempt, new AcceptorReply.Failed(
-                MayHaveTakenEffect: false, "The acceptor has left the cluster."));
         }
     }
 }

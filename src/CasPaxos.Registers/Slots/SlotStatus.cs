@@ -20,4 +20,7 @@ public sealed record SlotStatus(
 
     /// <summary>What an embedded store has measured; null for stores of other kinds, or if it is not open.</summary>
     public StoreFigures? Store { get; init; }
+
+    /// <summary>The version of the node that carries the slot; null for other slots, or if it names none.</summary>
+    public string? Version { get; init; }
 }

@@ -131,6 +131,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         }));
         var (registers, key) = (_hosts[0].Services.GetRequiredService<IRegisterClient>(), new RegisterKey("hit"));
         var written = Assert.IsType<Outcome.Applied>(await registers.PutAsync(key, "v"u8.ToArray()));
+        var verified = await RunAnyAsync("verify", "--repair");
+        var inUse = await RunAnyAsync("salvage", $"{file.Path}.saved", "--from", file.Path);
         await _hosts[2].StopAsync();
 
         var stopped = await RunAsync("replace", "--slot", "2", "--with", _nodes[3]);
@@ -139,6 +141,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         await starting[2];
         CliResult[] removals = [await RunAsync("remove", "--slot", "1"), await RunAsync("remove", "--slot", "3")];
 
+        Assert.Matches("lost\tslot 1\thit\n(.|\n)*Replace the slot", verified.Text);
+        Assert.Contains("must be stopped", inUse.Errors, StringComparison.Ordinal);
         Assert.True(stopped.ExitCode == 4, stopped.ToString());
         Assert.Matches("'hit' is damaged.*--accept-loss", stopped.Errors);
         Assert.All(removals, done => Assert.True(done.ExitCode == 0, done.ToString()));
@@ -155,6 +159,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         (string[] Arguments, int ExitCode, string Message)[] wrong =
         [
             (["replace", "--slot", "0"], 1, "--with is missing"),
+            (["move-to", "postgres", "--slot", "0", "--with", dead], 1, "must be a connection string"),
             (["add", "--with", dead], 2, "does not answer"),
             (["add", "--with", _nodes[0]], 2, "already holds an acceptor"),
             (["remove", "--slot", "5"], 2, "no slot 5"),
@@ -225,7 +230,9 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         return _hosts[^1];
     }
 
-    private Task<CliResult> RunAsync(params string[] arguments) => CliProcess.RunAsync(
-        ["cluster", .. arguments, "--direct", _nodes[0], "--allow-shared-server"],
+    private Task<CliResult> RunAsync(params string[] arguments) => RunAnyAsync(["cluster", .. arguments]);
+
+    private Task<CliResult> RunAnyAsync(params string[] arguments) => CliProcess.RunAsync(
+        [.. arguments, "--direct", _nodes[0], "--allow-shared-server"],
         variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
 }

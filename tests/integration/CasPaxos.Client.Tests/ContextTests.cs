@@ -12,11 +12,11 @@ public sealed class ContextTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData("has version 3", """{ "version": 3, "cluster": "a" }""")]
+    [InlineData("has version 4", """{ "version": 4, "cluster": "a" }""")]
     [InlineData("malformed", "{")]
     [InlineData("no version", "[]")]
     [InlineData("no version", """{ "version": "1" }""")]
-    [InlineData("malformed", """{ "version": 2 }""")]
+    [InlineData("malformed", """{ "version": 3 }""")]
     public async Task A_context_file_of_an_unknown_format_is_refused_and_named(string reason, string text)
     {
         Write(text);
@@ -91,7 +91,7 @@ public sealed class ContextTests : IDisposable
         var boot = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
         return new JsonObject
         {
-            ["version"] = 2,
+            ["version"] = 3,
             ["processId"] = Environment.ProcessId,
             ["processMark"] = $"{boot}/{stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[19]}",
             ["clusterId"] = "found",

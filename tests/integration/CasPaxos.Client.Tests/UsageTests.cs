@@ -22,6 +22,21 @@ public sealed class UsageTests
         Assert.DoesNotContain("caspaxos-cli", help.Text);
     }
 
+    [Fact]
+    public void No_command_and_no_subcommand_lacks_its_examples()
+    {
+        var root = CommandLineProgram.CreateRoot();
+        foreach (var command in root.Subcommands)
+        {
+            foreach (var subcommand in command.Subcommands.Select(one => one.Name).Append(""))
+            {
+                using var help = new StringWriter();
+                root.Parse($"{command.Name} {subcommand} --help").Invoke(new() { Output = help });
+                Assert.Contains($"caspaxos {command.Name}", help.ToString().Split("Examples:")[1]);
+            }
+        }
+    }
+
     [Theory]
     [InlineData("get", "--stale")]
     [InlineData("get", "--sealed")]

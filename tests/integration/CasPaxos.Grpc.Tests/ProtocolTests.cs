@@ -27,6 +27,17 @@ public sealed class ProtocolTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_client_without_a_common_protocol_version_is_told_both_ranges()
+    {
+        using var client = new PlainClient(_nodes.Addresses[0]);
+        var hello = new Hello { Nonce = ByteString.CopyFrom(new byte[32]), ProtocolMin = 98, ProtocolMax = 99 };
+
+        await client.SendAsync(new Frame { Body = hello.ToByteString() });
+
+        Assert.Matches(@"98 to 99.* 1 to \d.*Upgrade", (await client.EndAsync()).Detail);
+    }
+
+    [Fact]
     public async Task A_client_that_has_nothing_but_the_proto_finds_the_acceptor_and_changes_a_register()
     {
         using var client = await PlainClient.OpenAsync(_nodes.Addresses[0], TestCluster.Secret);

@@ -29,6 +29,10 @@ public sealed class ClientKeysTests
     }
 
     [Fact]
+    public void No_setting_opens_the_configuration_register() =>
+        Assert.Throws<UnauthorizedAccessException>(() => Keys(opened: true).Admit("\0configuration"));
+
+    [Fact]
     public void A_page_shows_neither_the_registers_nor_the_unreadable_ones_that_are_closed_and_goes_on()
     {
         var page = new RegisterPage(

@@ -1,7 +1,9 @@
 using System.Text;
 using CasPaxos.Checker;
+using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Microsoft.Extensions.DependencyInjection;
@@ -50,6 +52,13 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
         var listed = await Client.ListAsync("counter");
         await Servers[1].RestartAsync();
         await Eventually.HoldsAsync(async () => (await ServingAsync()).All(serves => serves));
+
+        // The storage cannot list its registers, but a verification asks it for those of the others.
+        var registers = Cluster.GetSiloServiceProvider().GetRequiredService<SiloRegisters>().Client;
+        await Eventually.HoldsAsync(async () => await new Verifier(registers, new Pace(registers.Time), repair: true)
+            .RunAsync(new VerificationReport { Prefix = "counter" }, default)
+            .SingleAsync() is [] or [{ Repaired: true }]
+            && (await Inspection.TakeAsync(registers, new RegisterKey("counter"), default)).AllAgree);
 
         await Servers[2].KillAsync();
         await UseAsync("without the other database");

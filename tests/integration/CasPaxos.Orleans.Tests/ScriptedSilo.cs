@@ -30,6 +30,8 @@ internal sealed class ScriptedSilo(long silo, int silos) : IRegisterServiceGrain
     public Task<PageMessage> ListAsync(ListQueryMessage query, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    public Task<byte[]> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     private async Task<AnswersMessage> WaitAsync(RequestMessage[] requests)

@@ -14,7 +14,7 @@ public sealed class AccessTests(SiloFixture silo)
 
     private const string Reader = "reader-0123456789abcdef0123456789abcdef";
     internal const string Writer = "writer-0123456789abcdef0123456789abcdef";
-    private const string Operator = "operator-0123456789abcdef0123456789abcdef";
+    internal const string Operator = "operator-0123456789abcdef0123456789abcdef";
 
     public static IReadOnlyDictionary<string, string> Rules { get; } = new Dictionary<string, string>
     {

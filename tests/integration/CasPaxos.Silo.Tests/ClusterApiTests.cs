@@ -27,7 +27,8 @@ public sealed class ClusterApiTests(SiloFixture silo)
         }
 
         Assert.Equal(before.GetProperty("epoch").GetInt64() + 2, after.GetProperty("epoch").GetInt64());
-        Assert.Equal("a test", after.GetProperty("history")[0].GetProperty("reason").GetString());
+        Assert.Contains(
+            after.GetProperty("history").EnumerateArray(), one => $"{one.GetProperty("reason")}" == "a test");
         Assert.Equal(200, await SendAsync("PUT", "cluster/members/0", $$"""{"address": "{{address}}"}"""));
         Assert.Equal(200, await SendAsync("POST", "cluster/change/resume"));
     }

@@ -34,7 +34,8 @@ public sealed class LocalAnnouncementTests : IDisposable
         Assert.Equal(Mine.HttpUrls, read.HttpUrls);
         Assert.True(read.IsAlive);
         Assert.Equal(
-            ["version", "processId", "processMark", "clusterId", "serviceId", "gateways", "httpUrls", "token"], fields);
+            ["version", "processId", "processMark", "clusterId", "serviceId", "gateways", "httpUrls", "token", "slots"],
+            fields);
         Assert.Empty(_folder.EnumerateFileSystemInfos());
     }
 
@@ -73,7 +74,7 @@ public sealed class LocalAnnouncementTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{ "version": 3 }""", "version 3")]
+    [InlineData("""{ "version": 4 }""", "version 4")]
     [InlineData("nonsense", "malformed")]
     public void A_file_of_an_unknown_format_is_left_and_told(string text, string reason)
     {

@@ -1,0 +1,141 @@
+using System.IO.Compression;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Client;
+
+/// <summary>
+/// An export on a disk. It is written to <c>NAME.partial</c>, and gets its name when it is complete and synced. So a
+/// file with the name is never a part of an export. Only the owner can read it.
+/// </summary>
+internal sealed class ExportFile : IDisposable
+{
+    private readonly string _path;
+    private readonly FileStream _partial;
+    private readonly ExportReader? _earlier;
+
+    /// <param name="path">The name of the complete file. If it ends with <c>.gz</c>, the file is packed.</param>
+    /// <param name="header">Describes the export.</param>
+    /// <param name="resume">True to keep the registers that an earlier run has written.</param>
+    /// <exception cref="CommandFailedException">The file exists, or the earlier run was another export.</exception>
+    public ExportFile(string path, ExportHeader header, bool resume)
+    {
+        if (Path.Exists(path))
+        {
+            throw CommandFailedException.Usage($"{path} exists. Choose another name, or delete it.");
+        }
+
+        (_path, _partial) = (path, Open($"{path}.partial"));
+        _earlier = resume && _partial.Length > 0 ? ReadEarlier(header) : null;
+        Tally = _earlier?.Tally ?? new ExportTally();
+        _partial.SetLength(Tally.Bytes);
+        _partial.Position = Tally.Bytes;
+        Writer = new ExportWriter(_partial, Tally);
+    }
+
+    public ExportTally Tally { get; }
+
+    public ExportWriter Writer { get; }
+
+    /// <summary>Gives the file its name.</summary>
+    public async Task CompleteAsync(CancellationToken cancellationToken)
+    {
+        if (!_path.EndsWith(".gz", StringComparison.Ordinal))
+        {
+            Publish(_partial);
+            return;
+        }
+
+        await using var packed = Open($"{_path}.packing");
+        packed.SetLength(0);
+        await using (var packer = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
+        {
+            _partial.Position = 0;
+            await _partial.CopyToAsync(packer, cancellationToken);
+        }
+
+        Publish(packed);
+        await _partial.DisposeAsync();
+        File.Delete(_partial.Name);
+    }
+
+    public void Dispose()
+    {
+        _earlier?.Dispose();
+        Tally.Dispose();
+        _partial.Dispose();
+    }
+
+    private static FileStream Open(string path)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.None,
+            BufferSize = 0, // Otherwise a full disk would fail again when the file is closed.
+        };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        return UserFiles.Open(path, options);
+    }
+
+    private void Publish(FileStream file)
+    {
+        file.Flush(flushToDisk: true);
+        file.Dispose();
+        File.Move(file.Name, _path);
+        Sqlite.Storage.StorePlace.Sync(Path.GetDirectoryName(file.Name)!);
+    }
+
+    /// <summary>Reads the valid lines of the earlier run; null if they are damaged.</summary>
+    private ExportReader? ReadEarlier(ExportHeader header)
+    {
+        ExportReader? reader = null;
+        try
+        {
+            reader = new ExportReader(_partial);
+            var found = reader.Header;
+            if ((found.Kind, found.ClusterId, found.Prefix) != (header.Kind, header.ClusterId, header.Prefix))
+            {
+                throw CommandFailedException.Usage(
+                    $"{_partial.Name} belongs to the {Job.NameOf(found.Kind)} of cluster {found.ClusterId} with the " +
+                    $"prefix '{found.Prefix}'. Repeat that command, or leave --resume out.");
+            }
+
+            while (reader.Read() is not null)
+            {
+            }
+        }
+        catch (InvalidDataException) when (reader is { EndsEarly: true })
+        {
+            // The earlier run has ended here.
+        }
+        catch (InvalidDataException)
+        {
+            reader?.Dispose();
+            return null;
+        }
+
+        return reader;
+    }
+}
+
+/// <summary>Opens files that the user has named.</summary>
+internal static class UserFiles
+{
+    /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
+    public static FileStream Open(string path, FileStreamOptions options)
+    {
+        try
+        {
+            return new FileStream(path, options);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw CommandFailedException.Usage($"The file cannot be opened. {failure.Message}");
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.WebUtilities;
+
+namespace CasPaxos.Silo;
+
+/// <summary>
+/// The tools of an operator over HTTP. They need the right <see cref="AccessRights.Admin"/>. Those that show or change
+/// registers also need the right to read or write them. A job runs as long as its request.
+/// </summary>
+internal sealed class MaintenanceApi(
+    SiloRegisters registers, ServiceReporter reporter, HttpAccess access, AuditLog audit)
+{
+    private const string JsonLines = "application/x-ndjson";
+    private const int BodyInMemoryMax = 1024 * 1024;
+
+    private RegisterClient Client => registers.Client;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/cluster/status", access.ForAdmins(ShowAsync));
+        routes.MapGet("/cluster/inspect", access.ForAdmins(InspectAsync));
+        routes.MapPost("/cluster/verify", access.ForAdmins(VerifyAsync));
+        routes.MapGet("/cluster/export", access.ForAdmins(context => ExportAsync(context, ExportKind.Export)));
+        routes.MapGet("/cluster/backup", access.ForAdmins(context => ExportAsync(context, ExportKind.Backup)));
+        routes.MapPost("/cluster/import", access.ForAdmins(context => ImportAsync(context, isRestore: false)));
+        routes.MapPost("/cluster/restore", access.ForAdmins(context => ImportAsync(context, isRestore: true)));
+    }
+
+    private async Task ShowAsync(HttpContext context)
+    {
+        QueryReader.Allow(context.Request);
+        var status = await reporter.StatusAsync(context.RequestAborted);
+        var survey = await reporter.SurveyAsync(context.RequestAborted);
+        await Answers.WriteAsync(context, StatusCodes.Status200OK, survey.ToDocument(status.Slots, status.Silos));
+    }
+
+    private async Task InspectAsync(HttpContext context)
+    {
+        QueryReader.Allow(context.Request, "key");
+        var key = ReadKey(context, "key") ?? throw new BadRequestException("The parameter key is missing.");
+        HttpAccess.CallerOf(context).Demand(AccessRights.Read, key.Text);
+        var inspection = await Inspection.TakeAsync(Client, key, context.RequestAborted);
+        await Answers.WriteAsync(context, StatusCodes.Status200OK, Documents.Join(inspection));
+    }
+
+    private async Task VerifyAsync(HttpContext context)
+    {
+        QueryReader.Allow(context.Request, "prefix", "after", "rate", "repair");
+        var report = new VerificationReport
+        {
+            Prefix = Admit(context, AccessRights.Read),
+            BeganAfter = ReadKey(context, "after")?.Text,
+        };
+        var pace = ReadPace(context, progress => WriteLineAsync(context, new { progress, report.After }));
+        var verifier = new Verifier(Client, pace, QueryReader.Flag(context.Request, "repair"));
+        await foreach (var findings in verifier.RunAsync(report, context.RequestAborted))
+        {
+            foreach (var finding in findings)
+            {
+                await WriteLineAsync(context, new { finding });
+            }
+        }
+
+        await WriteLineAsync(context, new { result = report });
+    }
+
+    private async Task ExportAsync(HttpContext context, ExportKind kind)
+    {
+        QueryReader.Allow(context.Request, kind == ExportKind.Backup ? ["rate"] : ["prefix", "rate"]);
+        var (prefix, pace, stop) = (Admit(context, AccessRights.Read), ReadPace(context), context.RequestAborted);
+        var header = await Exporter.DescribeAsync(Client, kind, prefix, stop);
+        using var tally = new ExportTally();
+        var writer = new ExportWriter(context.Response.Body, tally);
+        context.Response.ContentType = JsonLines;
+        await writer.BeginAsync(header, stop);
+        await writer.FinishAsync(Exporter.ReadAsync(Client, prefix, after: null, pace, stop), pace, stop);
+    }
+
+    private async Task ImportAsync(HttpContext context, bool isRestore)
+    {
+        var (request, stop) = (context.Request, context.RequestAborted);
+        string[] common = ["rate", "dryRun", "acceptLoss"];
+        QueryReader.Allow(request, isRestore ? common : [.. common, "prefix", "after", "overwrite"]);
+        var options = new ImportOptions(HttpAccess.CallerOf(context).Name ?? "HTTP", ReservedKeys.OfProcesses)
+        {
+            IsRestore = isRestore,
+            Prefix = Admit(context, AccessRights.Write),
+            After = ReadKey(context, "after"),
+            Overwrite = QueryReader.Flag(request, "overwrite"),
+            DryRun = QueryReader.Flag(request, "dryRun"),
+            AcceptLoss = QueryReader.Flag(request, "acceptLoss"),
+        };
+        Importer? importer = null;
+        var pace = ReadPace(context, progress => WriteLineAsync(context, new { progress, importer!.Summary.After }));
+
+        // The checksum is at the end. So the whole body goes to a temporary file before anything is written.
+        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
+        await using var file = new FileBufferingReadStream(request.Body, BodyInMemoryMax);
+        await file.DrainAsync(stop);
+        try
+        {
+            importer = await Importer.CheckAsync(Client, file, options, stop);
+        }
+        catch (Exception wrong) when (wrong is InvalidDataException or InvalidOperationException)
+        {
+            await Answers.WriteAsync(
+                context, StatusCodes.Status422UnprocessableEntity, new { error = "refused", message = wrong.Message });
+            return;
+        }
+
+        await foreach (var problems in importer.RunAsync(pace, stop))
+        {
+            foreach (var problem in problems)
+            {
+                await WriteLineAsync(context, new { problem });
+            }
+        }
+
+        await WriteLineAsync(context, new { result = importer.Summary });
+    }
+
+    /// <summary>Checks the right for the prefix of a job, and logs the job.</summary>
+    /// <returns>The prefix.</returns>
+    private string Admit(HttpContext context, AccessRights right)
+    {
+        var (caller, prefix) = (HttpAccess.CallerOf(context), QueryReader.Text(context.Request, "prefix") ?? "");
+        caller.Demand(right, prefix);
+        audit.BeganJob(caller, $"{context.Request.Path}{context.Request.QueryString}");
+        return prefix;
+    }
+
+    private Pace ReadPace(HttpContext context, Func<JobProgress, Task>? report = null) => new(
+        Client.Time,
+        QueryReader.Number(context.Request, "rate", absent: 0, min: 1, int.MaxValue) is > 0 and var rate
+            ? (int)rate
+            : null,
+        report);
+
+    private static RegisterKey? ReadKey(HttpContext context, string name)
+    {
+        try
+        {
+            return QueryReader.Text(context.Request, name) is { } text ? new RegisterKey(text) : null;
+        }
+        catch (ArgumentException wrong)
+        {
+            throw new BadRequestException($"{name}: {wrong.Message}");
+        }
+    }
+
+    private static async Task WriteLineAsync(HttpContext context, object document)
+    {
+        context.Response.ContentType ??= JsonLines;
+        await context.Response.Body.WriteAsync(Documents.Write(document), context.RequestAborted);
+    }
+}

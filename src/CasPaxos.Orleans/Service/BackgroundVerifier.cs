@@ -1,0 +1,140 @@
+using System.Diagnostics.Metrics;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Slots;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans.Service;
+
+/// <summary>
+/// Verifies and repairs all registers, slowly, again and again. The silo that erases does this too. It stores how far
+/// it has come, so that restarts do not keep a long verification from ending. Two silos at a time are harmless.
+/// </summary>
+internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private const int LoggedFindingsMax = 10;
+
+    private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
+
+    private readonly SiloRegisters _registers;
+    private readonly SiloVersions _versions;
+    private readonly CasPaxosOptions _options;
+    private readonly ILogger _logger;
+    private readonly Func<bool> _isMine;
+    private readonly PeriodicSweep _sweeps;
+    private readonly Meter _meter = new(Telemetry.Name);
+    private VerificationRecord _record = new();
+    private volatile Figures[] _figures = [];
+
+    public BackgroundVerifier(
+        SiloRegisters registers,
+        SiloSlots stores,
+        SiloVersions versions,
+        AcceptorMap map,
+        ILocalSiloDetails silo,
+        IOptions<CasPaxosOptions> options,
+        ILogger<BackgroundVerifier> logger)
+    {
+        (_registers, _versions, _options, _logger) = (registers, versions, options.Value, logger);
+        _isMine = () => stores.CanList && silo.SiloAddress.Equals(map.FindCaretaker());
+        _sweeps = new PeriodicSweep(_options.VerifyInterval, _isMine, TryVerifyAsync);
+        _meter.CreateObservableGauge(Telemetry.SlotBehind, () => Observe(static slot => slot.Behind));
+        _meter.CreateObservableGauge(Telemetry.SlotUnrepaired, () => Observe(static slot => slot.Unrepaired));
+        _meter.CreateObservableGauge(Telemetry.SlotSize, () => Observe(static slot => slot.Bytes), unit: "By");
+    }
+
+    /// <summary>An older silo would show the register with the results to applications.</summary>
+    private bool MayStore => _versions.CommonProtocol >= Versions.ProtocolWithSystemKeys;
+
+    public void Participate(ISiloLifecycle lifecycle) => _sweeps.Participate(lifecycle, nameof(BackgroundVerifier));
+
+    public void Dispose()
+    {
+        _sweeps.Dispose();
+        _meter.Dispose();
+    }
+
+    private async Task TryVerifyAsync(CancellationToken stop)
+    {
+        try
+        {
+            await VerifyAsync(_registers.Client, stop);
+        }
+        catch (Exception) when (stop.IsCancellationRequested)
+        {
+            // Another silo continues.
+        }
+#pragma warning disable CA1031 // Otherwise this silo would never verify again.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            LogWaits(failure.Message);
+        }
+    }
+
+    private async Task VerifyAsync(RegisterClient client, CancellationToken stop)
+    {
+        _record = MayStore ? await VerificationRecord.ReadAsync(client, stop) : _record;
+        var report = _record.Running ?? new VerificationReport();
+        var verifier = new Verifier(client, new Pace(client.Time, _options.VerifyRate), _options.VerifyRepairs);
+        var (storedAt, logged) = (client.Time.GetTimestamp(), 0);
+        await foreach (var findings in verifier.RunAsync(report, stop))
+        {
+            foreach (var finding in findings.Where(IsAlarming).TakeWhile(_ => logged++ < LoggedFindingsMax))
+            {
+                LogFound(AuditLog.Printable(finding.Key), finding.Slot, finding.State, finding.Repaired);
+            }
+
+            _record = _record.With(report);
+            _figures = [.. report.Slots.Concat(_record.Last?.Slots ?? []).Select(Figures.Of)];
+            if (!_isMine())
+            {
+                return;
+            }
+
+            if ((report.Ended is not null || client.Time.GetElapsedTime(storedAt) >= StoreInterval) && MayStore)
+            {
+                await _record.WriteAsync(client, stop);
+                storedAt = client.Time.GetTimestamp();
+            }
+        }
+
+        var repaired = report.Slots.Sum(static slot => slot.Repaired);
+        LogVerified(report.Registers, repaired, report.Unrepaired, report.Complete);
+
+        // Lag is normal after a slot was away.
+        static bool IsAlarming(Finding finding) => finding.State is not (CopyState.Missing or CopyState.Behind);
+    }
+
+    private IEnumerable<Measurement<long>> Observe(Func<Figures, long> figure) => _figures.Length == 0 || !_isMine()
+        ? []
+        : _figures.GroupBy(slot => _registers.Configuration.FindSlot(slot.Incarnation))
+            .Where(static slot => slot.Key is not null)
+            .Select(slot => new Measurement<long>(
+                slot.Max(figure), new KeyValuePair<string, object?>("slot", slot.Key)));
+
+    [LoggerMessage(2060, LogLevel.Information,
+        "Verified {Registers} registers. Copies repaired: {Repaired}, not repaired: {Unrepaired}. All slots " +
+        "answered: {Complete}.")]
+    private partial void LogVerified(long registers, long repaired, long unrepaired, bool complete);
+
+    [LoggerMessage(2061, LogLevel.Warning,
+        "The copy of '{Key}' in slot {Slot} is {State}. Repaired: {Repaired}. " +
+        "'caspaxos inspect' shows all its copies.")]
+    private partial void LogFound(string key, int slot, CopyState state, bool repaired);
+
+    [LoggerMessage(2062, LogLevel.Warning, "The verification waits, and will be continued: {Reason}")]
+    private partial void LogWaits(string reason);
+
+    /// <summary>The figures of a slot at one moment, for the threads that read metrics.</summary>
+    private sealed record Figures(Guid Incarnation, long Behind, long Unrepaired, long Bytes)
+    {
+        // The lag of a slot must not fall to 0 when the slot dies.
+        public static Figures Of(SlotReport slot) =>
+            new(slot.Incarnation, slot.Behind + slot.Unanswered, slot.Unrepaired, slot.Bytes);
+    }
+}

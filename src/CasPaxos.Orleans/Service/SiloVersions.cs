@@ -1,0 +1,46 @@
+using System.Globalization;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Registers;
+using Orleans.Metadata;
+
+namespace CasPaxos.Orleans.Service;
+
+/// <summary>Knows the versions of all silos, from their manifests (docs/design.md, Versions).</summary>
+internal sealed class SiloVersions(IClusterMembershipService membership, IClusterManifestProvider manifests)
+{
+    /// <summary>The property with the newest protocol version of a silo.</summary>
+    internal const string ProtocolProperty = "caspaxos.protocol";
+
+    private const string SoftwareProperty = "caspaxos.version";
+
+    /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
+    public int CommonProtocol => membership.CurrentSnapshot.Members.Values
+        .Where(static member => member.Status != SiloStatus.Dead)
+        .Select(member => ProtocolOf(member.SiloAddress))
+        .Append(Versions.Protocol)
+        .Min();
+
+    /// <summary>Returns the version of a silo's software; null if it is not known.</summary>
+    public string? Find(SiloAddress silo) => FindProperties(silo)?.Properties.GetValueOrDefault(SoftwareProperty);
+
+    private int ProtocolOf(SiloAddress silo) =>
+        !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.
+        : FindProperties(silo) is not { } grain ? Versions.Protocol // It has no register service.
+        : int.Parse(grain.Properties.GetValueOrDefault(ProtocolProperty, "1"), CultureInfo.InvariantCulture);
+
+    private GrainProperties? FindProperties(SiloAddress silo) =>
+        manifests.Current.Silos.GetValueOrDefault(silo)?.Grains.GetValueOrDefault(SlotLabel.AcceptorType);
+
+    /// <summary>Writes the versions of this silo into its manifest.</summary>
+    public sealed class Label : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+        {
+            if (grainType == SlotLabel.AcceptorType)
+            {
+                properties[SoftwareProperty] = Versions.Software;
+                properties[ProtocolProperty] = Versions.Protocol.ToString(CultureInfo.InvariantCulture);
+            }
+        }
+    }
+}

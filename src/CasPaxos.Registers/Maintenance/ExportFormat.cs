@@ -1,0 +1,114 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace CasPaxos.Registers.Maintenance;
+
+// An export is a file of JSON lines: a header, one line for each register in the order of the keys, and a trailer.
+
+/// <summary>How a file was made.</summary>
+internal enum ExportKind
+{
+    /// <summary>By linearizable reads.</summary>
+    Export,
+
+    /// <summary>The same for all registers, with the configuration.</summary>
+    Backup,
+
+    /// <summary>From slots that are no quorum.</summary>
+    Salvage,
+}
+
+/// <summary>The first line of an export.</summary>
+/// <param name="Format">The version of the format.</param>
+/// <param name="Kind">How the file was made.</param>
+/// <param name="ClusterId">The cluster that it is from.</param>
+/// <param name="Began">When the export began.</param>
+/// <param name="Prefix">The file contains only keys that begin with this text.</param>
+/// <param name="VersionFloor">The version floor of the cluster's configuration (rule 19).</param>
+/// <param name="Configuration">In a backup: the members and their history, for people to read.</param>
+internal sealed record ExportHeader(
+    int Format,
+    ExportKind Kind,
+    Guid ClusterId,
+    DateTimeOffset Began,
+    string Prefix,
+    long VersionFloor,
+    JsonElement? Configuration = null)
+{
+    public const int FormatNow = 1;
+
+    /// <summary>What a reader must know about the file.</summary>
+    public string Note => Kind == ExportKind.Salvage
+        ? "NOT AGREED: no quorum has confirmed these values. Acknowledged changes may be missing, deleted registers " +
+            "may be present, and changes that were never acknowledged may be included."
+        : "Each register has a value that it had during the export. The registers were read one after the other, so " +
+            "the file does not show one moment.";
+}
+
+/// <summary>A later line of an export: a register, a register that could not be read, or the trailer.</summary>
+internal sealed record ExportLine
+{
+    private const JsonIgnoreCondition IfSet = JsonIgnoreCondition.WhenWritingNull;
+
+    [JsonIgnore(Condition = IfSet)]
+    public string? Key { get; init; }
+
+    [JsonIgnore(Condition = IfSet)]
+    public long? Version { get; init; }
+
+    [JsonIgnore(Condition = IfSet)]
+    public string? Etag { get; init; }
+
+    /// <summary>In the file, it is base64.</summary>
+    [JsonIgnore(Condition = IfSet)]
+    public ReadOnlyMemory<byte>? Value { get; init; }
+
+    /// <summary>Why the register has no value in the file.</summary>
+    [JsonIgnore(Condition = IfSet)]
+    public string? Unreadable { get; init; }
+
+    [JsonIgnore(Condition = IfSet)]
+    public ExportTrailer? End { get; init; }
+
+    public static ExportLine Of(RegisterKey key, ETag etag, ReadOnlyMemory<byte> value) =>
+        new() { Key = key.Text, Version = etag.Version, Etag = etag.ToString(), Value = value };
+}
+
+/// <summary>The end of an export. A file without it is not complete.</summary>
+/// <param name="Registers">The registers with a value.</param>
+/// <param name="Unreadable">The registers without one.</param>
+/// <param name="Sha256">The SHA-256 of all earlier lines, in hexadecimal digits.</param>
+internal sealed record ExportTrailer(long Registers, long Unreadable, string Sha256);
+
+/// <summary>Sums up the lines of an export, for its writer and for its reader.</summary>
+internal sealed class ExportTally : IDisposable
+{
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+    private long _registers;
+    private long _unreadable;
+
+    /// <summary>The size of the lines so far.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The last key so far; null if there is none.</summary>
+    public RegisterKey? Last { get; private set; }
+
+    public ExportTrailer Trailer => new(_registers, _unreadable, Convert.ToHexStringLower(_hash.GetCurrentHash()));
+
+    /// <param name="bytes">The line, with its line break.</param>
+    /// <param name="line">Its register; null for the header.</param>
+    public void Add(ReadOnlySpan<byte> bytes, ExportLine? line)
+    {
+        _hash.AppendData(bytes);
+        Bytes += bytes.Length;
+        if (line is not null)
+        {
+            Last = new RegisterKey(line.Key!);
+            _ = line.Value is null ? _unreadable++ : _registers++;
+        }
+    }
+
+    public void Dispose() => _hash.Dispose();
+}

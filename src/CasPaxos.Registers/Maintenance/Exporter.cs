@@ -1,0 +1,49 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>Reads the registers of a cluster for an export. Each value is that of a linearizable read.</summary>
+internal static class Exporter
+{
+    /// <exception cref="RegisterException">Too few slots answer.</exception>
+    public static async Task<ExportHeader> DescribeAsync(
+        RegisterClient registers, ExportKind kind, string prefix, CancellationToken cancellationToken)
+    {
+        var record = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(cancellationToken);
+        return new ExportHeader(
+            ExportHeader.FormatNow,
+            kind,
+            record.Configuration.ClusterId,
+            registers.Time.GetUtcNow(),
+            prefix,
+            record.Configuration.Floors.Version,
+            kind == ExportKind.Backup ? Documents.Read<JsonElement>(ConfigurationCodec.Encode(record)) : null);
+    }
+
+    /// <summary>Returns the registers with a prefix after a key, page by page.</summary>
+    /// <inheritdoc cref="RegisterClient.ListAsync" path="/exception"/>
+    public static async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(
+        RegisterClient registers,
+        string prefix,
+        RegisterKey? after,
+        Pace pace,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var query = new ListQuery(prefix) { After = after, Limit = pace.PageSize, WithValues = true };
+        await using var counting = pace.Count(registers, query);
+        do
+        {
+            var page = await pace.RetryAsync(() => registers.ListAsync(query, cancellationToken), cancellationToken);
+            var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value));
+            yield return page.Unreadable.Count == 0 ? [.. lines] : [.. lines
+                .Concat(page.Unreadable.Select(
+                    static one => new ExportLine { Key = one.Key.Text, Unreadable = one.Problem }))
+                .OrderBy(static line => new RegisterKey(line.Key!))];
+            query = query with { After = page.Next };
+        }
+        while (query.After is not null);
+    }
+}

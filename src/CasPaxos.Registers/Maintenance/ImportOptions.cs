@@ -1,0 +1,64 @@
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>What an import does.</summary>
+/// <param name="By">Who does it, for the history of the cluster.</param>
+/// <param name="LeftOut">
+/// Prefixes of keys that describe running processes, and so mean nothing in another cluster.
+/// </param>
+internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
+{
+    /// <summary>True to refuse everything except a file with all registers, and a new cluster.</summary>
+    public bool IsRestore { get; init; }
+
+    /// <summary>Only keys that begin with this text are imported.</summary>
+    public string Prefix { get; init; } = "";
+
+    /// <summary>Only keys above this one are imported; null for all.</summary>
+    public RegisterKey? After { get; init; }
+
+    /// <summary>True to replace other values. Otherwise they stay, and are reported as conflicts.</summary>
+    public bool Overwrite { get; init; }
+
+    /// <summary>True to report what would happen, and to change nothing.</summary>
+    public bool DryRun { get; init; }
+
+    /// <summary>True to accept a file from <see cref="Salvage"/>.</summary>
+    public bool AcceptLoss { get; init; }
+}
+
+/// <summary>What an import has done with a register of its file.</summary>
+internal enum ImportResult
+{
+    Created,
+    Overwritten,
+
+    /// <summary>The register already had this value.</summary>
+    Unchanged,
+
+    /// <summary>The register has another value, and keeps it.</summary>
+    Conflict,
+
+    /// <summary>The file has no value for the register.</summary>
+    Unreadable,
+
+    /// <summary>The options exclude the register.</summary>
+    Skipped,
+}
+
+/// <summary>A register that an import has not given the value of its file.</summary>
+internal sealed record ImportProblem(string Key, ImportResult Result);
+
+/// <summary>The results of an import so far. Its JSON is shown to operators.</summary>
+/// <param name="File">Describes the file.</param>
+/// <param name="DryRun">True if the counts only say what would happen.</param>
+internal sealed record ImportSummary(ExportHeader File, bool DryRun)
+{
+    /// <summary>All registers up to this key are done; null if none is.</summary>
+    public string? After { get; set; }
+
+    public Dictionary<ImportResult, long> Counts { get; } =
+        Enum.GetValues<ImportResult>().ToDictionary(static result => result, static _ => 0L);
+
+    /// <summary>The registers that have not got the value of the file.</summary>
+    public long Problems => Counts[ImportResult.Conflict] + Counts[ImportResult.Unreadable];
+}

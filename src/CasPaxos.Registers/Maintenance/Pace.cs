@@ -1,0 +1,137 @@
+using CasPaxos.Registers.Acceptors;
+
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>How far a job has come.</summary>
+/// <param name="Done">The registers that this run has handled.</param>
+/// <param name="Total">About how many it will handle; null while this is not known.</param>
+/// <param name="Rate">Registers a second, since the run began; null if it is not known.</param>
+internal sealed record JobProgress(long Done, long? Total, double? Rate)
+{
+    public long? SecondsLeft => Total > Done && Rate > 0 ? (long?)((Total - Done) / Rate) : null;
+}
+
+/// <summary>Limits the rate of a job that handles many registers, and reports its progress.</summary>
+/// <param name="time">The clock.</param>
+/// <param name="rate">
+/// The most registers in a second; null for no limit. Each 4 KiB of values count as one more.
+/// </param>
+/// <param name="report">Gets the progress, at most once a second; null for none.</param>
+internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress, Task>? report = null)
+{
+    private const int BytesPerRegister = 4096;
+    private const int PageMax = 1000;
+    private const int AttemptsMax = 3;
+
+    /// <summary>Counting reads only the heads of rows at one slot, so it may be so much faster than the job.</summary>
+    private const int CountingSpeed = 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly long _began = time.GetTimestamp();
+    private TimeSpan _pageBegan;
+    private TimeSpan _reported;
+    private long _done;
+    private long _total;
+
+    /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
+    public int PageSize => Math.Clamp(rate / 10 ?? PageMax, 1, PageMax);
+
+    private TimeSpan Elapsed => time.GetElapsedTime(_began);
+
+    /// <summary>Sets how many registers the job will handle.</summary>
+    public void Expect(long total) => Volatile.Write(ref _total, total);
+
+    /// <summary>Counts the registers of a query beside the job, until the result is disposed.</summary>
+    public IAsyncDisposable? Count(RegisterClient registers, ListQuery query) =>
+        report is null ? null : new Background(stop => CountAsync(registers, query, stop));
+
+    /// <summary>Records a page, and waits until the next one may begin.</summary>
+    public async Task AddAsync(int registers, long bytes, CancellationToken cancellationToken)
+    {
+        _done += registers;
+        var planned = TimeSpan.FromSeconds((double)(registers + (bytes / BytesPerRegister)) / rate ?? 0);
+        if (_pageBegan + planned - Elapsed is { Ticks: > 0 } left)
+        {
+            await Task.Delay(left, time, cancellationToken);
+        }
+
+        _pageBegan = Elapsed; // A slow page gives the next ones no credit.
+        if (report is not null && _pageBegan - _reported >= Interval)
+        {
+            _reported = _pageBegan;
+            var total = Volatile.Read(ref _total);
+            await report(new JobProgress(_done, total > 0 ? total : null, Math.Round(_done / _reported.TotalSeconds)));
+        }
+    }
+
+    /// <summary>Repeats a step that can be repeated, so that a short outage does not end a long job.</summary>
+    public async Task<T> RetryAsync<T>(Func<Task<T>> step, CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await step();
+            }
+            catch (Exception failure)
+                when (failure is AcceptorUnavailableException or RegisterException && attempt < AttemptsMax)
+            {
+                await Task.Delay(Interval, time, cancellationToken);
+            }
+        }
+    }
+
+    private async Task CountAsync(RegisterClient registers, ListQuery query, CancellationToken cancellationToken)
+    {
+        var pace = new Pace(time, rate < int.MaxValue / CountingSpeed ? rate * CountingSpeed : null);
+        foreach (var queue in registers.Configurations.Shards[0].Queues)
+        {
+            var request = new ScanRequest(registers.Configuration.Epoch, query.Prefix, query.After, pace.PageSize);
+            if (await pace.TryCountAsync(queue.Acceptor, request, cancellationToken) is { } total)
+            {
+                Expect(total);
+                return;
+            }
+        }
+    }
+
+    /// <summary>Counts the rows of a slot; null if it does not list them.</summary>
+    public async Task<long?> TryCountAsync(IAcceptor acceptor, ScanRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            for (var count = 0L; ;)
+            {
+                var page = await acceptor.ScanAsync(request, cancellationToken);
+                count += page.Rows.Count;
+                if (page.Complete)
+                {
+                    return count;
+                }
+
+                request = request with { After = page.Rows[^1].Key };
+                await AddAsync(page.Rows.Count, bytes: 0, cancellationToken);
+            }
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return null;
+        }
+    }
+
+    private sealed class Background : IAsyncDisposable
+    {
+        private readonly CancellationTokenSource _stop = new();
+        private readonly Task _work;
+
+        public Background(Func<CancellationToken, Task> work) => _work = work(_stop.Token);
+
+        public async ValueTask DisposeAsync()
+        {
+            await _stop.CancelAsync();
+            await _work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _stop.Dispose();
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Runtime.CompilerServices;
+using CasPaxos.Records;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>The store of a slot, opened only to read its rows. It needs no other slot, and serves nobody.</summary>
+internal interface ISurvivingStore : IAsyncDisposable
+{
+    StoredIdentity Identity { get; }
+
+    /// <summary>About how many rows it has; 0 if this is not known.</summary>
+    long RowsEstimate { get; }
+
+    /// <summary>Returns rows with their whole values. The epoch of the request is ignored.</summary>
+    /// <exception cref="ClusterException">The store cannot be read.</exception>
+    Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken);
+}
+
+/// <summary>
+/// Reads the registers of a cluster that has lost its quorum for good. Each register gets the newest intact value of
+/// the surviving stores. Nothing proves that it is the chosen one.
+/// </summary>
+internal sealed class Salvage
+{
+    private readonly IReadOnlyList<ISurvivingStore> _stores;
+    private readonly Configuration _configuration;
+
+    /// <exception cref="ClusterException">The stores are not members of one cluster.</exception>
+    public Salvage(IReadOnlyList<ISurvivingStore> stores)
+    {
+        _stores = stores;
+        _configuration = stores.Select(static store => store.Identity.Configuration).MaxBy(static one => one?.Epoch)
+            ?? throw new ClusterException("The store has never been a member of a cluster, so it holds nothing.");
+        foreach (var (index, store) in stores.Index())
+        {
+            // The rows of a former member would bring erased registers back. Alone, it is still better than nothing.
+            if (stores.Count > 1 && _configuration.FindSlot(store.Identity.Incarnation) is null)
+            {
+                throw new ClusterException(
+                    $"Store {index + 1} is no member of cluster {_configuration.ClusterId} in epoch " +
+                    $"{_configuration.Epoch}. Leave it out.");
+            }
+        }
+    }
+
+    /// <summary>
+    /// False if the stores were only joining, or had left. Many registers may then be missing or old.
+    /// </summary>
+    public bool HasFullMember => _stores.Any(store =>
+        _configuration.FindSlot(store.Identity.Incarnation) is { } slot
+        && _configuration.Halves[0].Slots.Contains(slot));
+
+    public ExportHeader Describe(string prefix, DateTimeOffset now) => new(
+        ExportHeader.FormatNow,
+        ExportKind.Salvage,
+        _configuration.ClusterId,
+        now,
+        prefix,
+        _configuration.Floors.Version);
+
+    /// <summary>Returns the registers with a prefix after a key, page by page.</summary>
+    /// <remarks>If a store fails, an unreadable register marks the place, and the other stores go on.</remarks>
+    public async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(
+        string prefix, RegisterKey? after, Pace pace, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        pace.Expect(prefix.Length == 0 && after is null ? _stores.Max(static store => store.RowsEstimate) : 0);
+        for (var stores = _stores.ToList(); stores.Count > 0;)
+        {
+            var request = new ScanRequest(Epoch: 0, prefix, after, pace.PageSize) { WithValues = true };
+            var scans = stores.ConvertAll(store => store.ScanAsync(request, cancellation));
+            await ((Task)Task.WhenAll(scans)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (scans.Find(static scan => scan.Exception?.InnerException is ClusterException) is { } failed)
+            {
+                stores.RemoveAt(scans.IndexOf(failed));
+                after = new RegisterKey($"{after?.Text ?? prefix}\0");
+                var problem =
+                    $"ALL LATER REGISTERS OF A STORE ARE MISSING. {failed.Exception!.InnerException!.Message}";
+                yield return [new ExportLine { Key = after.Value.Text, Unreadable = problem }];
+                continue;
+            }
+
+            var pages = await Task.WhenAll(scans);
+            var page = new FoundPage(_configuration, SlotSet.First(pages.Length), pages.Index().ToDictionary());
+            yield return [.. page.Rows.Where(static rows => !SystemKeys.Contains(rows.Key))
+                .Select(Choose).OfType<ExportLine>()];
+            if ((after = page.Next) is null)
+            {
+                break;
+            }
+        }
+    }
+
+    /// <returns>Null if the register does not exist.</returns>
+    private static ExportLine? Choose(IGrouping<RegisterKey, FoundRow> rows)
+    {
+        var checksum = new ValueChecksum(rows.Key);
+        var intact = rows.Select(static found => found.Row)
+            .Where(row => checksum.IsIntact(row.Value.Span, row.AcceptedBallot)).ToList();
+        var newest = intact.DefaultIfEmpty().MaxBy(static row => row.AcceptedBallot);
+        if (newest.AcceptedBallot.IsZero)
+        {
+            return intact.Count == rows.Count() ? null : Unreadable("Every surviving copy is damaged.");
+        }
+
+        return RegisterCopies.TryDecode(newest.Value) switch
+        {
+            null => Unreadable("A newer version has written the register."),
+            { IsTombstone: true } => null,
+            var record => ExportLine.Of(rows.Key, record.ETag, record.Payload),
+        };
+
+        ExportLine Unreadable(string why) => new() { Key = rows.Key.Text, Unreadable = why };
+    }
+}

@@ -1,0 +1,84 @@
+using System.Diagnostics.Metrics;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+
+namespace CasPaxos.Orleans.Tests;
+
+public sealed class BackgroundVerifierTests : IAsyncLifetime
+{
+    private readonly ServiceCluster _service = new() { Silos = 1 };
+
+    private RegisterClient Registers => _service.OneSilo.GetRequiredService<SiloRegisters>().Client;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _service.DisposeAsync();
+
+    [SkippableFact]
+    public async Task A_silo_repairs_cold_registers_and_stores_its_results()
+    {
+        await StartWithLagAsync(repairs: true);
+
+        await Eventually.HoldsAsync(async () =>
+            (await VerificationRecord.ReadAsync(Registers, default)).Last?.Slots[1] is { Rows: 7, Behind: 0 });
+    }
+
+    [SkippableFact]
+    public async Task Beside_an_older_silo_the_lag_is_a_metric_but_is_not_stored()
+    {
+        _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();
+        await StartWithLagAsync(repairs: false);
+
+        await Eventually.HoldsAsync(() => Task.FromResult(ReadLag() == "0:0 1:7 2:0"));
+        await WriteWithoutSlot1Async(8); // Only a later verification sees it, so the first one has ended by then.
+        await Eventually.HoldsAsync(() => Task.FromResult(ReadLag() == "0:0 1:8 2:0"));
+
+        Assert.Null((await VerificationRecord.ReadAsync(Registers, default)).Last);
+    }
+
+    private static string ReadLag()
+    {
+        var lag = new List<string>();
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = static (instrument, listening) =>
+        {
+            if (instrument.Name == Telemetry.SlotBehind)
+            {
+                listening.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => lag.Add($"{tags[0].Value}:{value}"));
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return string.Join(' ', lag);
+    }
+
+    private async Task StartWithLagAsync(bool repairs)
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        _service.Configure = options => (options.VerifyInterval, options.VerifyRepairs, options.EraseInterval) =
+            (TimeSpan.FromMilliseconds(100), repairs, TimeSpan.Zero);
+        await _service.InitializeAsync();
+        await WriteWithoutSlot1Async(7);
+    }
+
+    private async Task WriteWithoutSlot1Async(int registers)
+    {
+        var cluster = _service.Postgres.Cluster;
+        var client = new RegisterClient(
+            cluster.Configuration,
+            [cluster.Acceptors[0], new Registers.Slots.MissingAcceptor("away"), cluster.Acceptors[2]]);
+        await Task.WhenAll(
+            Enumerable.Range(0, registers).Select(i => client.Register<int>(new RegisterKey($"{i}")).WriteAsync(i)));
+    }
+
+    private sealed class OlderSilo : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
+            properties.Remove(SiloVersions.ProtocolProperty);
+    }
+}

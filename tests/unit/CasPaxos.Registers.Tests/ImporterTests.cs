@@ -1,0 +1,175 @@
+using System.Text;
+using CasPaxos.Changes;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
+using static CasPaxos.Registers.Tests.RegisterClientTests;
+
+namespace CasPaxos.Registers.Tests;
+
+/// <summary>Registers travel from one cluster to another in a file.</summary>
+public sealed class ImporterTests
+{
+    private static readonly ImportOptions Import = new("a test", LeftOut: ["membership/"]);
+    private static readonly ImportOptions Restore = Import with { IsRestore = true };
+
+    private readonly RegisterClient _source = NewCluster();
+    private readonly RegisterClient _target = NewCluster();
+
+    [Fact]
+    public async Task A_restore_brings_every_key_and_value_back_but_no_membership_and_nothing_deleted()
+    {
+        await PutAsync(
+            _source, "\0=", "a\n\"b=\0", "gone=1", $"large={new string('x', 300_000)}", "membership/m=1", "😀=ü");
+        await _source.DeleteAsync(new RegisterKey("gone"));
+        await PutAsync(_target, "membership/own=1");
+
+        Assert.Equal("4 Created, 1 Skipped", await ImportAsync(_target, await ExportAsync(_source), Restore));
+        Assert.Equal((await ListAsync(_source)).Replace("/m=", "/own="), await ListAsync(_target));
+    }
+
+    [Fact]
+    public async Task Versions_continue_above_those_that_the_source_reached_after_the_export()
+    {
+        await PutAsync(_source, "a=1");
+        await ImportAsync(_target, await ExportAsync(_source), Restore);
+        var (file, third) = (await ExportAsync(_target), NewCluster());
+        await PutAsync(_target, "a=2", "a=3", "later=1", "later=2");
+
+        await ImportAsync(third, file, Restore);
+        await PutAsync(third, "later=1");
+
+        var (before, after) = (await _target.ListAsync(""), await third.ListAsync(""));
+        Assert.True(after.Registers.Min(one => one.ETag.Version) > before.Registers.Max(one => one.ETag.Version));
+    }
+
+    [Fact]
+    public async Task A_second_restore_of_one_file_does_not_repeat_the_versions_of_the_first()
+    {
+        var (file, second) = (await ExportAsync(_source), NewCluster());
+
+        await ImportAsync(_target, file, Restore);
+        await ImportAsync(second, file, Restore);
+
+        Assert.True(second.Configuration.Floors.Version > _target.Configuration.Floors.Version);
+    }
+
+    [Theory]
+    [InlineData(false, false, "Conflict", "new=1 other=2 same=1")]
+    [InlineData(true, false, "Overwritten", "new=1 other=1 same=1")]
+    [InlineData(true, true, "Overwritten", "other=2 same=1")]
+    public async Task Another_value_stays_unless_it_is_to_be_overwritten(
+        bool overwrite, bool dryRun, string result, string after)
+    {
+        await PutAsync(_source, "new=1", "other=1", "same=1");
+        await PutAsync(_target, "other=2", "same=1");
+
+        var counts = await ImportAsync(
+            _target, await ExportAsync(_source), Import with { Overwrite = overwrite, DryRun = dryRun });
+
+        Assert.Equivalent(new[] { "1 Created", "1 Unchanged", $"1 {result}" }, counts.Split(", "), strict: true);
+        Assert.Equal((after, dryRun ? 1 : 2), (await ListAsync(_target), _target.Configuration.Epoch));
+    }
+
+    [Fact]
+    public async Task A_restore_can_be_continued_but_not_repeated_and_takes_no_used_cluster()
+    {
+        await PutAsync(_source, "a=1", "b=1", "c=1");
+        var (file, used) = (await ExportAsync(_source), NewCluster());
+        await PutAsync(used, "z=1");
+        await used.DeleteAsync(new RegisterKey("z"));
+        var first = await Importer.CheckAsync(_target, new MemoryStream(file), Restore, default);
+        await first.RunAsync(new Pace(TimeProvider.System, rate: 1), default).FirstAsync();
+
+        Assert.Equal("2 Created, 1 Unchanged", await ImportAsync(_target, file, Restore));
+        Assert.Contains("already restored", await RefusalAsync(_target, file, Restore));
+        Assert.Contains("from this cluster", await RefusalAsync(_source, file, Restore));
+        Assert.Contains("used 'z'", await RefusalAsync(used, file, Restore));
+        Assert.Contains("only the keys", await RefusalAsync(NewCluster(), await ExportAsync(_source, "a"), Restore));
+    }
+
+    [Fact]
+    public async Task No_flipped_bit_and_no_missing_end_gets_into_a_cluster()
+    {
+        await PutAsync(_source, "a=1", "b=2");
+        var file = await ExportAsync(_source);
+
+        for (var at = 0; at < file.Length; at++)
+        {
+            var flipped = file.ToArray();
+            flipped[at] ^= (byte)(1 << (at % 8));
+            await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, flipped, Import));
+            await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, file[..at], Import));
+        }
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, [.. file, .. file], Import));
+        Assert.Equal(("", 1), (await ListAsync(_target), _target.Configuration.Epoch));
+    }
+
+    [Fact]
+    public async Task The_limit_of_values_holds_for_the_file_and_not_for_the_configuration()
+    {
+        var small = NewCluster(new ChangeCatalog(payloadBytesMax: 2));
+        await PutAsync(_source, "a=1", "b=123");
+        var file = await ExportAsync(_source);
+
+        Assert.Contains("'b' has 3 bytes, but the limit is 2", await RefusalAsync(small, file, Import));
+        Assert.Equal("1 Created, 1 Skipped", await ImportAsync(small, file, Import with { Prefix = "a" }));
+        Assert.Equal("2 Skipped", await ImportAsync(small, file, Import with { After = new RegisterKey("b") }));
+    }
+
+    [Fact]
+    public async Task An_application_can_neither_see_nor_change_the_configuration_register()
+    {
+        await ImportAsync(_target, await ExportAsync(_source), Import);
+        var key = ConfigurationRecord.Key;
+
+        await Assert.ThrowsAsync<ArgumentException>(() => _target.PutAsync(key, Bytes("mine")));
+        await Assert.ThrowsAsync<ArgumentException>(() => _target.GetAsync(key));
+        await Assert.ThrowsAsync<ArgumentException>(() => _target.ReadPossiblyStaleAsync(key));
+        Assert.Equal("", await ListAsync(_target));
+    }
+
+    private static RegisterClient NewCluster(ChangeCatalog? catalog = null)
+    {
+        var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
+        return new RegisterClient(
+            configuration,
+            [.. configuration.Incarnations.Select(one => new MemoryAcceptor(one, configuration))],
+            catalog);
+    }
+
+    private static async Task PutAsync(RegisterClient cluster, params string[] registers)
+    {
+        foreach (var parts in registers.Select(register => register.Split('=')))
+        {
+            Assert.IsType<Outcome.Applied>(await cluster.PutAsync(new RegisterKey(parts[0]), Bytes(parts[1])));
+        }
+    }
+
+    private static async Task<string> ListAsync(RegisterClient cluster) => string.Join(
+        ' ',
+        (await cluster.ListAsync(new ListQuery("") { WithValues = true })).Registers
+            .Select(one => $"{one.Key}={Encoding.UTF8.GetString(one.Value.Span)}"));
+
+    private static async Task<byte[]> ExportAsync(RegisterClient cluster, string prefix = "")
+    {
+        using var tally = new ExportTally();
+        var (file, pace) = (new MemoryStream(), new Pace(cluster.Time));
+        var writer = new ExportWriter(file, tally);
+        await writer.BeginAsync(await Exporter.DescribeAsync(cluster, ExportKind.Export, prefix, default), default);
+        await writer.FinishAsync(Exporter.ReadAsync(cluster, prefix, after: null, pace), pace, default);
+        return file.ToArray();
+    }
+
+    private static async Task<string> ImportAsync(RegisterClient cluster, byte[] file, ImportOptions options)
+    {
+        var importer = await Importer.CheckAsync(cluster, new MemoryStream(file), options, default);
+        await importer.RunAsync(new Pace(cluster.Time), default).CountAsync();
+        return string.Join(
+            ", ", importer.Summary.Counts.Where(one => one.Value > 0).Select(one => $"{one.Value} {one.Key}"));
+    }
+
+    private static async Task<string> RefusalAsync(RegisterClient cluster, byte[] file, ImportOptions options) =>
+        (await Assert.ThrowsAsync<InvalidOperationException>(() => ImportAsync(cluster, file, options))).Message;
+}
