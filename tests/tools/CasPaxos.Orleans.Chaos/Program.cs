@@ -80,6 +80,30 @@ members.SetAction(async parsed => IsSkipped(parsed) || await new MemberRun(
     parsed.GetValue(seed),
     TimeSpan.FromSeconds(parsed.GetValue(gap))).RunAsync() ? 0 : 1);
 root.Add(members);
+
+var upgrade = new Command(
+    "upgrade",
+    "Upgrades a cluster of the baseline commit to this version and back, silo by silo, under load. Then checks that " +
+    "this version refuses the data of a commit before the last break. It does both for nodes and for PostgreSQL.")
+{
+    seed,
+};
+upgrade.SetAction(async parsed =>
+{
+    var (compatible, refused) = (await Baseline.BuildAsync("compatible"), await Baseline.BuildAsync("refused"));
+    foreach (var kind in new[] { StoreKind.Embedded, StoreKind.Postgres })
+    {
+        Console.WriteLine($"== {kind}, seed {parsed.GetValue(seed)}");
+        await using (var rolling = new UpgradeRun(kind, "CasPaxos.Orleans.Chaos.dll", parsed.GetValue(seed)))
+        {
+            await rolling.RollAsync(compatible);
+        }
+
+        await using var refusing = new UpgradeRun(kind, "caspaxos-silo.dll", parsed.GetValue(seed));
+        await refusing.RefuseAsync(refused);
+    }
+});
+root.Add(upgrade);
 return await root.Parse(args).InvokeAsync();
 
 bool IsSkipped(ParseResult parsed)
