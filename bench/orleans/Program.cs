@@ -141,6 +141,7 @@ overload.SetAction(async parsed => await OverloadBench.RunAsync(Duration(parsed)
 root.Add(overload);
 
 root.Add(ReplacementBench.CreateCommand());
+root.Add(MaintenanceBench.CreateCommand());
 
 var slices = new Command("slices", "Runs one side of the comparison of bench/compare.sh.") { store };
 slices.Hidden = true;

@@ -2,25 +2,22 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using CasPaxos.Acceptors;
-using CasPaxos.Grpc;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
-using CasPaxos.Testing.Load;
 
 namespace CasPaxos.Bench;
 
 /// <summary>Measures what the replacement of a lost store costs, and how much the users notice of it.</summary>
 internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient users, int registers, TimeSpan window)
 {
-    private const int UserRate = 500;
     private const int Rounds = 3;
 
     private static readonly int[] Rates = [0, 250, 500, 1000, 2000, 4000, 8000];
 
     private readonly Costs _costs = new();
-    private int _failed;
+    private readonly SteadyUsers _users = new(users, registers);
 
     public static Command CreateCommand()
     {
@@ -52,41 +49,40 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         return command;
     }
 
-    private static RegisterKey KeyOf(int number) => new($"key/{number:00000000}");
-
     private async Task<int> RunAsync()
     {
-        await FillAsync();
-        await UseAsync(Task.Delay(3 * Rounds * window), rate: 4 * UserRate); // Compiles the code.
-        Console.WriteLine($"{"",-14} {"copied/s",9} {"operations",10} {"median ms",10} {"p99 ms",8}");
-        var before = Print("before", 0, await UseAsync(Task.Delay(Rounds * window)));
+        await _users.FillAsync(silos);
+        await _users.UseAsync(Task.Delay(3 * Rounds * window), rate: 4 * SteadyUsers.Rate); // Compiles the code.
+        SteadyUsers.PrintHeader();
+        var before = SteadyUsers.Print("before", 0, await _users.UseAsync(Task.Delay(Rounds * window)));
 
         await silos.LoseAsync(2);
         await silos.StartNodeAsync(2);
         await silos.ChangeMembersAsync($"replace --slot 2 --with {silos.Nodes[2]} --detach");
         await silos.Silos[2].WaitUntilReadyAsync();
-        using var cluster = await OpenAsync();
+        using var cluster = await TestNodes.OpenAsync(silos.Nodes);
         var controller = new RegisterClient(
             cluster.Configuration, [.. cluster.Acceptors.Select(acceptor => new Counted(acceptor, _costs))]);
-        await UseAsync(CopyAsync(controller, Rates[^1], 2 * Rounds * window), rate: 2 * UserRate); // Compiles the code.
+        await _users.UseAsync(
+            CopyAsync(controller, Rates[^1], 2 * Rounds * window), rate: 2 * SteadyUsers.Rate); // Warm-up.
         var results = await TryRatesAsync(controller);
 
         var (written, copied, clock) = (ReadWrittenBytes(), _costs.Copied, Stopwatch.StartNew());
-        var rest = await UseAsync(CopyAsync(controller, int.MaxValue, TimeSpan.MaxValue));
+        var rest = await _users.UseAsync(CopyAsync(controller, int.MaxValue, TimeSpan.MaxValue));
         (written, copied) = (ReadWrittenBytes() - written, _costs.Copied - copied);
-        Print("no limit", copied / clock.Elapsed.TotalSeconds, rest);
-        var after = Print("after", 0, await UseAsync(Task.Delay(Rounds * window)));
+        SteadyUsers.Print("no limit", copied / clock.Elapsed.TotalSeconds, rest);
+        var after = SteadyUsers.Print("after", 0, await _users.UseAsync(Task.Delay(Rounds * window)));
 
         // The better of the two, because a slow moment would make every rate look harmless.
         var highest = results.TakeWhile(result => result.P99 <= 2 * Math.Min(before, after)).LastOrDefault().Rate;
-        Console.WriteLine($"Highest limit at which the p99 at most doubles: {highest:N0}. Failed: {_failed}.");
+        Console.WriteLine($"Highest limit at which the p99 at most doubles: {highest:N0}. Failed: {_users.Failed}.");
         Console.WriteLine($"{"",-40} {"calculated",12} {"measured",12}");
         Compare("rows listed", 2L * registers, _costs.Listed);
         Compare("row versions", 6L * registers, _costs.Promises + _costs.Accepts);
         Compare("batches that write", 6L * registers / 256, _costs.Batches);
         Compare("writes of the configuration register", registers / 256, _costs.Steps);
         Compare("bytes to one disk for each register", 2 * (128 + 200), written / 3 / Math.Max(1, copied));
-        return _failed == 0 ? 0 : 1;
+        return _users.Failed == 0 ? 0 : 1;
     }
 
     /// <summary>Takes turns with the rates, so that a slow moment of the machine does not hit only one.</summary>
@@ -96,32 +92,14 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         foreach (var rate in Enumerable.Repeat(Rates, Rounds).SelectMany(rates => rates))
         {
             var (copied, clock) = (_costs.Copied, Stopwatch.StartNew());
-            var latencies = await UseAsync(rate == 0 ? Task.Delay(window) : CopyAsync(controller, rate, window));
+            var latencies = await _users.UseAsync(rate == 0 ? Task.Delay(window) : CopyAsync(controller, rate, window));
             turns.Add((rate, (_costs.Copied - copied) / clock.Elapsed.TotalSeconds, latencies));
         }
 
-        return turns.GroupBy(turn => turn.Rate).Select(same => (Rate: same.Key, P99: Print(
+        return turns.GroupBy(turn => turn.Rate).Select(same => (Rate: same.Key, P99: SteadyUsers.Print(
             $"limit {same.Key:N0}",
             same.Average(turn => turn.Reached),
             [.. same.SelectMany(turn => turn.Latencies)]))).ToList();
-    }
-
-    private Task<GrpcCluster> OpenAsync() => GrpcCluster.OpenAsync(silos.Nodes, new PeerOptions
-    {
-        Security = new NodeSecurity { Secrets = () => [SiloProcessCluster.ClusterSecret] },
-        AllowSharedServer = true,
-    });
-
-    private async Task FillAsync()
-    {
-        using var cluster = await OpenAsync();
-        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors, options: new()
-        {
-            ProposersMax = 2000,
-            Timeout = TimeSpan.FromMinutes(1),
-        });
-        await Parallel.ForAsync(0, registers, new ParallelOptions { MaxDegreeOfParallelism = 512 }, async (key, stop) =>
-            await Operations.AppliedAsync(client.PutAsync(KeyOf(key), Operations.Value(Random.Shared), stop)));
     }
 
     /// <summary>Works on the change for some time. Stops between two steps, so that nothing is copied twice.</summary>
@@ -139,51 +117,9 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         }
     }
 
-    /// <summary>
-    /// Reads and writes in turns until a task ends. Operations begin at fixed times, however long earlier ones take.
-    /// </summary>
-    /// <returns>Their latencies, in nanoseconds.</returns>
-    private async Task<long[]> UseAsync(Task meanwhile, int rate = UserRate)
-    {
-        var operations = new List<Task<long>>();
-        await Task.Factory.StartNew(
-            () =>
-            {
-                for (var due = LoadMeter.Now(); !meanwhile.IsCompleted; Thread.Sleep(1))
-                {
-                    for (; due <= LoadMeter.Now(); due += 1_000_000_000 / rate)
-                    {
-                        operations.Add(OperateAsync(writes: operations.Count % 2 == 0, due));
-                    }
-                }
-            },
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
-        await meanwhile;
-        return await Task.WhenAll(operations);
-    }
-
-    private async Task<long> OperateAsync(bool writes, long due)
-    {
-        var key = KeyOf(Random.Shared.Next(Operations.Keys) * (registers / Operations.Keys));
-        var outcome = await (writes ? users.PutAsync(key, Operations.Value(Random.Shared)) : users.GetAsync(key));
-        Interlocked.Add(ref _failed, outcome is Outcome.Applied { Current.Exists: true } ? 0 : 1);
-        return LoadMeter.Now() - due;
-    }
-
     private long ReadWrittenBytes() => silos.Silos.Sum(silo => long.Parse(
         File.ReadLines($"/proc/{silo.Id}/io").Select(line => line.Split(':')).First(one => one[0] == "write_bytes")[1],
         CultureInfo.InvariantCulture));
-
-    /// <returns>The p99.</returns>
-    private static double Print(string when, double rate, long[] latencies)
-    {
-        Array.Sort(latencies);
-        var (median, p99) = (LoadMeter.Percentile(latencies, 0.5), LoadMeter.Percentile(latencies, 0.99));
-        Console.WriteLine($"{when,-14} {rate,9:N0} {latencies.Length,10:N0} {median,10:N1} {p99,8:N1}");
-        return p99;
-    }
 
     private static void Compare(string what, long calculated, long measured) =>
         Console.WriteLine($"{what,-40} {calculated,12:N0} {measured,12:N0}");

@@ -60,7 +60,7 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
     {
         await cluster.StartNodeAsync(2);
         var node = cluster.Nodes[2].GetLeftPart(UriPartial.Authority);
-        await using (var first = cluster.StartClusterCommand($"replace --slot 2 --with {node} --rate 10"))
+        await using (var first = cluster.StartCommand($"cluster replace --slot 2 --with {node} --rate 10"))
         {
             while (!first.ReadLog().Contains("copied", StringComparison.Ordinal))
             {

@@ -1,12 +1,14 @@
+using System.Diagnostics;
 using System.Runtime.Versioning;
 using CasPaxos.Testing;
+using Xunit.Abstractions;
 
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>Runs every command block of every page unchanged, in the order of the page.</summary>
 [Collection(OneAtATime)]
 [UnsupportedOSPlatform("windows")]
-public sealed class CommandTests
+public sealed class CommandTests(ITestOutputHelper output)
 {
     /// <summary>
     /// The tests that start clusters run one at a time, because a machine has room for only one cluster.
@@ -22,18 +24,6 @@ public sealed class CommandTests
             ./test.sh    # half an hour: builds everything and runs all tests
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
-        [
-            """
-            export CASPAXOS_DIRECT=http://db0:7070 CASPAXOS_SECRET=…
-            caspaxos cluster replace --slot 1 --with http://db1:7070
-            """
-        ] = "needs a node that was lost; ClusterCommandTests run the command",
-        [
-            """
-            export CASPAXOS_DIRECT="Host=db0;Database=registers;…"
-            caspaxos cluster replace --slot 2 --with "Host=db3;Database=registers;…"
-            """
-        ] = "needs a database that was lost; ClusterCommandTests run the command",
         ["dotnet build silo -c Release"] = "the tests run what is built",
         ["dotnet run -c Release --project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
@@ -57,6 +47,15 @@ public sealed class CommandTests
         ["-- status"] = ["quorum: yes (2 of 3 slots serve"],
         ["--project silo -- init"] = ["3 slots, 2 must promise, 2 must accept"],
         ["caspaxos import-adonet"] = ["0 rows"],
+        ["caspaxos cluster show"] = ["BEHIND", "quorum: yes (3 of 3 slots serve"],
+        ["status --gateway"] = ["SLOT  VERSION", "Active  2     0."],
+        ["caspaxos inspect"] = ["All slots agree"],
+        ["verify --repair"] = ["All copies are current"],
+        ["verify --repair --rate"] = ["10,000 missing"],
+        ["cluster history"] = ["moved to http://localhost", "/db4) joins"],
+        ["--overwrite --dry-run"] = ["--dry-run: 0 created, 1 overwritten", "Registers: 0 created, 1 overwritten"],
+        ["restore /backups/monday"] = ["10,001 created", "apples"],
+        ["restore /backups/salvaged"] = ["pears"],
     };
 
     public static TheoryData<string> Pages =>
@@ -71,6 +70,7 @@ public sealed class CommandTests
 
         foreach (var block in CommandBlock.OfPage(page).Where(block => !NotRun.ContainsKey(block.Text)))
         {
+            await reader.PrepareAsync(block);
             var text = reader.Fill(block);
             if (UntilInterrupted.TryGetValue(block.Text, out var ready))
             {
@@ -78,7 +78,9 @@ public sealed class CommandTests
                 continue;
             }
 
+            var clock = Stopwatch.StartNew();
             var (exitCode, printed) = await reader.Shell.RunAsync(text);
+            output.WriteLine($"{clock.Elapsed.TotalSeconds,5:N1} s  {block.Text.Split('\n')[0]}");
             var report = $"{block.Page}:{block.Line} ended with {exitCode}:\n{text}\n\n{printed}";
             Assert.True(exitCode == 0, report);
             var awaited = Prints.Where(one => block.Text.Contains(one.Key, StringComparison.Ordinal))

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using CasPaxos.Testing;
+using static CasPaxos.Orleans.Testing.SiloProcessCluster;
 
 namespace CasPaxos.Docs.Tests;
 
@@ -17,10 +18,10 @@ internal sealed class PageReader : IAsyncDisposable
 
     private readonly List<Filling> _fillings;
     private readonly HashSet<Filling> _used = [];
-    private readonly PostgresTestCluster? _databases;
+    private readonly IAsyncDisposable? _servers;
 
-    private PageReader(PageShell shell, List<Filling> fillings, PostgresTestCluster? databases = null) =>
-        (Shell, _fillings, _databases) = (shell, fillings, databases);
+    private PageReader(PageShell shell, List<Filling> fillings, IAsyncDisposable? servers = null) =>
+        (Shell, _fillings, _servers) = (shell, fillings, servers);
 
     /// <summary>A text of a page, and the value that replaces it on this machine.</summary>
     private sealed record Filling(string Written, Func<string> Here);
@@ -32,7 +33,7 @@ internal sealed class PageReader : IAsyncDisposable
 
     /// <summary>True for a page whose commands need PostgreSQL.</summary>
     public static bool NeedsPostgres(string page) =>
-        page is "docs/databases.md" or "docs/grain-storage.md" or "samples/README.md";
+        page is "docs/databases.md" or "docs/grain-storage.md" or "docs/operations.md" or "samples/README.md";
 
     /// <summary>Makes the reader for a page.</summary>
     public static Task<PageReader> OfAsync(string page) => page switch
@@ -41,9 +42,14 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/getting-started.md" => Task.FromResult(OfGettingStarted()),
         "docs/databases.md" => Task.FromResult(OfDatabases()),
         "docs/grain-storage.md" => OfGrainStorageAsync(),
+        "docs/operations.md" => OfOperationsAsync(),
+        "docs/recovery.md" => OfRecoveryAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
     };
+
+    /// <summary>Causes the failure that a block is for, if there is one.</summary>
+    public Task PrepareAsync(CommandBlock block) => (_servers as Drill)?.PrepareAsync(block.Text) ?? Task.CompletedTask;
 
     /// <summary>Returns the commands of a block, with the values of this machine.</summary>
     public string Fill(CommandBlock block)
@@ -62,9 +68,9 @@ internal sealed class PageReader : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Shell.DisposeAsync();
-        if (_databases is not null)
+        if (_servers is not null)
         {
-            await _databases.DisposeAsync();
+            await _servers.DisposeAsync();
         }
     }
 
@@ -95,6 +101,47 @@ internal sealed class PageReader : IAsyncDisposable
             }),
         ]);
     }
+
+    private static async Task<PageReader> OfOperationsAsync()
+    {
+        var (shell, drill) = (new PageShell(), await Drill.StartAsync(withDatabases: true));
+        const string OnAnyMachine = "--seconds 0.2 --sync-ms 60000 --round-trip-ms 60000 --allow-any-file-system";
+        return new PageReader(
+            shell,
+            [
+                .. OfDrill(drill),
+                new Filling("db1:7070", () => drill.Silos.Nodes[1].Authority),
+                new Filling("db2:7070", () => drill.Silos.Nodes[2].Authority),
+                new Filling("db5:7070", () => $"localhost:{drill.Silos.Nodes[2].Port}"),
+                new Filling("silo0:30000", () =>
+                    $"{drill.Silos.Gateways[0]} --cluster-id {ClusterId} --service-id {ClusterId}"),
+                new Filling("Host=db3;…", () => drill.Database("db3")),
+                new Filling("Host=db4;…", () => drill.Database("db4")),
+                new Filling("/var/lib/caspaxos", () => $"{shell.Folder} {OnAnyMachine}"),
+            ],
+            drill);
+    }
+
+    private static async Task<PageReader> OfRecoveryAsync()
+    {
+        var (shell, drill) = (new PageShell(), await Drill.StartAsync(withDatabases: false));
+        return new PageReader(
+            shell,
+            [
+                .. OfDrill(drill),
+                new Filling("new0:7070", () => drill.New.Nodes[0].Authority),
+                new Filling("/backups", () => shell.Folder.FullName),
+                new Filling("/var/lib/caspaxos", () => drill.Silos.DataDirectoryOf(0)),
+            ],
+            drill);
+    }
+
+    /// <summary>All slots of a drill are on this machine, which the commands must allow.</summary>
+    private static Filling[] OfDrill(Drill drill) =>
+    [
+        new("db0:7070", () => drill.Silos.Nodes[0].Authority),
+        new("SECRET=…", () => $"SECRET='{ClusterSecret}' CASPAXOS_ALLOW_SHARED_SERVER=true"),
+    ];
 
     /// <summary>The same for the page about databases.</summary>
     private static PageReader OfDatabases()

@@ -29,20 +29,23 @@ public sealed partial class SiloProcessCluster
     }
 
     /// <summary>Runs <c>caspaxos cluster</c> with these arguments.</summary>
+    public Task ChangeMembersAsync(string arguments) => RunCommandAsync($"cluster {arguments}");
+
+    /// <summary>Runs <c>caspaxos</c> with these arguments, directly on the nodes.</summary>
     /// <exception cref="InvalidOperationException">The command has failed. The message contains its output.</exception>
-    public async Task ChangeMembersAsync(string arguments)
+    public async Task RunCommandAsync(string arguments)
     {
-        await using var command = StartClusterCommand(arguments);
-        if (await command.WaitForExitAsync() is not 0 and var exitCode)
+        await using var command = StartCommand(arguments);
+        if (await command.WaitForExitAsync(TimeSpan.FromMinutes(10)) is not 0 and var exitCode)
         {
             throw new InvalidOperationException($"{arguments}: exit code {exitCode}: {command.ReadLog()}");
         }
     }
 
-    /// <summary>Starts <c>caspaxos cluster</c> with these arguments.</summary>
-    public SiloProcess StartClusterCommand(string arguments) => SiloProcess.Start(
+    /// <summary>Starts <c>caspaxos</c> with these arguments.</summary>
+    public SiloProcess StartCommand(string arguments) => SiloProcess.Start(
         new Dictionary<string, string> { ["CASPAXOS_SECRET"] = ClusterSecret },
         Path.Combine(_folder.FullName, $"cluster-{Guid.NewGuid():n}.log"),
-        $"cluster {arguments} --allow-shared-server {string.Join(' ', Nodes.Select(node => $"--direct {node}"))}",
+        $"{arguments} --allow-shared-server {string.Join(' ', Nodes.Select(node => $"--direct {node}"))}",
         program: Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Grpc;
 using CasPaxos.Silo;
 
 namespace CasPaxos.Orleans.Testing;
@@ -35,6 +36,13 @@ public static class TestNodes
 
         return settings;
     }
+
+    /// <summary>Connects to the acceptors of the nodes, without Orleans.</summary>
+    public static Task<GrpcCluster> OpenAsync(IReadOnlyList<Uri> nodes) => GrpcCluster.OpenAsync(nodes, new PeerOptions
+    {
+        Security = new NodeSecurity { Secrets = () => [ClusterSecret] },
+        AllowSharedServer = true,
+    });
 
     /// <summary>Waits until all nodes are running, and initialises them as a cluster.</summary>
     public static async Task InitializeAsync(IReadOnlyList<Uri> nodes)

@@ -1,0 +1,75 @@
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers;
+using CasPaxos.Testing.Load;
+
+namespace CasPaxos.Bench;
+
+/// <summary>The users of a large cluster, who go on while an operator works on it.</summary>
+internal sealed class SteadyUsers(IRegisterClient users, int registers)
+{
+    /// <summary>Their operations in a second.</summary>
+    public const int Rate = 500;
+
+    private int _failed;
+
+    public int Failed => _failed;
+
+    public static void PrintHeader() =>
+        Console.WriteLine($"{"",-14} {"registers/s",11} {"operations",10} {"median ms",10} {"p99 ms",8}");
+
+    /// <returns>The p99.</returns>
+    public static double Print(string when, double rate, long[] latencies)
+    {
+        Array.Sort(latencies);
+        var (median, p99) = (LoadMeter.Percentile(latencies, 0.5), LoadMeter.Percentile(latencies, 0.99));
+        Console.WriteLine($"{when,-14} {rate,11:N0} {latencies.Length,10:N0} {median,10:N1} {p99,8:N1}");
+        return p99;
+    }
+
+    public async Task FillAsync(SiloProcessCluster silos)
+    {
+        using var cluster = await TestNodes.OpenAsync(silos.Nodes);
+        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors, options: new()
+        {
+            ProposersMax = 2000,
+            Timeout = TimeSpan.FromMinutes(1),
+        });
+        await Parallel.ForAsync(0, registers, new ParallelOptions { MaxDegreeOfParallelism = 512 }, async (key, stop) =>
+            await Operations.AppliedAsync(client.PutAsync(KeyOf(key), Operations.Value(Random.Shared), stop)));
+    }
+
+    /// <summary>
+    /// Reads and writes in turns until a task ends. Operations begin at fixed times, however long earlier ones take.
+    /// </summary>
+    /// <returns>Their latencies, in nanoseconds.</returns>
+    public async Task<long[]> UseAsync(Task meanwhile, int rate = Rate)
+    {
+        var operations = new List<Task<long>>();
+        await Task.Factory.StartNew(
+            () =>
+            {
+                for (var due = LoadMeter.Now(); !meanwhile.IsCompleted; Thread.Sleep(1))
+                {
+                    for (; due <= LoadMeter.Now(); due += 1_000_000_000 / rate)
+                    {
+                        operations.Add(OperateAsync(writes: operations.Count % 2 == 0, due));
+                    }
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+        await meanwhile;
+        return await Task.WhenAll(operations);
+    }
+
+    private async Task<long> OperateAsync(bool writes, long due)
+    {
+        var key = KeyOf(Random.Shared.Next(Operations.Keys) * (registers / Operations.Keys));
+        var outcome = await (writes ? users.PutAsync(key, Operations.Value(Random.Shared)) : users.GetAsync(key));
+        Interlocked.Add(ref _failed, outcome is Outcome.Applied { Current.Exists: true } ? 0 : 1);
+        return LoadMeter.Now() - due;
+    }
+
+    private static RegisterKey KeyOf(int number) => new($"key/{number:00000000}");
+}

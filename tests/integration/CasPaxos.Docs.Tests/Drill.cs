@@ -1,0 +1,108 @@
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Docs.Tests;
+
+/// <summary>
+/// Three real nodes for the pages of operators. Before a command runs, the drill causes the failure that it is for.
+/// </summary>
+internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : IAsyncDisposable
+{
+    private const int Registers = 10_000;
+
+    private SiloProcessCluster? _new;
+
+    public SiloProcessCluster Silos => silos;
+
+    /// <summary>The cluster for the latest restore.</summary>
+    public SiloProcessCluster New => _new!;
+
+    public static async Task<Drill> StartAsync(bool withDatabases)
+    {
+        var server = withDatabases ? await PostgresServer.StartAsync(new() { InMemory = true }) : null;
+        var settings = new Dictionary<string, string>();
+        if (server is not null)
+        {
+            settings["CasPaxos:Cluster:Nodes:3"] = await server.CreateDatabaseAsync("lost");
+            await server.CreateDatabaseAsync("db3");
+            await server.CreateDatabaseAsync("db4");
+        }
+
+        var drill = new Drill(await SiloProcessCluster.StartNodesAsync(new() { Settings = settings }), server);
+        await drill.PutAsync(["basket/ada"], "apples");
+        return drill;
+    }
+
+    public string Database(string name) => server!.ConnectionString(name);
+
+    /// <summary>Brings the cluster into the state that a block of commands expects.</summary>
+    public Task PrepareAsync(string block)
+    {
+        (string Part, Func<Task> Cause)[] causes =
+        [
+            ("verify --repair", MissRegistersAsync),
+            ("replace --slot 1 --with http", () => EmptyNodeAsync(1)),
+            ("replace --slot 1 --with \"Host", LoseDatabaseAsync),
+            ("move-to embedded", () => EmptyNodeAsync(2)),
+            ("caspaxos backup", () => PutManyAsync()),
+            ("--overwrite --dry-run", () => PutAsync(["basket/ada"], "a mistake")),
+            ("caspaxos salvage", LoseMajorityAsync),
+            ("caspaxos restore", StartNewAsync),
+        ];
+        return causes.FirstOrDefault(one => block.Contains(one.Part, StringComparison.Ordinal)).Cause?.Invoke()
+            ?? Task.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var part in new IAsyncDisposable?[] { silos, _new, server }.OfType<IAsyncDisposable>())
+        {
+            await part.DisposeAsync();
+        }
+    }
+
+    private async Task MissRegistersAsync()
+    {
+        await silos.Silos[2].KillAsync();
+        await PutManyAsync();
+        await silos.Silos[2].RestartAsync();
+    }
+
+    private async Task EmptyNodeAsync(int silo)
+    {
+        await silos.LoseAsync(silo);
+        await silos.StartNodeAsync(silo);
+    }
+
+    private async Task LoseDatabaseAsync()
+    {
+        await silos.ChangeMembersAsync($"move-to postgres --slot 2 --with {Database("lost")} --rate 100000");
+        await server!.ExecuteAsync("DROP DATABASE lost WITH (FORCE)");
+    }
+
+    /// <summary>Only the survivor has the last change, and only in its log.</summary>
+    private async Task LoseMajorityAsync()
+    {
+        await silos.LoseAsync(1);
+        await PutAsync(["basket/ada"], "pears");
+        await silos.LoseAsync(2);
+        await silos.Silos[0].KillAsync();
+    }
+
+    private async Task StartNewAsync()
+    {
+        await (_new?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _new = await SiloProcessCluster.StartNodesAsync(new() { Silos = 1 }, slots: 1);
+    }
+
+    private Task PutManyAsync() => PutAsync(Enumerable.Range(0, Registers).Select(i => $"order/{i}"), "an order");
+
+    private async Task PutAsync(IEnumerable<string> keys, string value)
+    {
+        using var cluster = await TestNodes.OpenAsync(silos.Nodes);
+        var client = new RegisterClient(
+            cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(2) });
+        await Task.WhenAll(keys.Select(key => client.Register<string>(new RegisterKey(key)).WriteAsync(value)));
+    }
+}
