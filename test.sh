@@ -73,6 +73,9 @@ esac
 # Profiling costs the simulator a third of its time. The programs run too briefly to gain from it.
 export DOTNET_TieredPGO=0
 
+# Many short-lived processes share the cores. They must not spend them on waiting and on compiling twice.
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
+
 # The simulator runs at the same time as the suites, with the lowest priority. It has a virtual clock, so it does not
 # matter how slowly it runs.
 simulations=("--seeds $seeds" "--mutants" "--model")
@@ -85,7 +88,9 @@ simulator=$!
 
 echo "== suites"
 # Two suites run at the same time, because each waits often: for servers to start, and for timeouts.
-dotnet test "$solution" -c Release --no-build -m:2 "-p:TestResults=$results" -- RunConfiguration.MaxCpuCount=1
+# In the order of their folders, the longest suite starts first, and the short ones fill the end.
+dotnet sln "$solution" list | grep '\.Tests\.csproj$' | LC_ALL=C sort | xargs -P 2 -I PROJECT \
+    dotnet test PROJECT -c Release --no-build "-p:TestResults=$results" -- RunConfiguration.MaxCpuCount=1
 suites=$?
 
 # Each suite has written a result file with the numbers of its tests.
