@@ -64,6 +64,13 @@ internal static class ClusterCommand
             "latest changes of such a register may be lost.",
     };
 
+    private static readonly Option<string?> CheckSilos = new("--check-silos")
+    {
+        Description = "The gateway of a silo. The change is refused unless every silo can reach the new member. " +
+            "Needs the right Admin, and the other options of --gateway.",
+        HelpName = "HOST:PORT",
+    };
+
     private static readonly Argument<string> Kind =
         new Argument<string>("KIND") { Description = "The kind of the new store." }
             .AcceptOnlyFromAmong("embedded", "postgres");
@@ -83,17 +90,17 @@ internal static class ClusterCommand
                 "replace",
                 "Replaces a slot by an empty store. The old store may be lost. Clients continue to work.",
                 context => ChangeAsync(context, Required(context, Slot), RequiredText(context, With)),
-                [Slot, With, .. ofChanges]),
+                [Slot, With, CheckSilos, .. ofChanges]),
             Of(
                 "move-to",
                 "Replaces a slot by an empty store of another kind. All silos must be able to reach this kind.",
                 MoveAsync,
-                [Kind, Slot, With, .. ofChanges]),
+                [Kind, Slot, With, CheckSilos, .. ofChanges]),
             Of(
                 "add",
                 "Adds a slot.",
                 context => ChangeAsync(context, removed: null, RequiredText(context, With)),
-                [With, Prepare, Accept, .. ofChanges]),
+                [With, CheckSilos, Prepare, Accept, .. ofChanges]),
             Of(
                 "remove",
                 "Removes a slot.",
@@ -187,10 +194,27 @@ internal static class ClusterCommand
         CommandContext context, Func<DirectService, MembershipChanges, ClusterReport, Task> run)
     {
         var report = new ClusterReport(context.Printer);
-        var options = OptionsOf(context) with { AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null };
+        var options = OptionsOf(context) with
+        {
+            AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null,
+            AskSilosAsync = (address, stop) => AskSilosAsync(context, address, stop),
+        };
         await using var service = await context.ConnectDirectAsync();
         await run(service, new MembershipChanges(service.Client, options), report);
         return ExitCodes.Applied;
+    }
+
+    private static async Task<string?> AskSilosAsync(CommandContext context, string address, CancellationToken stop)
+    {
+        if (ConnectionSettings.Read(context.Parsed, Environment.GetEnvironmentVariable, context.Get(CheckSilos))
+            is not ConnectionSettings.Silos settings)
+        {
+            context.Printer.Note($"Warning: without --check-silos, nothing checks that the silos can reach {address}.");
+            return null;
+        }
+
+        await using var silos = await SiloService.ConnectAsync(settings, stop);
+        return await silos.ProbeAsync(address, stop);
     }
 
     /// <summary>Waits for a write of the configuration register, and gives its failures their exit codes.</summary>

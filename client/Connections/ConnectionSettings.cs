@@ -60,18 +60,20 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         TimeSpan Timeout) : ConnectionSettings(Origin, Timeout);
 
     /// <summary>Reads the options and the environment. If neither names a cluster, reads the context file.</summary>
+    /// <param name="gateway">A gateway that replaces the connection of the options; null for none.</param>
     /// <exception cref="CommandFailedException">
     /// The settings contradict each other, one is outside its range, or the context file cannot be used.
     /// </exception>
-    public static ConnectionSettings Read(ParseResult parsed, Func<string, string?> environment)
+    public static ConnectionSettings Read(ParseResult parsed, Func<string, string?> environment, string? gateway = null)
     {
         string? Text(Option<string?> option, string variable) => parsed.GetValue(option) ?? environment(variable);
 
         var timeout = ReadTimeout(parsed, environment);
         var clusterId = Text(GlobalOptions.ClusterId, "CASPAXOS_CLUSTER_ID");
         var serviceId = Text(GlobalOptions.ServiceId, "CASPAXOS_SERVICE_ID");
-        var (kind, values, origin) = Choose(parsed, environment)
-            ?? Default(clusterId is not null || serviceId is not null, environment);
+        var (kind, values, origin) = gateway is not null
+            ? ("--gateway", [gateway], new ConnectionOrigin.Given("--check-silos on the command line"))
+            : Choose(parsed, environment) ?? Default(clusterId is not null || serviceId is not null, environment);
         var context = (origin as ConnectionOrigin.Context)?.Cluster;
         var tls = TlsSettings.Read(
             Text(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
@@ -93,7 +95,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             {
                 ClusterId = parsed.GetValue(GlobalOptions.ExpectCluster),
             }
-            : parsed.GetValue(GlobalOptions.ExpectCluster) is not null
+            : gateway is null && parsed.GetValue(GlobalOptions.ExpectCluster) is not null
             ? throw CommandFailedException.Usage("--expect-cluster works only with --direct.")
             : new Silos(
                 kind == "--gateway" ? values : [],

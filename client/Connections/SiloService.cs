@@ -92,6 +92,10 @@ internal sealed class SiloService : IRegisterService
     public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
         _registers.SurveyAsync(cancellationToken);
 
+    /// <summary>Says why some silo cannot reach a store; null if all can.</summary>
+    public Task<string?> ProbeAsync(string address, CancellationToken cancellationToken) =>
+        _registers.ProbeAsync(address, cancellationToken);
+
     public async ValueTask DisposeAsync()
     {
         // The silo also notices that the connection is closed. So limit the time for an orderly end.

@@ -24,6 +24,9 @@ public sealed class GrainRegisterClient : IRegisterClient
     /// <summary>An operation is sent at least this long before its timeout.</summary>
     private static readonly TimeSpan ReserveMin = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a silo may take to probe a store.</summary>
+    internal static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentDictionary<RegisterKey, Position> _positions = new();
     private readonly GrainRegisterClientOptions _options;
     private readonly SemaphoreSlim _room;
@@ -172,6 +175,13 @@ public sealed class GrainRegisterClient : IRegisterClient
             _options.Timeout + ClusterSurvey.MeasuringMax,
             OfAnySilo(static (silo, stop) => silo.SurveyAsync(stop)),
             cancellationToken));
+
+    /// <inheritdoc cref="IRegisterServiceGrain.ProbeAsync"/>
+    internal Task<string?> ProbeAsync(string address, CancellationToken cancellationToken) => AskAsync(
+        _pageTimes,
+        _options.Timeout + ProbeTime,
+        OfAnySilo((silo, stop) => silo.ProbeAsync(address, stop)),
+        cancellationToken);
 
     private RegisterRoutes RoutesOf(RegisterKey key) => new(_routes, StableHash.ComputeHash(key.Text));
 

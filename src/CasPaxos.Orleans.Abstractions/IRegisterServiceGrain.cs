@@ -39,4 +39,8 @@ internal interface IRegisterServiceGrain : IGrainWithIntegerKey
     /// <summary>Returns the members, their lag and their sizes, as JSON. Needs the right Admin.</summary>
     [Alias("Survey")]
     Task<byte[]> SurveyAsync(CancellationToken cancellationToken);
+
+    /// <summary>Says why some silo cannot reach a store; null if all can. Needs the right Admin.</summary>
+    [Alias("Probe")]
+    Task<string?> ProbeAsync(string address, CancellationToken cancellationToken);
 }

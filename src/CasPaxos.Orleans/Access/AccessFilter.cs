@@ -61,7 +61,7 @@ internal sealed partial class AccessFilter(
     /// <summary>Decides about a client's call of anything but registers.</summary>
     private bool MayCall(Type service, IIncomingGrainCallContext context)
     {
-        var mayCall = service != typeof(IAcceptorGrain)
+        var mayCall = service != typeof(IAcceptorGrain) && service != typeof(Service.IStoreProbeGrain)
             && (!_onlyRegisters
                 || Infrastructure.Contains((context.TargetId.Type.ToString(), context.InterfaceName)));
         if (!mayCall)

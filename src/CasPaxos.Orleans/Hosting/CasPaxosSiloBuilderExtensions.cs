@@ -86,6 +86,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<SiloRegisters>();
         services.AddSingleton<ServiceReporter>();
+        services.AddSingleton<StoreProbes>();
         services.AddSingleton<ClientKeys>();
         services.AddSingleton<ClientRequests>();
         services.AddSingleton<AuditLog>();

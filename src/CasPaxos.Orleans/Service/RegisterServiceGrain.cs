@@ -16,6 +16,7 @@ internal sealed class RegisterServiceGrain(
     SiloRegisters registers,
     ClientRequests clients,
     ClientKeys keys,
+    StoreProbes probes,
     ServiceReporter reporter) : Grain, IRegisterServiceGrain
 {
     public Task<AnswersMessage> ExecuteAsync(Guid batch, RequestMessage[] requests) =>
@@ -38,6 +39,12 @@ internal sealed class RegisterServiceGrain(
 
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) =>
         reporter.StatusAsync(cancellationToken);
+
+    public Task<string?> ProbeAsync(string address, CancellationToken cancellationToken)
+    {
+        clients.Admit(AccessFilter.Caller, AccessRights.Admin, key: "", "Probe");
+        return probes.FindProblemAsync(address, cancellationToken);
+    }
 
     public async Task<byte[]> SurveyAsync(CancellationToken cancellationToken)
     {

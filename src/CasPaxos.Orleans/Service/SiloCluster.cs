@@ -17,6 +17,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
 {
     private readonly SiloRegisters _registers;
     private readonly SiloSlots _stores;
+    private readonly MembershipOptions _checks;
     private readonly ILogger _logger;
     private readonly PeriodicSweep _sweeps;
     private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
@@ -27,19 +28,21 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     public SiloCluster(
         SiloRegisters registers,
         SiloSlots stores,
+        StoreProbes probes,
         AcceptorMap map,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
         ILogger<SiloCluster> logger)
     {
         (_registers, _stores, _logger) = (registers, stores, logger);
+        _checks = new MembershipOptions { AskSilosAsync = probes.FindProblemAsync };
         _sweeps = new PeriodicSweep(
             options.Value.MemberChangeRest,
             isMine: () => silo.SiloAddress.Equals(map.FindCaretaker()),
             ContinueRestingAsync);
     }
 
-    private MembershipChanges Changes => new(_registers.Client, new MembershipOptions());
+    private MembershipChanges Changes => new(_registers.Client, _checks);
 
     public async Task<ClusterMembers> ReadAsync(CancellationToken cancellationToken) =>
         ClusterMembers.Of(await Changes.ReadAsync(cancellationToken));

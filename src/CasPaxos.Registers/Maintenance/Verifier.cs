@@ -11,6 +11,9 @@ internal sealed record Finding(string Key, int Slot, CopyState State, bool Repai
 /// <param name="repair">True to repair what can be repaired. Otherwise no register is written.</param>
 internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
 {
+    /// <summary>A repair can lose against a user who changes the register.</summary>
+    private const int RepairAttemptsMax = 3;
+
     /// <summary>An accept in flight looks like lag. So a difference counts only if it outlasts these pauses.</summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(200)];
 
@@ -93,7 +96,12 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
             return suspect;
         }
 
-        var current = await RegisterRepair.RunAsync(registers, page.Configuration, suspect.Copies);
+        var current = default(SlotSet);
+        for (var attempt = 0; attempt < RepairAttemptsMax && current == default; attempt++)
+        {
+            current = await RegisterRepair.RunAsync(registers, page.Configuration, suspect.Copies);
+        }
+
         return suspect with
         {
             Findings = [.. suspect.Findings.Select(

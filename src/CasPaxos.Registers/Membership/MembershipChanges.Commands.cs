@@ -51,6 +51,7 @@ internal sealed partial class MembershipChanges
             joining?.CheckServer(planned.Configuration, member!.Value);
             CheckStaysChangeable(planned.Configuration);
             await CheckMembersAsync(planned.Configuration, change.AllowDegraded, cancellationToken);
+            await CheckSilosAsync(joining, cancellationToken);
             var lister = await CheckListingAsync(planned.Configuration.Halves[0], cancellationToken);
             planned = planned with { Change = progress with { Total = await CountAsync(lister, cancellationToken) } };
             if (onlyCheck)
@@ -194,6 +195,16 @@ internal sealed partial class MembershipChanges
                 $"Slots that are to stay do not answer: {string.Join(", ", missing)}. Bring them back first, or " +
                 "replace them first. If a quorum of the slots is enough, use --allow-degraded.",
                 mayPass: true);
+        }
+    }
+
+    /// <summary>Checks that the silos can use the new member. Otherwise the change would cost them a slot.</summary>
+    private async Task CheckSilosAsync(NewMember? joining, CancellationToken cancellationToken)
+    {
+        if (joining is not null && options.AskSilosAsync is { } ask
+            && await ask(joining.Address, cancellationToken) is { } problem)
+        {
+            throw new ClusterException($"{problem} Correct its settings or the network first.", mayPass: true);
         }
     }
 

@@ -24,4 +24,10 @@ internal sealed record MembershipOptions
     /// change stops at such a register.
     /// </summary>
     public Action<RegisterKey>? AcceptLoss { get; init; }
+
+    /// <summary>
+    /// Asks the silos whether they can reach the address of a new member, and returns a problem or null. If this is
+    /// null, they are not asked.
+    /// </summary>
+    public Func<string, CancellationToken, Task<string?>>? AskSilosAsync { get; init; }
 }

@@ -13,6 +13,10 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// <summary>See <see cref="Member.Address"/>.</summary>
     public string Address => store.Address;
 
+    /// <summary>Says why this process cannot use the store; null if it can.</summary>
+    public async Task<string?> FindProblemAsync(CancellationToken cancellationToken) =>
+        (await store.ProbeAsync(cancellationToken)).Named("The new member").Problem;
+
     /// <summary>Checks whether the store can join, and writes nothing.</summary>
     /// <param name="clusterId">The cluster.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

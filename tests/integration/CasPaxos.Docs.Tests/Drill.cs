@@ -9,6 +9,8 @@ namespace CasPaxos.Docs.Tests;
 /// </summary>
 internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : IAsyncDisposable
 {
+    public const string Token = "a-token-of-operators-in-a-drill-only";
+
     private const int Registers = 10_000;
 
     private SiloProcessCluster? _new;
@@ -21,7 +23,12 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     public static async Task<Drill> StartAsync(bool withDatabases)
     {
         var server = withDatabases ? await PostgresServer.StartAsync(new() { InMemory = true }) : null;
-        var settings = new Dictionary<string, string>();
+        var settings = new Dictionary<string, string>
+        {
+            ["CasPaxos:Access:0:Name"] = "operator",
+            ["CasPaxos:Access:0:Token"] = Token,
+            ["CasPaxos:Access:0:Rights"] = "Admin",
+        };
         if (server is not null)
         {
             settings["CasPaxos:Cluster:Nodes:3"] = await server.CreateDatabaseAsync("lost");

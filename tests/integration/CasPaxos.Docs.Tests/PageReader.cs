@@ -140,7 +140,8 @@ internal sealed class PageReader : IAsyncDisposable
     private static Filling[] OfDrill(Drill drill) =>
     [
         new("db0:7070", () => drill.Silos.Nodes[0].Authority),
-        new("SECRET=…", () => $"SECRET='{ClusterSecret}' CASPAXOS_ALLOW_SHARED_SERVER=true"),
+        new("SECRET=…", () =>
+            $"SECRET='{ClusterSecret}' CASPAXOS_TOKEN={Drill.Token} CASPAXOS_ALLOW_SHARED_SERVER=true"),
     ];
 
     /// <summary>The same for the page about databases.</summary>

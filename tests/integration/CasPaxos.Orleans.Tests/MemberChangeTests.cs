@@ -102,6 +102,30 @@ public sealed class MemberChangeTests : IAsyncLifetime
         Assert.Equal(1, (await Members.ReadAsync()).Epoch);
     }
 
+    [SkippableFact]
+    public async Task A_store_cannot_join_while_one_silo_has_no_login_there()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var (members, change) = (Members, new MemberChange(Added: $"127.0.0.1:{_empty!.Port}/postgres"));
+        var login = $"CREATE ROLE other LOGIN SUPERUSER PASSWORD '{_empty.Password}'";
+        await Task.WhenAll(_silos.Postgres.Servers.Select(server => server.ExecuteAsync(login)));
+        _silos.Configure = options =>
+        {
+            foreach (var slot in options.Slots)
+            {
+                slot.ConnectionString += ";Username=other";
+            }
+        };
+        var other = await _silos.Cluster.StartAdditionalSiloAsync();
+
+        var refused = await Eventually.ReachedAsync(
+            () => Record.ExceptionAsync(() => members.PlanAsync(change)), failure => failure is not null);
+        await _empty.ExecuteAsync(login);
+        await members.PlanAsync(change);
+
+        Assert.Contains($"Silo {other.Name} cannot reach", Assert.IsType<MemberRefusedException>(refused).Message);
+    }
+
     private async Task<ClusterMembers> WaitForEndAsync()
     {
         ClusterMembers members;

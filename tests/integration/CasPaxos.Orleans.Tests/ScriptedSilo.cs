@@ -32,6 +32,8 @@ internal sealed class ScriptedSilo(long silo, int silos) : IRegisterServiceGrain
 
     public Task<byte[]> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
+    public Task<string?> ProbeAsync(string address, CancellationToken stop) => throw new NotSupportedException();
+
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     private async Task<AnswersMessage> WaitAsync(RequestMessage[] requests)

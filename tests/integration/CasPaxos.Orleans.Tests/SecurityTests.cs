@@ -25,6 +25,18 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
     }
 
     [SkippableFact]
+    public async Task A_client_without_the_right_Admin_can_neither_survey_the_cluster_nor_make_silos_connect()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var client = (GrainRegisterClient)service.Registers;
+
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.SurveyAsync(default));
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.ProbeAsync("127.0.0.1:1/db", default));
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(
+            () => service.Cluster.Client.GetGrain<Service.IStoreProbeGrain>("any").ProbeAsync("127.0.0.1:1/db"));
+    }
+
+    [SkippableFact]
     public async Task Whoever_does_not_know_the_incarnation_learns_nothing_wherever_the_call_comes_from()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

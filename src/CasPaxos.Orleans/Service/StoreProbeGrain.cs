@@ -1,0 +1,64 @@
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Slots;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using Orleans.Runtime.Placement;
+
+namespace CasPaxos.Orleans.Service;
+
+/// <summary>Tries to reach a store from one silo. Key: the address of the silo. Only silos may call it.</summary>
+[Alias("caspaxos.IStoreProbeGrain")]
+internal interface IStoreProbeGrain : IGrainWithStringKey
+{
+    /// <summary>Says why the silo cannot use the store with its own credentials; null if it can.</summary>
+    [Alias("Probe")]
+    Task<string?> ProbeAsync(string address);
+}
+
+/// <inheritdoc cref="IStoreProbeGrain"/>
+[GrainType(Name), Reentrant, RandomPlacement, Immovable, GrainDirectory(ComputedDirectory.Name)]
+internal sealed class StoreProbeGrain(SiloSlots stores, ILocalSiloDetails silo) : Grain, IStoreProbeGrain
+{
+    public const string Name = "caspaxos.probe";
+
+    public async Task<string?> ProbeAsync(string address)
+    {
+        using var store = stores.FindNewMember(address);
+        var problem = store is null
+            ? "Its settings contain no store of this kind, so it has no credentials."
+            : await store.FindProblemAsync(CancellationToken.None);
+        return problem is null ? null : $"Silo {silo.Name} cannot reach '{address}'. {problem}";
+    }
+}
+
+/// <summary>
+/// Asks every silo whether it can reach a store that is to join. Acceptors can move to any silo, and the providers of
+/// each silo connect to the stores themselves.
+/// </summary>
+internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider manifests, IGrainFactory grains)
+{
+    /// <returns>The problem of one silo; null if no silo has one.</returns>
+    public async Task<string?> FindProblemAsync(string address, CancellationToken cancellationToken)
+    {
+        var problems = await Task.WhenAll(map.Silos()
+            .Where(silo => manifests.Current.Silos.GetValueOrDefault(silo.Address)?.Grains
+                .ContainsKey(GrainType.Create(StoreProbeGrain.Name)) == true) // Older silos lack the grain.
+            .Select(silo => AskAsync(silo.Address, address, cancellationToken)));
+        return problems.OfType<string>().FirstOrDefault();
+    }
+
+    private async Task<string?> AskAsync(SiloAddress silo, string address, CancellationToken cancellationToken)
+    {
+        try
+        {
+            RequestContext.Set(IPlacementDirector.PlacementHintKey, silo);
+            return await grains.GetGrain<IStoreProbeGrain>(silo.ToParsableString()).ProbeAsync(address)
+                .WaitAsync(GrainRegisterClient.ProbeTime, cancellationToken);
+        }
+        catch (Exception failure) when (failure is TimeoutException or OrleansException)
+        {
+            return null; // It may be the silo that was lost.
+        }
+    }
+}
