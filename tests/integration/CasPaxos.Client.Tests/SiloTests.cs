@@ -167,9 +167,9 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         await postgres.Cluster.Servers[2].KillAsync();
         try
         {
-            var put = await Silo.RunAsync("put", "silo/down", "v", "--timeout", "1", "--json");
+            var put = await RunBrieflyAsync("put", "silo/down", "v");
             var status = await Silo.RunAsync("status");
-            var list = await Silo.RunAsync("list", "--timeout", "1", "--json");
+            var list = await RunBrieflyAsync("list");
             using var waiting = CliProcess.Start(
                 ["put", "silo/down", "--stdin", "--timeout", "60", "--gateway", Silo.Gateway]);
             await waiting.FeedAsync();
@@ -204,4 +204,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.True(result.ExitCode == 6, result.ToString());
         Assert.Contains("--cluster-id 'another'", result.Errors);
     }
+
+    /// <summary>
+    /// A short timeout also limits the time to connect. On a busy machine, this may need more attempts.
+    /// </summary>
+    private Task<CliResult> RunBrieflyAsync(params string[] arguments) => Eventually.ReachedAsync(
+        () => Silo.RunAsync([.. arguments, "--timeout", "1", "--json"]),
+        result => !result.Errors.StartsWith("Cannot connect", StringComparison.Ordinal));
 }
