@@ -25,25 +25,25 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
         {
             Catches = ["seal-by-a-quorum", "seal-by-prepare-only", "seal-with-one-silent-slot"],
         },
-        new("erasure", 13, 14, Proposer("a", 2), Proposer("b", 2, counter: 30), Eraser)
+        new("erasure", 13, 16, Proposer("a", 2), Proposer("b", 2, counter: 30), Eraser)
         {
             Before = "xD",
             Catches = ["erase-at-a-quorum", "erase-without-floor", "erase-without-version-floor"],
         },
-        new("replacement", 11, 12, Proposer("a", 2), Proposer("b", 2, counter: 30), Controller)
+        new("replacement", 11, 14, Proposer("a", 2), Proposer("b", 2, counter: 30), Controller)
         {
             Before = "x",
             Catches = ["rewritten-for-the-old-half", "listed-by-one-slot", "prepare-by-the-new-half"],
         },
-        new("replacement and seal", 11, 13, Proposer("a", 2, counter: 30), Proposer("S", 3), Controller)
+        new("replacement and seal", 11, 14, Proposer("a", 2, counter: 30), Proposer("S", 3), Controller)
         {
             Catches = ["accept-by-the-old-half", "no-fence"],
         },
-        new("replacement and erasure", 12, 14, Proposer("a", 2), Eraser, Controller)
+        new("replacement and erasure", 12, 15, Proposer("a", 2), Eraser, Controller)
         {
             Before = "xD", Behind = 2, Catches = ["erase-in-the-new-half"],
         },
-        new("lost row", 13, 15, Proposer("a", 3), Proposer("b", 3))
+        new("lost row", 13, 16, Proposer("a", 3), Proposer("b", 3))
         {
             Before = "x", LosesRow = true, Catches = ["lost-row-takes-an-accept", "damage-is-a-vote"],
         },
