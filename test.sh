@@ -78,7 +78,7 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold
 
 # The simulator runs at the same time as the suites, with the lowest priority. It has a virtual clock, so it does not
 # matter how slowly it runs.
-simulations=("--seeds $seeds" "--mutants" "--model")
+simulations=("--seeds $seeds" "--mutants" "--model" "--coordination --seeds $((seeds / 20 + 1))")
 for i in "${!simulations[@]}"; do
     # shellcheck disable=SC2086 # The shell must split the options from their values.
     nice -n 19 dotnet run -c Release --no-build --project tests/tools/CasPaxos.Simulation -- ${simulations[i]} \
@@ -119,11 +119,16 @@ for i in "${!simulations[@]}"; do
     fi
 done
 
-echo "== sample"
-if dotnet run -c Release --no-build --project samples/Bank.Check -- 12; then
-    passed=$((passed + 1))
-else
-    fail "sample"
-fi
+run() {
+    echo "== $1"
+    if dotnet run -c Release --no-build --project "$2" -- "${@:3}"; then
+        passed=$((passed + 1))
+    else
+        fail "$1"
+    fi
+}
+
+run sample samples/Bank.Check 12
+run locks tests/tools/CasPaxos.Orleans.Chaos locks --hand-overs 200
 
 finish

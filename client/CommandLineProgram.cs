@@ -118,6 +118,12 @@ internal static partial class CommandLineProgram
                 "Adds bytes at the end of a value; an absent register counts as empty. Prints the new ETag.",
                 value => new Change.Append(value)),
             ListCommand.Create(),
+            WatchCommand.Create(),
+            LockCommand.Lock(),
+            LockCommand.Unlock(),
+            LockCommand.Elect(),
+            LockCommand.Session(),
+            OperationCommand.Fence(),
             StatusCommand.Create(),
             ClusterCommand.Create(),
             InspectCommand.Create(),
@@ -147,10 +153,8 @@ internal static partial class CommandLineProgram
     private static string? FindMistake(ParseResult parsed)
     {
         // A mistyped option must not become a key or a value.
-        var unknown = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash)
-            ? null
-            : parsed.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && IsOption(token.Value)
-                && !IsOptionValue(parsed, token));
+        var unknown = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).FirstOrDefault(
+            token => token.Type == TokenType.Argument && IsOption(token.Value) && !IsOptionValue(parsed, token));
         if (unknown is not null)
         {
             var name = unknown.Value.Split('=', ':')[0];

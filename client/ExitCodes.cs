@@ -33,6 +33,12 @@ internal static class ExitCodes
     /// <summary>A check or a job has run to its end, and has found something that needs attention.</summary>
     public const int Problems = 9;
 
+    /// <summary>A lock was lost while its command ran, or while it led.</summary>
+    public const int LockLost = 10;
+
+    /// <summary>The command of a lock cannot be started. Shells use this number too.</summary>
+    public const int NotStarted = 127;
+
     /// <summary>Ctrl-C. Shells use this number too.</summary>
     public const int Interrupted = 130;
 
@@ -53,6 +59,8 @@ internal static class ExitCodes
           7    forbidden: the caller has no right to this register; nothing was changed
           8    the result could not be written to standard output; the outcome of a change is on standard error
           9    a check or a job has run to its end, and has printed problems that need attention
+          10   the lock was lost; otherwise, lock ends with the exit code of its command
+          127  the command of lock cannot be started
           130  interrupted by Ctrl-C; what is known about the operation is printed
           141  the reader of standard output has gone; the outcome of a change is on standard error
         """;

@@ -66,6 +66,24 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos list --prefix basket/ | cut -f1
               caspaxos list --limit 100 --after basket/ada
             """,
+        ["watch"] = """
+              caspaxos watch settings
+              caspaxos watch --prefix basket/ --json
+            """,
+        ["lock"] = """
+              caspaxos lock nightly --wait 0 -- ./report.sh     unless it already runs
+              caspaxos lock nightly -- sh -c 'caspaxos put report done --fence "$CASPAXOS_FENCING_TOKEN"'
+            """,
+        ["unlock"] = "  caspaxos unlock nightly",
+        ["elect"] = """
+              caspaxos elect scheduler "$(hostname)"
+              caspaxos elect scheduler --count 1        prints the current leader
+            """,
+        ["session"] = "  caspaxos session list",
+        ["fence"] = """
+              caspaxos fence report --fence "$CASPAXOS_FENCING_TOKEN"
+              caspaxos fence report --fence 17@nightly --remove
+            """,
         ["status"] =
             """
               caspaxos status

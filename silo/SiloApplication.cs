@@ -37,6 +37,7 @@ internal static class SiloApplication
         services.AddHttpContextAccessor();
         services.AddSingleton<HttpAccess>();
         services.AddSingleton<ClusterApi>();
+        services.AddSingleton<CoordinationApi>();
         services.AddSingleton<MaintenanceApi>();
         services.AddSingleton<HttpRegisters>();
         services.AddSingleton(provider =>

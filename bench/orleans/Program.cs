@@ -140,6 +140,13 @@ var overload = new Command(
 overload.SetAction(async parsed => await OverloadBench.RunAsync(Duration(parsed), Json(parsed)) ? 0 : 1);
 root.Add(overload);
 
+var coordination = new Command("coordination", "Compares locks and watches with etcd and DistributedLock.Postgres.")
+{
+    seconds, json,
+};
+coordination.SetAction(parsed => CoordinationBench.RunAsync(Duration(parsed), Json(parsed)));
+root.Add(coordination);
+
 root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 

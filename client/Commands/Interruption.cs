@@ -22,13 +22,12 @@ internal sealed class Interruption : IDisposable
     /// <summary>True after the first signal.</summary>
     public bool Happened => _source.IsCancellationRequested;
 
+    /// <summary>Leaves further signals to other handlers.</summary>
+    public void StopListening() => _registrations.ForEach(static registration => registration.Dispose());
+
     public void Dispose()
     {
-        foreach (var registration in _registrations)
-        {
-            registration.Dispose();
-        }
-
+        StopListening();
         _source.Dispose();
     }
 

@@ -26,6 +26,25 @@ internal static class OperationCommand
         HelpName = "ETAG",
     };
 
+    private static readonly Option<string?> Token = new("--fence")
+    {
+        Description = "The fencing token of a lock. From then on, the register refuses changes with a smaller token, " +
+            "or with none.",
+        HelpName = "TOKEN",
+    };
+
+    /// <summary>The command that raises or removes a fence.</summary>
+    public static Command Fence()
+    {
+        var remove = new Option<bool>("--remove") { Description = "Removes the fence. 'inspect' shows its token." };
+        var command = new Command(
+            "fence", "Shuts former holders of a lock out of a register, and keeps its value.") { Key, remove };
+        RunChange(command, context => context.Get(Token) is null
+            ? throw CommandFailedException.Usage("--fence TOKEN is missing.")
+            : Task.FromResult<Change>(context.Get(remove) ? new Change.Unfence() : new Change.Fence()));
+        return command;
+    }
+
     /// <summary>The command that reads a register.</summary>
     public static Command Get()
     {
@@ -126,10 +145,14 @@ internal static class OperationCommand
     {
         command.Add(Id);
         command.Add(Since);
+        command.Add(Token);
         Run(command, async (context, key) =>
         {
             var (id, since) = ReadRetry(context);
-            var operation = new Operation(id, await read(context), RetryPosition: since);
+            var operation = new Operation(id, await read(context), RetryPosition: since)
+            {
+                Token = context.Get(Token) is { } fence ? FencingToken.Parse(fence) : null,
+            };
             new ChangeCatalog(int.MaxValue).Validate(operation.Change); // Finds invalid input before connecting.
             return await ExecuteAsync(context, command.Name, key, operation, async token =>
             {

@@ -67,6 +67,9 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
             case Change.Increment:
                 context.Printer.Line(Encoding.UTF8.GetString(applied.Current.Payload.Span));
                 break;
+            case Change.Fence or Change.Unfence:
+                context.Printer.Line(applied.Current.ETag.ToString());
+                break;
             case Change.Delete:
                 context.Printer.Line("deleted");
                 break;
@@ -109,6 +112,7 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
             RefusalReason.NotANumber => $"Refused: register '{key}' does not contain a number; {at}.",
             RefusalReason.Overflow => $"Refused: the sum does not fit into 64 bits; register '{key}' is unchanged.",
             RefusalReason.TooLarge => $"Refused: the value would be over the limit; register '{key}' is unchanged.",
+            RefusalReason.Fenced => $"Refused: '{key}' is unchanged. {Registers.RegisterFencedException.Explanation}",
             _ => $"Refused by the change; register '{key}' is unchanged; {at}.",
         };
     }

@@ -10,8 +10,6 @@ namespace CasPaxos.Client;
 /// </summary>
 internal sealed class Printer : IDisposable
 {
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     private static readonly JsonWriterOptions Relaxed = new()
     {
         // The output is for terminals and jq, never for a browser.
@@ -83,16 +81,9 @@ internal sealed class Printer : IDisposable
     /// <summary>Writes bytes as text if they are UTF-8, otherwise as base64, together with the encoding.</summary>
     public static void WriteValue(Utf8JsonWriter json, ReadOnlyMemory<byte> value)
     {
-        try
-        {
-            json.WriteString("value", Utf8.GetString(value.Span));
-            json.WriteString("encoding", "utf-8");
-        }
-        catch (DecoderFallbackException)
-        {
-            json.WriteBase64String("value", value.Span);
-            json.WriteString("encoding", "base64");
-        }
+        var (text, encoding) = Registers.Maintenance.ValueText.Of(value);
+        json.WriteString("value", text);
+        json.WriteString("encoding", encoding);
     }
 
     /// <inheritdoc/>

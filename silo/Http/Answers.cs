@@ -17,6 +17,37 @@ internal static class Answers
     /// <summary>In a response: an earlier request had already applied the operation.</summary>
     public const string OperationRecovered = "Operation-Recovered";
 
+    /// <summary>In a request: the token of the caller's lock (rule 26).</summary>
+    public const string FencingToken = "Fencing-Token";
+
+    /// <summary>Executes a request, and answers invalid input and missing rights.</summary>
+    public static async Task TranslateAsync(HttpContext context, Func<Task> handle)
+    {
+        try
+        {
+            await handle();
+        }
+        catch (BadRequestException wrong)
+        {
+            await BadRequestAsync(context, wrong.Message, wrong.Status);
+        }
+        catch (ArgumentException wrong)
+        {
+            // The message contains the name of the parameter, which means nothing to the caller.
+            var parameter = $" (Parameter '{wrong.ParamName}')";
+            await BadRequestAsync(context, wrong.Message.Replace(parameter, "", StringComparison.Ordinal));
+        }
+        catch (UnauthorizedAccessException forbidden)
+        {
+            context.Response.Headers.Remove(OperationId); // No operation was sent, so there is none to retry.
+            await ForbiddenAsync(context, forbidden.Message);
+        }
+        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        {
+            // The caller has disconnected, so there is no response to write.
+        }
+    }
+
     public static void SetETag(HttpResponse response, ETag etag)
     {
         // HTTP: a register that does not exist has no representation, and so no ETag.
@@ -130,6 +161,7 @@ internal static class Answers
             RefusalReason.IdReused =>
                 (StatusCodes.Status422UnprocessableEntity,
                 $"This {OperationId} was used for another request. A new operation needs a new id."),
+            RefusalReason.Fenced => (StatusCodes.Status409Conflict, Registers.RegisterFencedException.Explanation),
             _ => (StatusCodes.Status409Conflict, "The register does not allow it."),
         };
         message = refused.Recovered ? "An earlier request of this operation was refused. This is final." : message;

@@ -16,6 +16,7 @@ internal static class Endpoints
     {
         var access = application.Services.GetRequiredService<HttpAccess>();
         var api = application.Services.GetRequiredService<RegisterApi>();
+        var coordination = application.Services.GetRequiredService<CoordinationApi>();
         var health = application.Services.GetRequiredService<HealthCheckService>();
 
         var hosts = application.Services.GetRequiredService<IOptions<HostFilteringOptions>>().Value.AllowedHosts;
@@ -34,8 +35,13 @@ internal static class Endpoints
         // Uses the raw target, for the access check too. A path that becomes a health check only after its dot segments
         // are resolved is the key of a register here.
         application.Use((context, next) =>
-            RegisterPath.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out var path)
-                ? access.AdmitAsync(context, path.EscapedKey ?? "", () => api.HandleAsync(context, path))
+            context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget is var target
+                && RegisterPath.TryParse(target, out var path)
+                ? access.AdmitAsync(context, path.EscapedKey ?? "", () => CoordinationApi.IsWatch(context.Request)
+                    ? coordination.WatchAsync(context, path)
+                    : api.HandleAsync(context, path))
+                : RegisterPath.TryParse(target, out var name, CoordinationApi.Locks)
+                ? access.AdmitAsync(context, context.Request.Path, () => coordination.HandleLockAsync(context, name))
                 : next(context));
 
         application.Services.GetRequiredService<ClusterApi>().Map(application);

@@ -88,6 +88,7 @@ internal sealed record NamedOperation(Guid Name, Position? Since, Change Change)
             Change.Create create => ("create", create.Payload),
             Change.CompareAndSwap swap => ($"swap {swap.Expected}", swap.Payload),
             Change.Append append => ("append", append.Bytes),
+            Change.Fence => ("fence", default),
             Change.Increment increment => ($"increment {increment.By}", default),
             // Without its time, which differs for each retry.
             Change.Delete delete => ($"delete {delete.Expected}", default),

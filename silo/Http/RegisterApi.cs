@@ -17,32 +17,8 @@ internal sealed class RegisterApi(
     private int ValueBytesMax => options.Value.ValueBytesMax;
 
     /// <summary>Executes a request, and writes the response.</summary>
-    public async Task HandleAsync(HttpContext context, RegisterPath path)
-    {
-        try
-        {
-            await (path.EscapedKey is null ? ListAsync(context) : RouteAsync(context, path));
-        }
-        catch (BadRequestException wrong)
-        {
-            await Answers.BadRequestAsync(context, wrong.Message, wrong.Status);
-        }
-        catch (ArgumentException wrong)
-        {
-            // Message ends with the name of the parameter, which means nothing to the caller.
-            var parameter = wrong.ParamName is { } name ? $" (Parameter '{name}')" : "";
-            await Answers.BadRequestAsync(context, wrong.Message[..^parameter.Length]);
-        }
-        catch (UnauthorizedAccessException forbidden)
-        {
-            context.Response.Headers.Remove(Answers.OperationId); // No operation was sent, so there is none to retry.
-            await Answers.ForbiddenAsync(context, forbidden.Message);
-        }
-        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
-        {
-            // The caller has disconnected, so there is no response to write.
-        }
-    }
+    public Task HandleAsync(HttpContext context, RegisterPath path) => Answers.TranslateAsync(
+        context, () => path.EscapedKey is null ? ListAsync(context) : RouteAsync(context, path));
 
     private Task RouteAsync(HttpContext context, RegisterPath path)
     {
@@ -54,7 +30,8 @@ internal sealed class RegisterApi(
             {
                 "increment" => IncrementAsync(context, Admitted(register)),
                 "append" => AppendAsync(context, Admitted(register)),
-                _ => throw new BadRequestException("POST takes /registers/{key}/increment or /registers/{key}/append."),
+                "fence" => FenceAsync(context, Admitted(register)),
+                _ => throw new BadRequestException("POST takes /registers/{key}/increment, …/append or …/fence."),
             };
         }
 
@@ -156,6 +133,16 @@ internal sealed class RegisterApi(
         QueryReader.Allow(context.Request);
         Preconditions.Of(context.Request).RefuseAny("append");
         await WriteAsync(context, key, new Change.Append(await RequestBody.ReadAsync(context, ValueBytesMax)));
+    }
+
+    private async Task FenceAsync(HttpContext context, RegisterKey key)
+    {
+        QueryReader.Allow(context.Request);
+        Preconditions.Of(context.Request).RefuseAny("fence");
+        RequestBody.RefuseAny(context.Request, "The register keeps its value.");
+        await (context.Request.Headers.ContainsKey(Answers.FencingToken)
+            ? WriteAsync(context, key, new Change.Fence())
+            : throw new BadRequestException($"The header {Answers.FencingToken} is missing."));
     }
 
     private async Task WriteAsync(HttpContext context, RegisterKey key, Change change)
@@ -267,9 +254,12 @@ internal sealed class RegisterApi(
     private async Task<Outcome> ExecuteAsync(HttpContext context, RegisterKey key, Change change)
     {
         var operation = NamedOperation.Of(context.Request, change);
+        var fenced = context.Request.Headers[Answers.FencingToken] is [_, ..] token
+            ? registers.WithToken(FencingToken.Parse(token.ToString()))
+            : registers;
         var headers = context.Response.Headers;
         headers[Answers.OperationId] = operation.Name.ToString("N");
-        var outcome = await operation.ExecuteAsync(registers, key, context.RequestAborted);
+        var outcome = await operation.ExecuteAsync(fenced, key, context.RequestAborted);
         if (outcome is Outcome.Unavailable && operation.Since is { } since)
         {
             Answers.SetSince(context.Response, since); // The caller needs the same position for its next retry.

@@ -13,7 +13,7 @@ internal readonly record struct RegisterPath(string? EscapedKey)
     /// but not %2F. Two keys could then become one, or one key two.
     /// </summary>
     /// <returns>False if the target is something else.</returns>
-    public static bool TryParse(string rawTarget, out RegisterPath path)
+    public static bool TryParse(string rawTarget, out RegisterPath path, string root = Root)
     {
         var target = rawTarget.AsSpan();
         if (target.IndexOf("://") is var scheme and > 0 && !target.StartsWith("/"))
@@ -24,8 +24,8 @@ internal readonly record struct RegisterPath(string? EscapedKey)
         }
 
         target = target.IndexOf('?') is var query and >= 0 ? target[..query] : target;
-        path = target.StartsWith($"{Root}/") ? new RegisterPath(target[(Root.Length + 1)..].ToString()) : default;
-        return path.EscapedKey is not null || target.SequenceEqual(Root);
+        path = target.StartsWith($"{root}/") ? new RegisterPath(target[(root.Length + 1)..].ToString()) : default;
+        return path.EscapedKey is not null || target.SequenceEqual(root);
     }
 
     /// <summary>Splits the last segment off: "a/b/increment" is the action "increment" on "a/b".</summary>

@@ -1,3 +1,4 @@
+using CasPaxos.Coordination;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
@@ -13,7 +14,7 @@ namespace Orleans.Hosting;
 public static class CasPaxosClientBuilderExtensions
 {
     /// <summary>
-    /// Adds an <see cref="IRegisterClient"/> to the services. It uses the registers of the cluster that the client is
+    /// Adds an <see cref="IRegisterClient"/> and a <see cref="Coordinator"/> to the services. They use the registers of the cluster that the client is
     /// connected to.
     /// </summary>
     /// <param name="builder">The client.</param>
@@ -44,6 +45,10 @@ public static class CasPaxosClientBuilderExtensions
             services.GetRequiredService<IGrainFactory>(),
             services.GetRequiredService<IOptions<GrainRegisterClientOptions>>().Value,
             services.GetService<TimeProvider>()));
+        builder.Services.TryAddSingleton(static services => new Coordinator(
+            services.GetRequiredService<IRegisterClient>(),
+            services.GetRequiredService<IOptions<GrainRegisterClientOptions>>().Value.Coordination));
+        builder.Services.TryAddSingleton<IRegisterLock>(static services => services.GetRequiredService<Coordinator>());
         return builder;
     }
 }

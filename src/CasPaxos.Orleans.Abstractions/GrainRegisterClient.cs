@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using CasPaxos.Coordination;
+using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
@@ -16,7 +18,7 @@ namespace CasPaxos.Orleans;
 /// applied twice (rule 12). The first certain answer counts.
 /// </remarks>
 #pragma warning disable CA1001 // The semaphore needs no disposal: nobody uses its wait handle.
-public sealed class GrainRegisterClient : IRegisterClient
+public sealed class GrainRegisterClient : IRegisterClient, IWatchable
 #pragma warning restore CA1001
 {
     private const int PositionsMax = 100_000;
@@ -182,6 +184,8 @@ public sealed class GrainRegisterClient : IRegisterClient
         _options.Timeout + ProbeTime,
         OfAnySilo((silo, stop) => silo.ProbeAsync(address, stop)),
         cancellationToken);
+
+    WatchSource IWatchable.CreateSource(ProcessContext process) => new ServiceWatchSource(process, _routes, _options);
 
     private RegisterRoutes RoutesOf(RegisterKey key) => new(_routes, StableHash.ComputeHash(key.Text));
 

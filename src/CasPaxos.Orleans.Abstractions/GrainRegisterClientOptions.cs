@@ -1,3 +1,4 @@
+using CasPaxos.Coordination;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans;
@@ -31,6 +32,9 @@ public sealed class GrainRegisterClientOptions
     /// </summary>
     [Redact]
     public string? Token { get; set; }
+
+    /// <summary>The settings of the <see cref="Coordinator"/> among the services.</summary>
+    public CoordinationOptions Coordination { get; set; } = new();
 }
 
 /// <summary>Reports every setting that is out of range.</summary>
@@ -54,6 +58,7 @@ internal sealed class GrainRegisterClientOptionsValidator : IValidateOptions<Gra
             errors.AddError($"{options.ResendAfter} is not above 0 s.", nameof(options.ResendAfter));
         }
 
+        options.Coordination.FindProblems().ForEach(problem => errors.AddError(problem, nameof(options.Coordination)));
         return errors.Build();
     }
 }

@@ -43,4 +43,8 @@ internal interface IRegisterServiceGrain : IGrainWithIntegerKey
     /// <summary>Says why some silo cannot reach a store; null if all can. Needs the right Admin.</summary>
     [Alias("Probe")]
     Task<string?> ProbeAsync(string address, CancellationToken cancellationToken);
+
+    /// <summary>Waits for a newer state of a register, or for changes of the registers with a prefix.</summary>
+    [Alias("Watch")]
+    Task<WatchAnswer> WatchAsync(WatchRequest request);
 }

@@ -103,7 +103,8 @@ internal sealed class OperationSender(
                 ? operation with { FirstPosition = _since, Overtaken = _overtaken }
             : operation with { RetryPosition = _since };
         _attempts++;
-        _sent.Add(AskAsync(new(RequestVerb.Execute, key.Text, OperationMessage.From(next, Left())), cancellationToken));
+        var verb = operation.Token is null ? RequestVerb.Execute : RequestVerb.ExecuteFenced;
+        _sent.Add(AskAsync(new(verb, key.Text, OperationMessage.From(next, Left())), cancellationToken));
     }
 
     private async Task<OutcomeMessage> AskAsync(RequestMessage request, CancellationToken cancellationToken)

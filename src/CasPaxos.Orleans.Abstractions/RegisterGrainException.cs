@@ -24,6 +24,8 @@ internal static class GrainOutcomes
             unknown),
         Outcome.Unavailable unavailable => new RegisterGrainUnavailableException(
             $"Register '{key}' is unavailable, and nothing was changed: {unavailable.Reason}"),
+        Outcome.Refused { Reason: RefusalReason.Fenced } fenced =>
+            new RegisterGrainFencedException(new RegisterFencedException(key, fenced).Message),
         Outcome.Faulted { Exception: RegisterGrainChangeException known } => known,
         Outcome.Faulted faulted => new RegisterGrainChangeException(
             $"{faulted.Exception.GetType()}: {faulted.Exception.Message}"),

@@ -1,3 +1,5 @@
+using CasPaxos.Coordination;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>
@@ -19,9 +21,17 @@ public static class ReservedKeys
     /// <summary>Grain states, unless their storage has another prefix; see <c>KeyPrefix</c>.</summary>
     public const string Grains = "grains/";
 
+    /// <summary>The locks of single activations, and the leases of queue balancers.</summary>
+    public const string Locks = CoordinationKeys.Locks + CoordinationKeys.Reserved;
+
+    /// <summary>The sessions of these <see cref="Locks"/>.</summary>
+    public const string Sessions = CoordinationKeys.Sessions + CoordinationKeys.Reserved;
+
     /// <summary>The prefixes of all reserved keys.</summary>
-    public static IReadOnlyList<string> Prefixes { get; } = [Membership, Reminders, Directory, Grains];
+    public static IReadOnlyList<string> Prefixes { get; } =
+        [Membership, Reminders, Directory, Grains, Locks, Sessions];
 
     /// <summary>The prefixes of keys that describe running processes. An import leaves them out.</summary>
-    internal static IReadOnlyList<string> OfProcesses { get; } = [Membership, Directory];
+    internal static IReadOnlyList<string> OfProcesses { get; } =
+        [Membership, Directory, CoordinationKeys.Sessions, CoordinationKeys.Locks];
 }

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Coordination;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using Npgsql;
@@ -161,4 +162,13 @@ public sealed class CasPaxosOptions
     /// <summary>The application's own changes, by name; the same on every silo. From code only.</summary>
     public IDictionary<string, ChangeFunction> Changes { get; } =
         new Dictionary<string, ChangeFunction>(StringComparer.Ordinal);
+
+    /// <summary>The settings of the <see cref="Coordinator"/> among the services.</summary>
+    public CoordinationOptions Coordination { get; set; } = new();
+
+    /// <summary>
+    /// How often one silo lists the sessions, to end those of dead processes. Waiters do that too, so it matters only
+    /// for locks that nobody waits for. Default 2 s; 0 for never.
+    /// </summary>
+    public TimeSpan SessionCheckInterval { get; set; } = TimeSpan.FromSeconds(2);
 }

@@ -57,6 +57,8 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
         errors.Within(options.ProposerBytesMax, 1024 * 1024, long.MaxValue, nameof(options.ProposerBytesMax));
         errors.AboveZero(options.TombstoneAge, TimeSpan.MaxValue, nameof(options.TombstoneAge));
         errors.NotBelowZero(options.StartTimeout, nameof(options.StartTimeout));
+        options.Coordination.FindProblems().ForEach(problem => errors.AddError(problem, nameof(options.Coordination)));
+        errors.NotBelowZero(options.SessionCheckInterval, nameof(options.SessionCheckInterval));
         errors.NotBelowZero(options.EraseInterval, nameof(options.EraseInterval));
         errors.Within(options.VerifyRate, 1, int.MaxValue, nameof(options.VerifyRate));
         if (options.VerifyInterval != TimeSpan.Zero)

@@ -45,7 +45,7 @@ public interface IRegisterClient
     Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Makes the exception that typed registers throw for an outcome that is neither applied nor refused.
+    /// Makes the exception that typed registers throw for a failure, or for the refusal of a fence.
     /// </summary>
     Exception ToException(RegisterKey key, Outcome outcome);
 }

@@ -21,6 +21,9 @@ public sealed record ListQuery(string Prefix)
     /// <summary>True to return values too. A page then ends earlier, when its values reach 4 MiB.</summary>
     public bool WithValues { get; init; }
 
+    /// <summary>True to list deleted registers too, if they have a fence. Needs the values.</summary>
+    internal bool WithFences { get; init; }
+
     /// <summary>Returns the time limit of a page: the timeout of an operation, plus some time for each row.</summary>
     /// <param name="timeout">The timeout of an operation.</param>
     internal TimeSpan PageTime(TimeSpan timeout) => timeout + (Limit * TimePerRow);

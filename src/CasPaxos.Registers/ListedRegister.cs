@@ -7,4 +7,7 @@ public readonly record struct ListedRegister(RegisterKey Key, ETag ETag)
 {
     /// <summary>The value at that time; empty if values were not requested.</summary>
     public ReadOnlyMemory<byte> Value { get; init; }
+
+    /// <summary>The fence, if values were requested from the acceptors themselves.</summary>
+    internal FencingToken? Fence { get; init; }
 }

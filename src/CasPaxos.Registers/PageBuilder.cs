@@ -4,9 +4,9 @@ using CasPaxos.Registers.Acceptors;
 namespace CasPaxos.Registers;
 
 /// <summary>Builds a page of a listing from the rows of the acceptors.</summary>
-/// <param name="withValues">True if rows contain whole values.</param>
+/// <param name="query">What the page contains.</param>
 /// <param name="configuration">Tells which acceptors must agree on a register.</param>
-internal sealed class PageBuilder(bool withValues, Configuration configuration)
+internal sealed class PageBuilder(ListQuery query, Configuration configuration)
 {
     private readonly List<ListedRegister> _listed = [];
     private readonly List<UnreadableRegister> _unreadable = [];
@@ -38,7 +38,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
 
         try
         {
-            var found = withValues ? Whole(key, latest) : Head(key, latest);
+            var found = query.WithValues ? Whole(key, latest) : Head(key, latest);
             var agreeing = rows.Where(found => found.Holds(latest))
                 .Aggregate(default(SlotSet), static (slots, found) => slots.With(found.Slot));
             if (configuration.IsReadQuorum(agreeing))
@@ -60,9 +60,10 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
     public void Add(UnreadableRegister register) => _unreadable.Add(register);
 
     /// <summary>Adds the result of a read.</summary>
-    public void Add(RegisterKey key, Snapshot current) => List(new ListedRegister(key, current.ETag)
+    public void Add(RegisterKey key, Outcome.Applied read) => List(new ListedRegister(key, read.Current.ETag)
     {
-        Value = withValues ? current.Payload : default,
+        Value = query.WithValues ? read.Current.Payload : default,
+        Fence = query.WithValues ? read.Fence : null,
     });
 
     public RegisterPage ToPage(RegisterKey? next)
@@ -78,7 +79,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
 
     private void List(ListedRegister register)
     {
-        if (!register.ETag.IsAbsent)
+        if (!register.ETag.IsAbsent || (query.WithFences && register.Fence is not null))
         {
             _listed.Add(register);
         }
@@ -89,7 +90,7 @@ internal sealed class PageBuilder(bool withValues, Configuration configuration)
 
     private static ListedRegister Whole(RegisterKey key, ScannedRow row)
     {
-        var view = RecordCodec.Decode(row.Value).View;
-        return new ListedRegister(key, view.ETag) { Value = view.Payload };
+        var record = RecordCodec.Decode(row.Value);
+        return new ListedRegister(key, record.View.ETag) { Value = record.Payload, Fence = record.Fence };
     }
 }

@@ -10,6 +10,7 @@ namespace CasPaxos.Registers;
 /// <see cref="RegisterOutcomeUnknownException"/> if the change may or may not be applied, and
 /// <see cref="RegisterCanceledException"/> if the caller cancelled. A change of unknown outcome is first retried once
 /// under the same operation id, which never applies it twice.
+/// A change that the fence of the register refuses throws <see cref="RegisterFencedException"/>.
 /// </remarks>
 public sealed class Register<T>
 {
@@ -51,6 +52,16 @@ public sealed class Register<T>
     /// </summary>
     public async Task<RegisterState<T>> ReadPossiblyStaleAsync(CancellationToken cancellationToken = default) =>
         ToAttempted(new Change.Read(), await _client.ReadPossiblyStaleAsync(Key, cancellationToken)).Current;
+
+    /// <summary>
+    /// Reads the register, and raises its fence to the token of the client (see <c>WithToken</c>). From then on, former
+    /// holders of the lock cannot change it. Costs one write.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The client has no token.</exception>
+    public async Task<RegisterState<T>> ReadFencedAsync(CancellationToken cancellationToken = default) =>
+        _client is FencedRegisterClient
+            ? (await ChangeAsync(new Change.Fence(), cancellationToken)).Current
+            : throw new InvalidOperationException("A fenced read needs a token. Get the register from WithToken.");
 
     /// <summary>Writes a value, whatever the current state is.</summary>
     /// <returns>The ETag of the written state. Others may have changed the register since.</returns>
@@ -107,9 +118,11 @@ public sealed class Register<T>
 
     private WriteResult<T> ToAttempted(Change change, Outcome outcome) => outcome switch
     {
-        Outcome.Applied { Recovered: true } applied => new(true, Held(Made(change, applied.ETag)), Recovered: true),
+        Outcome.Applied { Recovered: true } applied when change is not Change.Fence =>
+            new(true, Held(Made(change, applied.ETag)), Recovered: true),
         Outcome.Applied applied => new(true, Held(applied.Current)),
-        Outcome.Refused refused => new(false, Held(refused.Current), refused.Recovered),
+        Outcome.Refused { Reason: not RefusalReason.Fenced } refused =>
+            new(false, Held(refused.Current), refused.Recovered),
         _ => throw _client.ToException(Key, outcome),
     };
 

@@ -224,7 +224,9 @@ public sealed partial class RegisterClient
     {
         try
         {
-            return RecordCodec.DecodeHead(row.Value.Span) is { IsTombstone: true } head ? head.Position : null;
+            return RecordCodec.DecodeHead(row.Value.Span) is { IsTombstone: true, IsFenced: false } head
+                ? head.Position
+                : null;
         }
         catch (RecordFormatException)
         {

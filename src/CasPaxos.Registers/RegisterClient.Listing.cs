@@ -19,7 +19,7 @@ public sealed partial class RegisterClient
         ArgumentNullException.ThrowIfNull(query);
         query.Validate();
         var scan = await ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
-        var page = new PageBuilder(query.WithValues, scan.Configuration);
+        var page = new PageBuilder(query, scan.Configuration);
         foreach (var group in scan.Rows.Where(static group => !SystemKeys.Contains(group.Key)))
         {
             var intact = Intact(group, query.WithValues);
@@ -52,8 +52,8 @@ public sealed partial class RegisterClient
             var (key, latest, isDamaged) = page.Disputed[i];
             switch (outcomes[i])
             {
-                case Outcome.Applied { Current: var current }:
-                    page.Add(key, current);
+                case Outcome.Applied { Current: var current } read:
+                    page.Add(key, read);
                     if (current.ETag == latest)
                     {
                         lagging.Add(key);

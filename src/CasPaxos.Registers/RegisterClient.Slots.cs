@@ -2,6 +2,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 
@@ -10,6 +11,16 @@ namespace CasPaxos.Registers;
 // What changes of the members and the tools of operators need: single slots, and the cluster's own registers.
 public sealed partial class RegisterClient
 {
+    /// <summary>After a gap, all watches read at once. They must not fill the queues of the slots.</summary>
+    private readonly SemaphoreSlim _peeks = new(256);
+
+    /// <summary>Raised when a proposer learns of a new chosen record. Handlers must be fast and must not throw.</summary>
+    internal event Action<RegisterKey, RegisterRecord>? Chosen
+    {
+        add => _hosts.Chosen += value;
+        remove => _hosts.Chosen -= value;
+    }
+
     /// <summary>The limits of changes.</summary>
     internal ChangeCatalog Catalog => _catalog;
 
@@ -23,6 +34,31 @@ public sealed partial class RegisterClient
             Outcome.Refused refused => (refused.Current, false),
             var failure => throw ToException(key, failure),
         };
+
+    /// <summary>
+    /// Reads a register in one round (rule 13). If no quorum agrees, the outcome is unavailable. An ordinary read would
+    /// then send a prepare, which takes the ballot away from the register's writer.
+    /// </summary>
+    internal async Task<Outcome> PeekAsync(RegisterKey key)
+    {
+        await _peeks.WaitAsync();
+        try
+        {
+            var (peek, first) = (NewSoleOperation(key), default(long?));
+            peek.MaySend = send => send.Attempt == (first ??= send.Attempt);
+            return await peek.RunAsync(NewOperation(new Change.Read()), _options.Timeout);
+        }
+        finally
+        {
+            _peeks.Release();
+        }
+    }
+
+    internal SoleOperation NewSoleOperation(RegisterKey key)
+    {
+        SystemKeys.Refuse(key);
+        return new(key, NewProposer(key, Configuration), ShardOf(key), _time);
+    }
 
     /// <summary>Sends one request to one slot. A failure is a reply too.</summary>
     internal Task<AcceptorReply> AskAsync(

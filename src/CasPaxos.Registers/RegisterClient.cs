@@ -156,6 +156,7 @@ public sealed partial class RegisterClient : IRegisterClient
     {
         Outcome.Unknown unknown => new RegisterOutcomeUnknownException(key, unknown),
         Outcome.Unavailable unavailable => new RegisterUnavailableException(key, unavailable),
+        Outcome.Refused { Reason: RefusalReason.Fenced } fenced => new RegisterFencedException(key, fenced),
         Outcome.Faulted faulted => new InvalidOperationException("The change threw an exception.", faulted.Exception),
         _ => throw new ArgumentException($"{outcome} is not a failure.", nameof(outcome)),
     };
@@ -231,18 +232,20 @@ public sealed partial class RegisterClient : IRegisterClient
 
     private ProposerHost NewHost(RegisterKey key) => new(
         key,
-        configuration => new Proposer(
-            key,
-            new ProposerId(Guid.NewGuid()),
-            Microseconds(),
-            configuration,
-            CatalogOf(key),
-            _options.Proposer,
-            Random.Shared),
+        configuration => NewProposer(key, configuration),
         ShardOf(key),
         _hosts,
         _configurations,
         _time);
+
+    private Proposer NewProposer(RegisterKey key, Configuration configuration) => new(
+        key,
+        new ProposerId(Guid.NewGuid()),
+        Microseconds(),
+        configuration,
+        CatalogOf(key),
+        _options.Proposer,
+        Random.Shared);
 
     /// <summary>An application's limit for its values must not stop the cluster from describing itself.</summary>
     private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? new ChangeCatalog() : _catalog;

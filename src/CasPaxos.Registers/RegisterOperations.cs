@@ -74,6 +74,13 @@ public static class RegisterOperations
             RegisterKey key, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken = default) =>
             client.ExecuteAsync(key, new Change.Append(bytes), cancellationToken);
 
+        /// <summary>
+        /// Returns a client whose changes carry a fencing token. A register that it has changed refuses changes with a
+        /// smaller token, with that of another lock, or with none (rule 26).
+        /// </summary>
+        public IRegisterClient WithToken(FencingToken token) =>
+            new FencedRegisterClient(client, token ?? throw new ArgumentNullException(nameof(token)));
+
         /// <summary>Applies any change under a new operation id.</summary>
         public Task<Outcome> ExecuteAsync(
             RegisterKey key, Change change, CancellationToken cancellationToken = default) =>

@@ -154,6 +154,7 @@ public static class Telemetry
         Change.Delete => "delete",
         Change.Increment => "increment",
         Change.Append => "append",
+        Change.Fence or Change.Unfence => "fence",
         _ => "custom",
     };
 

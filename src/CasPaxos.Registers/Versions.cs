@@ -11,10 +11,13 @@ internal static class Versions
     public const int ProtocolMin = 1;
 
     /// <summary>The newest protocol version that this process can use.</summary>
-    public const int Protocol = ProtocolWithSystemKeys;
+    public const int Protocol = ProtocolWithFences;
 
     /// <summary>From this version on, processes hide the <see cref="SystemKeys"/> from applications.</summary>
     public const int ProtocolWithSystemKeys = 2;
+
+    /// <summary>From this version on, processes can read records with a fence, and silos serve watches.</summary>
+    public const int ProtocolWithFences = 3;
 
     private const int CommitDigits = 7;
 

@@ -29,6 +29,12 @@ public sealed record Operation(
     bool Overtaken = false)
 {
     /// <summary>
+    /// The token of the caller's lock; null for none. A change that is applied makes it the fence of the register, which
+    /// from then on refuses changes without such a token (rule 26). Reads ignore it.
+    /// </summary>
+    public FencingToken? Token { get; init; }
+
+    /// <summary>
     /// The same operation for a further request, after one whose outcome is not known. However many requests there are,
     /// the operation is applied at most once (rule 12).
     /// </summary>

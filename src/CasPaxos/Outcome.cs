@@ -36,6 +36,9 @@ public abstract record Outcome
         /// <see cref="Operation.FirstPosition"/>. Null if the answer does not contain it.
         /// </summary>
         public Position? Position { get; init; }
+
+        /// <summary>The fence of the register; null if it has none (rule 26).</summary>
+        public FencingToken? Fence { get; init; }
     }
 
     /// <summary>

@@ -28,4 +28,7 @@ public enum RefusalReason
     /// The name of the operation was already used for another request: see <see cref="OperationId.Of"/>.
     /// </summary>
     IdReused,
+
+    /// <summary>The fence of the register does not admit <see cref="Operation.Token"/> (rule 26).</summary>
+    Fenced,
 }

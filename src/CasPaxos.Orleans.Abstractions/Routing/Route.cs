@@ -26,6 +26,7 @@ internal sealed class Route(
     private readonly Lock _gate = new();
     private readonly Queue<Request> _waiting = new();
     private bool _isSending;
+    private int _hasWatched;
     private long _askedAt; // The first batch since the last answer; 0 for none.
     private long _failedAt; // The start of the last quarantine; 0 for none.
 
@@ -77,6 +78,17 @@ internal sealed class Route(
         }
 
         return await call;
+    }
+
+    /// <summary>Makes the call of a watch. Its answer names no silo, so a new route is probed too.</summary>
+    public Task<WatchAnswer> WatchAsync(WatchRequest request)
+    {
+        if (Interlocked.Exchange(ref _hasWatched, 1) == 0)
+        {
+            Probe();
+        }
+
+        return grain.WatchAsync(request);
     }
 
     /// <summary>Finds out which silo answers.</summary>

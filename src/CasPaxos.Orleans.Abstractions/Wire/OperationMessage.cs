@@ -17,6 +17,8 @@ internal enum ChangeKind : byte
     Append,
     Custom,
     SealedRead,
+    Fence,
+    Unfence,
 }
 
 /// <summary>A request to a register's proposer.</summary>
@@ -63,6 +65,10 @@ internal sealed class OperationMessage
     [Id(9)]
     public bool Overtaken { get; init; }
 
+    /// <summary>The fencing token; null for none.</summary>
+    [Id(10)]
+    public string? Token { get; init; }
+
     public static OperationMessage From(Operation operation, TimeSpan timeout)
     {
         var (kind, bytes, expected, number, name) = operation.Change switch
@@ -76,6 +82,8 @@ internal sealed class OperationMessage
             Change.Increment increment => (ChangeKind.Increment, null, null, increment.By, null),
             Change.Append append => (ChangeKind.Append, append.Bytes, null, 0, null),
             Change.Custom custom => (ChangeKind.Custom, custom.Arguments, null, 0, custom.Name),
+            Change.Fence => (ChangeKind.Fence, null, null, 0, null),
+            Change.Unfence => (ChangeKind.Unfence, null, null, 0, null),
             _ => throw new UnreachableException(),
         };
         return new OperationMessage
@@ -90,6 +98,7 @@ internal sealed class OperationMessage
             Expected = ETagMessage.From(expected),
             Number = number,
             Name = name,
+            Token = operation.Token?.ToString(),
         };
     }
 
@@ -100,7 +109,10 @@ internal sealed class OperationMessage
         ToChange(),
         RetryPosition is { } since ? since.ToPosition() : null,
         FirstPosition is { } known ? known.ToPosition() : null,
-        Overtaken);
+        Overtaken)
+    {
+        Token = Token is null ? null : FencingToken.Parse(Token),
+    };
 
     private Change ToChange() => Kind switch
     {
@@ -113,6 +125,8 @@ internal sealed class OperationMessage
         ChangeKind.Increment => new Change.Increment(Number),
         ChangeKind.Append => new Change.Append(Bytes),
         ChangeKind.Custom => new Change.Custom(Name ?? "", Bytes),
+        ChangeKind.Fence => new Change.Fence(),
+        ChangeKind.Unfence => new Change.Unfence(),
         _ => throw new ArgumentException($"No change has the number {(int)Kind}."),
     };
 }

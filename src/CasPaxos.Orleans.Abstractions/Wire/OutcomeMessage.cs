@@ -67,6 +67,10 @@ internal sealed record OutcomeMessage
     [Id(12)]
     public bool Unreadable { get; init; }
 
+    /// <summary>Applied: the fence of the register; null for none.</summary>
+    [Id(13)]
+    public string? Fence { get; init; }
+
     public static OutcomeMessage From(Outcome outcome, Position? position) => outcome switch
     {
         Outcome.Applied applied => new()
@@ -78,6 +82,7 @@ internal sealed record OutcomeMessage
             Recovered = applied.Recovered,
             Final = applied.Final,
             Created = applied.Created,
+            Fence = applied.Fence?.ToString(),
             Position = ETagMessage.From(position),
         },
         Outcome.Refused refused => new()
@@ -120,6 +125,7 @@ internal sealed record OutcomeMessage
         OutcomeKind.Applied => new Outcome.Applied(ETag.ToETag(), Current(), Recovered, Final, Created)
         {
             Position = Position?.ToPosition(),
+            Fence = Fence is null ? null : FencingToken.Parse(Fence),
         },
         OutcomeKind.Refused => new Outcome.Refused(Refusal, Current(), Recovered, Final),
         OutcomeKind.Unknown => new Outcome.Unknown(new OperationId(Id), ETag.ToPosition(), Reason ?? ""),

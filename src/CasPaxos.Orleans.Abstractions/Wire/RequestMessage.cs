@@ -11,6 +11,9 @@ internal enum RequestVerb : byte
 
     /// <summary>Return the latest state that the silo has seen; a linearizable read if it has seen none.</summary>
     ReadPossiblyStale,
+
+    /// <summary>Apply an operation with a token. An older silo refuses this verb, but would ignore the token.</summary>
+    ExecuteFenced,
 }
 
 /// <summary>One request in a batch that a client sends to a silo.</summary>
@@ -30,5 +33,6 @@ internal readonly record struct RequestMessage(
     public const int BatchBytes = 256 * 1024;
 
     /// <summary>The approximate size of the request.</summary>
-    public int Bytes => (Key?.Length ?? 0) + (Operation?.Bytes?.Length ?? 0) + (Operation?.Name?.Length ?? 0);
+    public int Bytes => (Key?.Length ?? 0) + (Operation?.Bytes?.Length ?? 0) + (Operation?.Name?.Length ?? 0)
+        + (Operation?.Token?.Length ?? 0);
 }

@@ -24,6 +24,7 @@ internal sealed class AcceptorGrain(
     private static readonly TimeSpan HomeCheck = TimeSpan.FromSeconds(2);
 
     private AcceptorAddress _address;
+    private bool _isLeaving;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -119,6 +120,14 @@ internal sealed class AcceptorGrain(
             status.Version));
     }
 
+    public async Task<Answer<NoticesMessage?>> PollAsync(Guid nonce, NoticeRequest request)
+    {
+        var (incarnation, series, number, buckets, prefixes, waits) = request;
+        var notices = _isLeaving ? null : Find(incarnation)?.Notices;
+        return new(nonce, notices is null ? null
+            : NoticesMessage.From(await notices.PollAsync(new(series, number), new(buckets, prefixes), waits)));
+    }
+
     private string Unknown => $"The configuration of this silo has no such store in slot {_address.Slot}.";
 
     private ServedStore? Find(Guid incarnation) => local.Open(_address, incarnation);
@@ -140,6 +149,9 @@ internal sealed class AcceptorGrain(
         if (!stores.All.Contains(_address.Slot)
             || (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress)))
         {
+            // The deactivation waits for all calls, and meanwhile the slot does not answer.
+            _isLeaving = true;
+            local.EndPolls(_address);
             DeactivateOnIdle();
         }
 

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Acceptors;
 
@@ -54,6 +55,22 @@ internal sealed class AcceptorGrainProxy(
         var json = ConfiguredMessage.Encode(configuration)!;
         var asked = AnswerAsync(nonce => grain.ConfigureAsync(nonce, incarnation, json));
         return (await CallAsync(asked, timeout, cancellationToken)).ToConfiguration();
+    }
+
+    /// <inheritdoc cref="NoticePoll"/>
+    public async Task<ItemPage<Notice>?> PollAsync(
+        Cursor cursor, NoticeFilter filter, bool waits, CancellationToken cancellationToken)
+    {
+        var poll = SendAsync();
+        await ((Task)poll).WaitAsync(NoticeBoard.Heartbeat + timeout, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        OperationSender.Forget(poll);
+        return poll.IsCompletedSuccessfully ? await poll : null;
+
+        async Task<ItemPage<Notice>?> SendAsync() => findLocal?.Invoke() is { } local
+            ? await local.Notices.PollAsync(cursor, filter, waits)
+            : (await AnswerAsync(nonce => grain.PollAsync(
+                nonce, new(incarnation, cursor.Series, cursor.Number, filter.Buckets, filter.Prefixes, waits))))?.ToPage();
     }
 
     public Task<AcceptorDescription> DescribeAsync(CancellationToken cancellationToken) =>

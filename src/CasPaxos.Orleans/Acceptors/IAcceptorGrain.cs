@@ -34,6 +34,11 @@ internal interface IAcceptorGrain : IGrainWithStringKey
     [AlwaysInterleave]
     [Alias("Describe")]
     Task<Answer<AcceptorDescription>> DescribeAsync(Guid nonce, Guid incarnation);
+
+    /// <summary>Waits for notices of accepts. Returns null if the grain does not serve that store.</summary>
+    [AlwaysInterleave]
+    [Alias("Poll")]
+    Task<Answer<NoticesMessage?>> PollAsync(Guid nonce, NoticeRequest request);
 }
 
 /// <summary>An answer, with the nonce of its call.</summary>

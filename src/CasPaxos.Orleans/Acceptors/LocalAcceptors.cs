@@ -39,6 +39,8 @@ internal sealed class LocalAcceptors(SiloSlots stores)
         return served;
     }
 
+    public void EndPolls(AcceptorAddress address) => _served.GetValueOrDefault(address)?.Notices.Interrupt();
+
     public void Close(AcceptorAddress address)
     {
         if (_served.TryRemove(address, out var served))

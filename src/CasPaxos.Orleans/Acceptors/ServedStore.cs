@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Coordination.Watches;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
@@ -7,10 +8,12 @@ namespace CasPaxos.Orleans.Acceptors;
 /// <summary>The store of an acceptor grain, and the queue that combines the batches of all silos.</summary>
 internal sealed record ServedStore(OpenedSlot Store, AcceptorQueue Queue)
 {
+    public NoticeBoard Notices { get; } = new(TimeProvider.System);
+
     /// <summary>Returns one reply for each call, in the same order. Safe for concurrent use.</summary>
     public Task<AcceptorReply[]> AskAsync(IReadOnlyList<AcceptorCall> calls)
     {
-        var replies = new Replies(calls.Count);
+        var replies = new Replies(calls, Notices);
         var now = TimeProvider.System.GetUtcNow();
         using var together = BatchScope.Begin();
         for (var i = 0; i < calls.Count; i++)
@@ -28,17 +31,18 @@ internal sealed record ServedStore(OpenedSlot Store, AcceptorQueue Queue)
         return calls.Count == 0 ? Task.FromResult<AcceptorReply[]>([]) : replies.Task;
     }
 
-    private sealed class Replies(int calls)
+    private sealed class Replies(IReadOnlyList<AcceptorCall> calls, NoticeBoard notices)
         : TaskCompletionSource<AcceptorReply[]>(TaskCreationOptions.RunContinuationsAsynchronously), IReplyTarget
     {
-        private readonly AcceptorReply[] _replies = new AcceptorReply[calls];
-        private int _missing = calls;
+        private readonly AcceptorReply[] _replies = new AcceptorReply[calls.Count];
+        private int _missing = calls.Count;
 
         public void Receive(int slot, long attempt, AcceptorReply reply)
         {
             _replies[attempt] = reply;
             if (Interlocked.Decrement(ref _missing) == 0)
             {
+                notices.Post(calls, _replies);
                 SetResult(_replies);
             }
         }

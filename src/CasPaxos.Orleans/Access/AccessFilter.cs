@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Coordinating;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -45,6 +46,7 @@ internal sealed partial class AccessFilter(
         var service = context.Request.GetInterfaceType();
         if (service != typeof(IRegisterServiceGrain))
         {
+            ActivationLocks.ThrowIfLost(context.TargetContext);
             return !GrainCallers.IsClient(context.SourceId) || MayCall(service, context) ? context.Invoke()
                 : throw new UnauthorizedAccessException(
                     $"Clients may call registers only, not {context.InterfaceName}.");

@@ -35,7 +35,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
     public void ChangedMembers(Caller caller, string change, string outcome) =>
         LogMembers(_logger, caller.Name, Printable(change), Printable(outcome), caller.Remote);
 
-    /// <summary>Logs a permitted request to verify, export or import registers.</summary>
+    /// <summary>Logs a permitted request for a job or for a lock.</summary>
     public void BeganJob(Caller caller, string job) => LogJob(_logger, caller.Name, Printable(job), caller.Remote);
 
     /// <summary>Logs that a known caller lacked a right.</summary>

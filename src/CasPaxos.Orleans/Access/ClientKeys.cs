@@ -48,6 +48,8 @@ internal sealed class ClientKeys(IOptions<CasPaxosOptions> options, IEnumerable<
         Next = page.Next is { } next && Find(next.Text) is { } prefix ? new RegisterKey(prefix + Last) : page.Next,
     };
 
+    public bool IsOpen(string key) => Find(key) is null;
+
     private string? Find(string key) =>
         Array.Find(_reserved, prefix => key.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -78,7 +78,8 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
             databases is null ? services.GetService<IRegisterClient>() : null,
             services.GetRequiredService<IActivatorProvider>(),
             services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
-            databases);
+            databases,
+            services.GetService<IGrainContextAccessor>());
     }
 }
 

@@ -1,12 +1,15 @@
+using CasPaxos.Coordination;
+using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Health;
-using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using Microsoft.AspNetCore.Connections;
@@ -15,6 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.LeaseProviders;
 using Orleans.Metadata;
 using Orleans.Runtime.Hosting;
 
@@ -25,7 +29,7 @@ public static class CasPaxosSiloBuilderExtensions
 {
     /// <summary>
     /// Adds the register service: the acceptors of this silo's slot, proposers for all registers, and an
-    /// <see cref="IRegisterClient"/> for its grains.
+    /// <see cref="IRegisterClient"/> and a <see cref="Coordinator"/> for its grains.
     /// </summary>
     /// <param name="builder">The silo.</param>
     /// <param name="configure">Sets options, at least the slots.</param>
@@ -99,6 +103,7 @@ public static class CasPaxosSiloBuilderExtensions
             provider => provider.GetRequiredService<SiloCluster>());
         services.TryAddSingleton<IRegisterClient, SiloRegisterClient>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, ServiceHealth>());
+        AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();
         services.AddGrainDirectory(
             ComputedDirectory.Name,
@@ -133,6 +138,36 @@ public static class CasPaxosSiloBuilderExtensions
 
         builder.Services.Configure<ConnectionGuardOptions>(guard => guard.ClusterSecrets = clusterSecrets);
         return builder.GuardConnections();
+    }
+
+    /// <summary>
+    /// Adds an <see cref="ILeaseProvider"/> on the register service, for <c>UseLeaseBasedQueueBalancer</c> of streams.
+    /// Its leases last from 1 s to 1 day.
+    /// </summary>
+    public static ISiloBuilder UseCasPaxosLeaseProvider(this ISiloBuilder builder) =>
+        builder.ConfigureServices(static services => services.AddSingleton<ILeaseProvider, RegisterLeaseProvider>());
+
+    private static void AddCoordination(IServiceCollection services)
+    {
+        // The validation of all options comes later, and reports invalid ones.
+        services.AddSingleton(static provider => new Coordinator(
+            new WatchHub(new ProcessContext(provider.GetRequiredService<IRegisterClient>()), OptionsOf(provider)),
+            OptionsOf(provider)));
+        services.TryAddSingleton<IRegisterLock>(static provider => provider.GetRequiredService<Coordinator>());
+
+        // The locks of Orleans itself have their own session, which clients cannot end.
+        services.AddKeyedSingleton(CoordinationKeys.Reserved, static (provider, _) => new Coordinator(
+            provider.GetRequiredService<Coordinator>().Hub, OptionsOf(provider), CoordinationKeys.Reserved));
+        services.AddSingleton<ClientWatches>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SessionReaper>();
+        services.AddSingleton<ActivationLocks>();
+        services.AddSingleton<IActivationWorkingSetObserver>(
+            static provider => provider.GetRequiredService<ActivationLocks>());
+        services.AddSingleton<IConfigureGrainContextProvider>(
+            static provider => provider.GetRequiredService<ActivationLocks>());
+
+        static CoordinationOptions OptionsOf(IServiceProvider provider) =>
+            provider.GetRequiredService<IOptions<CasPaxosOptions>>().Value.Coordination;
     }
 
     private static ISiloBuilder GuardConnections(this ISiloBuilder builder)

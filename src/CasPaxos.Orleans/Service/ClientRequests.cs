@@ -77,7 +77,8 @@ internal sealed class ClientRequests(
         {
             RequestVerb.Locate => registers.LocateAsync(key, cancellation),
             RequestVerb.ReadPossiblyStale => registers.ReadPossiblyStaleAsync(key, cancellation),
-            RequestVerb.Execute when operation is not null => isRead || caller.Name is null || !audit.IsOn
+            RequestVerb.Execute or RequestVerb.ExecuteFenced when operation is not null =>
+                isRead || caller.Name is null || !audit.IsOn
                 ? registers.ExecuteAsync(key, operation, cancellation)
                 : AuditAsync(caller, key, operation, registers.ExecuteAsync(key, operation, cancellation)),
             _ => throw new ArgumentException($"The request {request.Verb} is unknown or incomplete."),

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Maintenance;
@@ -15,6 +16,7 @@ namespace CasPaxos.Orleans.Service;
 internal sealed class RegisterServiceGrain(
     SiloRegisters registers,
     ClientRequests clients,
+    ClientWatches watches,
     ClientKeys keys,
     StoreProbes probes,
     ServiceReporter reporter) : Grain, IRegisterServiceGrain
@@ -57,5 +59,11 @@ internal sealed class RegisterServiceGrain(
         {
             throw new RegisterGrainUnavailableException(failure.Message);
         }
+    }
+
+    public Task<WatchAnswer> WatchAsync(WatchRequest request)
+    {
+        clients.Admit(AccessFilter.Caller, AccessRights.Read, request.Target, "Watch");
+        return watches.AnswerAsync(AccessFilter.Caller, request);
     }
 }

@@ -5,6 +5,7 @@ using CasPaxos.Orleans.Slots;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -16,6 +17,7 @@ internal sealed class SiloRegisters
     private readonly Lazy<RegisterClient> _client;
     private readonly SiloSlots _stores;
     private readonly LocalAcceptors _local;
+    private readonly Lazy<SiloVersions> _versions;
     private readonly IGrainFactory _grains;
     private readonly CasPaxosOptions _options;
     private readonly ILogger _logger;
@@ -24,10 +26,12 @@ internal sealed class SiloRegisters
         SiloSlots stores,
         LocalAcceptors local,
         IGrainFactory grains,
+        IServiceProvider services,
         IOptions<CasPaxosOptions> options,
         ILogger<SiloRegisters> logger)
     {
         (_stores, _local, _grains, _options, _logger) = (stores, local, grains, options.Value, logger);
+        _versions = new(services.GetRequiredService<SiloVersions>); // The membership may itself use the registers.
         _client = new(() =>
         {
             var client = NewClient();
@@ -40,6 +44,12 @@ internal sealed class SiloRegisters
     public Configuration Configuration => Client.Configuration;
 
     public RegisterClient Client => _client.Value;
+
+    public int Shards => _options.Shards;
+
+    /// <inheritdoc cref="SiloVersions.FindRefusal"/>
+    public Task<Outcome>? FindRefusal(Operation operation) =>
+        operation.Token is not null && _versions.Value.FindRefusal(operation) is { } no ? Task.FromResult(no) : null;
 
     /// <summary>Returns the acceptor grain of a slot for a shard of the registers.</summary>
     public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int shard) => new(
@@ -55,7 +65,8 @@ internal sealed class SiloRegisters
     {
         try
         {
-            var outcome = Client.ExecuteOwnAsync(key, operation.ToOperation(), operation.Timeout, cancellationToken);
+            var own = operation.ToOperation();
+            var outcome = FindRefusal(own) ?? Client.ExecuteOwnAsync(key, own, operation.Timeout, cancellationToken);
             return Answer(key, await outcome.ConfigureAwait(false));
         }
         catch (RegisterCanceledException cancelled)

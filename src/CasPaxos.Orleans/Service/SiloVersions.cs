@@ -20,6 +20,20 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
         .Append(Versions.Protocol)
         .Min();
 
+    /// <summary>
+    /// Refuses an operation with a token while a silo is known that cannot read fences. A silo that has only just joined
+    /// does not count, because every start would then stop fenced writes. If it is old, it refuses fenced registers.
+    /// </summary>
+    public Outcome? FindRefusal(Operation operation)
+    {
+        const string Reason = "A silo is too old for fencing tokens. Finish the upgrade of all silos first.";
+        var hasOldSilo = operation is { Token: not null, Change.IsRead: false } && manifests.Current.Silos.Keys.Any(
+            silo => ProtocolOf(silo) < Versions.ProtocolWithFences);
+        return !hasOldSilo ? null
+            : operation.RetryPosition is { } since ? new Outcome.Unknown(operation.Id, since, Reason)
+            : new Outcome.Unavailable(Reason);
+    }
+
     /// <summary>Returns the version of a silo's software; null if it is not known.</summary>
     public string? Find(SiloAddress silo) => FindProperties(silo)?.Properties.GetValueOrDefault(SoftwareProperty);
 

@@ -36,7 +36,8 @@ internal sealed partial class CasPaxosGrainStorage(
     IRegisterClient? service,
     IActivatorProvider activators,
     ILogger<CasPaxosGrainStorage> logger,
-    GrainStorageDatabases? databases = null) : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    GrainStorageDatabases? databases = null,
+    IGrainContextAccessor? contexts = null) : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>By state object: what this activation knows in addition to the object's ETag.</summary>
     private readonly ConditionalWeakTable<object, Progress> _progress = [];
@@ -120,7 +121,7 @@ internal sealed partial class CasPaxosGrainStorage(
         Change change = value is null
             ? new Change.Delete(progress.Reached)
             : new Change.CompareAndSwap(progress.Reached, value);
-        var operation = new Operation(new OperationId(Guid.NewGuid()), change);
+        var operation = NewOperation(call, change);
         switch (await ExecuteAsync(call, operation))
         {
             case Outcome.Applied applied:
@@ -181,21 +182,34 @@ internal sealed partial class CasPaxosGrainStorage(
 
     private async Task<Snapshot> ReadAsync(Call call)
     {
-        Change read = options.SealedReads ? new Change.SealedRead() : new Change.Read();
-        var operation = new Operation(new OperationId(Guid.NewGuid()), read);
-        return await ExecuteAsync(call, operation) switch
+        Change read = call.Fence?.Raised.Contains(call.Key.Register) == false ? new Change.Fence()
+            : options.SealedReads ? new Change.SealedRead()
+            : new Change.Read();
+        var found = await ExecuteAsync(call, NewOperation(call, read)) switch
         {
             Outcome.Applied applied => applied.Current,
+            Outcome.Unknown unknown => throw Unavailable(call, new Outcome.Unavailable(unknown.Reason)), // A fence.
             var other => throw Unavailable(call, other),
         };
+        call.Fence?.Raised.Add(call.Key.Register);
+        return found;
     }
+
+    private static Operation NewOperation(Call call, Change change) =>
+        new(new OperationId(Guid.NewGuid()), change) { Token = call.Fence?.Token };
 
     private async Task<Outcome> ExecuteAsync(Call call, Operation operation)
     {
         try
         {
-            return await Registers.ExecuteAsync(
+            var outcome = await Registers.ExecuteAsync(
                 call.Key.Register, operation, options.Timeout, call.CancellationToken);
+            return outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
+                : throw new InconsistentStateException(
+                    $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}. " +
+                    RegisterFencedException.Explanation,
+                    TextOf(fenced.Current.ETag),
+                    call.Held);
         }
         catch (RegisterCanceledException cancelled)
         {
@@ -263,6 +277,7 @@ internal sealed partial class CasPaxosGrainStorage(
             GrainStateKey.Of(options.KeyPrefix, serviceId, grain, stateName),
             grainState.ETag,
             verb,
+            contexts?.GrainContext is { } own && own.GrainId == grain ? own.GetComponent<ActivationFence>() : null,
             cancellationToken);
     }
 
@@ -297,6 +312,7 @@ internal sealed partial class CasPaxosGrainStorage(
         GrainStateKey Key,
         string? Held,
         string Verb,
+        ActivationFence? Fence,
         CancellationToken CancellationToken);
 
     /// <summary>What an activation knows about a register.</summary>

@@ -29,3 +29,15 @@ internal static class Documents
         .SelectMany(static part => JsonSerializer.SerializeToNode(part, Options)!.AsObject())
         .Select(static property => KeyValuePair.Create(property.Key, property.Value?.DeepClone())));
 }
+
+/// <summary>A value in JSON: as text if it is UTF-8, otherwise as base64.</summary>
+internal sealed record ValueText(string Value, string Encoding)
+{
+    private const string Text = "utf-8";
+
+    public static ValueText Of(ReadOnlyMemory<byte> value) => System.Text.Unicode.Utf8.IsValid(value.Span)
+        ? new(System.Text.Encoding.UTF8.GetString(value.Span), Text)
+        : new(Convert.ToBase64String(value.Span), "base64");
+
+    public override string ToString() => Encoding == Text ? Value : $"{Encoding}:{Value}";
+}

@@ -64,6 +64,10 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public ReadOnlyMemory<byte>? Value { get; init; }
 
+    /// <summary>The fence of the register. A deleted register has a line only if it has one (rule 26).</summary>
+    [JsonIgnore(Condition = IfSet)]
+    public string? Fence { get; init; }
+
     /// <summary>Why the register has no value in the file.</summary>
     [JsonIgnore(Condition = IfSet)]
     public string? Unreadable { get; init; }
@@ -71,12 +75,15 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public ExportTrailer? End { get; init; }
 
-    public static ExportLine Of(RegisterKey key, ETag etag, ReadOnlyMemory<byte> value) =>
-        new() { Key = key.Text, Version = etag.Version, Etag = etag.ToString(), Value = value };
+    public static ExportLine Of(RegisterKey key, ETag etag, ReadOnlyMemory<byte> value, FencingToken? fence = null)
+    {
+        var line = new ExportLine { Key = key.Text, Etag = etag.ToString(), Fence = fence?.ToString() };
+        return etag.IsAbsent ? line : line with { Version = etag.Version, Value = value };
+    }
 }
 
 /// <summary>The end of an export. A file without it is not complete.</summary>
-/// <param name="Registers">The registers with a value.</param>
+/// <param name="Registers">The registers with a value or a fence.</param>
 /// <param name="Unreadable">The registers without one.</param>
 /// <param name="Sha256">The SHA-256 of all earlier lines, in hexadecimal digits.</param>
 internal sealed record ExportTrailer(long Registers, long Unreadable, string Sha256);
@@ -106,7 +113,7 @@ internal sealed class ExportTally : IDisposable
         if (line is not null)
         {
             Last = new RegisterKey(line.Key!);
-            _ = line.Value is null ? _unreadable++ : _registers++;
+            _ = line is { Value: null, Fence: null } ? _unreadable++ : _registers++;
         }
     }
 

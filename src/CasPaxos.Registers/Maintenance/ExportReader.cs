@@ -62,7 +62,9 @@ internal sealed class ExportReader : IDisposable
                 : null;
         }
 
-        if (line is not ({ Value: not null, Version: > 0 and <= VersionMax } or { Unreadable: not null, Value: null })
+        if (line is not ({ Value: not null, Version: > 0 and <= VersionMax } or { Unreadable: not null, Value: null }
+                or { Fence: not null, Value: null })
+            || (line.Fence is not null && !FencingToken.TryParse(line.Fence, out _))
             || !RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(line.Key ?? ""), out var key)
             || key <= Tally.Last)
         {

@@ -33,11 +33,12 @@ internal static class Exporter
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var query = new ListQuery(prefix) { After = after, Limit = pace.PageSize, WithValues = true };
+        query = query with { WithFences = true };
         await using var counting = pace.Count(registers, query);
         do
         {
             var page = await pace.RetryAsync(() => registers.ListAsync(query, cancellationToken), cancellationToken);
-            var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value));
+            var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value, one.Fence));
             yield return page.Unreadable.Count == 0 ? [.. lines] : [.. lines
                 .Concat(page.Unreadable.Select(
                     static one => new ExportLine { Key = one.Key.Text, Unreadable = one.Problem }))

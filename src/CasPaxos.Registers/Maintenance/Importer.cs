@@ -1,5 +1,9 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Text;
 using CasPaxos.Changes;
+using CasPaxos.Erasing;
+using CasPaxos.Locks;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
 
@@ -24,6 +28,7 @@ internal sealed class Importer
 
     private static readonly DateTimeOffset ClockOrigin = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    private readonly ConcurrentDictionary<RegisterKey, Lazy<Task<ErasureResult>>> _erasures = [];
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
     private readonly Stream _file;
@@ -199,22 +204,61 @@ internal sealed class Importer
 
     private async Task<ImportResult> ImportAsync(ExportLine line, CancellationToken cancellationToken)
     {
-        if (line.Value is not { } value)
+        if (line is { Value: null, Fence: null })
         {
             return ImportResult.Unreadable;
         }
 
-        var key = new RegisterKey(line.Key!);
-        var (current, isApplied) = await _registers.DecideAsync(
-            key, _options.DryRun ? new Change.Read() : new Change.Create(value), cancellationToken);
-        var result = (_options.DryRun ? !current.Exists : isApplied) ? ImportResult.Created
-            : current.Exists && current.Payload.Span.SequenceEqual(value.Span) ? ImportResult.Unchanged
-            : _options.Overwrite ? ImportResult.Overwritten
-            : ImportResult.Conflict;
-        return result != ImportResult.Overwritten || _options.DryRun
-            || (await _registers.DecideAsync(key, new Change.CompareAndSwap(current.ETag, value), cancellationToken))
-                .IsApplied
+        var (key, fence) = (new RegisterKey(line.Key!), line.Fence is null ? null : FencingToken.Parse(line.Fence));
+        if (fence is not null && !_options.DryRun && !await TryRaiseLockAsync(fence, cancellationToken))
+        {
+            return ImportResult.Conflict;
+        }
+
+        if (!_options.DryRun && line.Value is { } first && await TryAsync(new Change.Create(first)) is not null)
+        {
+            return ImportResult.Created;
+        }
+
+        var found = (await TryAsync(new Change.Read()))!;
+        fence = found.Fence?.Admits(fence) == false ? found.Fence : fence; // An import never lowers a fence.
+        var (result, change) = Plan(found.Current, line.Value, raisesFence: fence != found.Fence);
+        return change is null || _options.DryRun || await TryAsync(change) is not null
             ? result
             : ImportResult.Conflict; // Somebody is using the register right now.
+
+        async Task<Outcome.Applied?> TryAsync(Change next) =>
+            await (fence is null ? _registers : _registers.WithToken(fence)).ExecuteAsync(key, next, cancellationToken)
+                is var outcome && outcome is Outcome.Applied or Outcome.Refused
+                ? outcome as Outcome.Applied
+                : throw _registers.ToException(key, outcome);
     }
+
+    /// <summary>
+    /// A lock that this cluster has already used continues from its own low version, so the fence would refuse all its
+    /// holders. After an erasure, it continues from the raised floor.
+    /// </summary>
+    /// <returns>False if the lock is in use.</returns>
+    private async Task<bool> TryRaiseLockAsync(FencingToken fence, CancellationToken cancellationToken)
+    {
+        if (!RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(LockQueue.KeyPrefix + fence.LockName), out var key))
+        {
+            return true;
+        }
+
+        var outcome = await _registers.GetAsync(key, cancellationToken);
+        return (outcome as Outcome.Applied ?? throw _registers.ToException(key, outcome)).Position?.Version >= fence.Number
+            || await _erasures.GetOrAdd(key, _ => new(() => _registers.EraseAsync(key, cancellationToken))).Value
+                == ErasureResult.Erased;
+    }
+
+    /// <param name="current">The state in the cluster.</param>
+    /// <param name="wanted">The value in the file; null if it has only a fence. An import deletes nothing.</param>
+    /// <param name="raisesFence">True if the file has a greater fence.</param>
+    private (ImportResult Result, Change? Change) Plan(Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence) =>
+        wanted is not { } value || (current.Exists && current.Payload.Span.SequenceEqual(value.Span))
+            ? (ImportResult.Unchanged, raisesFence ? new Change.Fence() : null)
+            : !current.Exists ? (ImportResult.Created, new Change.Create(value))
+            : _options.Overwrite ? (ImportResult.Overwritten, new Change.CompareAndSwap(current.ETag, value))
+            : (ImportResult.Conflict, null);
 }

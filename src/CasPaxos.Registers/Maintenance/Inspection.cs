@@ -1,3 +1,4 @@
+using CasPaxos.Locks;
 using CasPaxos.Records;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -17,6 +18,12 @@ internal sealed record Inspection(
     IReadOnlyList<InspectedOperation> Operations,
     IReadOnlyList<InspectedOperation> Finalized)
 {
+    /// <summary>The fence of the newest record; null if it has none.</summary>
+    public string? Fence { get; init; }
+
+    /// <summary>The holders and waiters, if the newest record is that of a lock.</summary>
+    public IReadOnlyList<LockEntry> Lock { get; init; } = [];
+
     /// <summary>True if all slots have answered, and all copies are current.</summary>
     public bool AllAgree => Silent.Count == 0 && Copies.All(static copy => copy.State == CopyState.Current);
 
@@ -40,7 +47,11 @@ internal sealed record Inspection(
                 .Select(id => new InspectedOperation($"{id}", record.Version - record.Recent.Age(id)!.Value))
                 .OrderByDescending(static operation => operation.Version)],
             [.. record.Recent.Finalized.Select(
-                static one => new InspectedOperation($"{one.Id}", one.Version, one.Refusal))]);
+                static one => new InspectedOperation($"{one.Id}", one.Version, one.Refusal))])
+        {
+            Fence = record.Fence?.ToString(),
+            Lock = LockQueue.TryRead(record.View) ?? [],
+        };
     }
 }
 

@@ -74,7 +74,7 @@ internal sealed class RegisterCopies
         // The slots erase a tombstone one after the other, so it may be missing.
         CopyState Compare(int slot, ScannedRow row) =>
             row.AcceptedBallot.IsZero
-                ? (isOrphan || Record?.IsTombstone == true ? CopyState.Current : CopyState.Missing)
+                ? (isOrphan || Record?.IsErasable == true ? CopyState.Current : CopyState.Missing)
             : isOrphan ? CopyState.Orphan
             : row.AcceptedBallot < newest.AcceptedBallot ? CopyState.Behind
             : isContradicted && !(IsAgreed && Holders.Contains(slot)) ? CopyState.Contradictory

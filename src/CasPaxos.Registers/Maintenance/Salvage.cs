@@ -107,8 +107,8 @@ internal sealed class Salvage
         return RegisterCopies.TryDecode(newest.Value) switch
         {
             null => Unreadable("A newer version has written the register."),
-            { IsTombstone: true } => null,
-            var record => ExportLine.Of(rows.Key, record.ETag, record.Payload),
+            { IsErasable: true } => null,
+            var record => ExportLine.Of(rows.Key, record.View.ETag, record.Payload, record.Fence),
         };
 
         ExportLine Unreadable(string why) => new() { Key = rows.Key.Text, Unreadable = why };

@@ -274,6 +274,11 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         Count();
         if (_seen != _proposer.LastChosen)
         {
+            if (_seen?.Position != _proposer.Position)
+            {
+                _hosts.Announce(_key, _proposer.LastChosen!);
+            }
+
             Volatile.Write(ref _seen, _proposer.LastChosen);
             Remember(_proposer.LastChosen is { } seen ? RecordOverhead + seen.Payload.Length : 0);
         }

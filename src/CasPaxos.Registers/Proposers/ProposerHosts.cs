@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Records;
 
 namespace CasPaxos.Registers.Proposers;
 
@@ -33,6 +34,11 @@ internal sealed class ProposerHosts
 
     /// <summary>Reports damaged values.</summary>
     public Alarms Alarms { get; }
+
+    /// <summary>See <see cref="RegisterClient.Chosen"/>.</summary>
+    public event Action<RegisterKey, RegisterRecord>? Chosen;
+
+    public void Announce(RegisterKey key, RegisterRecord chosen) => Chosen?.Invoke(key, chosen);
 
     /// <summary>Finds the host of a register; null if there is none. This does not count as use.</summary>
     public ProposerHost? Find(RegisterKey key) => _hosts.GetValueOrDefault(key);

@@ -67,6 +67,18 @@ public abstract record Change
     /// <param name="Bytes">The bytes to append.</param>
     public sealed record Append(ReadOnlyMemory<byte> Bytes) : Change;
 
+    /// <summary>
+    /// Raises the fence to <see cref="Operation.Token"/>, and keeps the value or its absence (rule 26). The register
+    /// gets a new ETag. A new holder of a lock reads in this way, so that no former holder changes what it has read.
+    /// </summary>
+    public sealed record Fence : Change;
+
+    /// <summary>
+    /// Removes the fence, and keeps the value. It needs a token that the fence admits. Afterwards, former holders can
+    /// change the register again.
+    /// </summary>
+    public sealed record Unfence : Change;
+
     /// <summary>A change that the application defines and registers by name in a <see cref="ChangeCatalog"/>.</summary>
     /// <param name="Name">The registered name.</param>
     /// <param name="Arguments">The arguments for the registered function.</param>

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Frozen;
 using System.Globalization;
 using System.Text;
+using CasPaxos.Locks;
 
 namespace CasPaxos.Changes;
 
@@ -51,7 +52,7 @@ public sealed class ChangeCatalog
                 $"A value of {bytes} bytes is over the limit of {PayloadBytesMax} bytes.", nameof(change));
         }
 
-        if (change is Change.Custom { Name: var name } && !_custom.ContainsKey(name))
+        if (change is Change.Custom { Name: var name } && Find(name) is null)
         {
             throw new ArgumentException($"No change is registered under the name '{name}'.", nameof(change));
         }
@@ -73,7 +74,9 @@ public sealed class ChangeCatalog
             Change.Delete delete => Delete(delete, current),
             Change.Increment increment => Increment(increment, current),
             Change.Append append => new ChangeResult.Write(Concatenate(current.Payload.Span, append.Bytes.Span)),
-            Change.Custom custom => Own(_custom[custom.Name](current, custom.Arguments)
+            Change.Fence or Change.Unfence =>
+                current.Exists ? new ChangeResult.Write(current.Payload) : new ChangeResult.Delete(),
+            Change.Custom custom => Own(Find(custom.Name)!(current, custom.Arguments)
                 ?? throw new InvalidOperationException($"The change '{custom.Name}' returned null.")),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
@@ -88,6 +91,8 @@ public sealed class ChangeCatalog
     /// </summary>
     private static ChangeResult Own(ChangeResult result) =>
         result is ChangeResult.Write write ? new ChangeResult.Write(write.Payload.ToArray()) : result;
+
+    private ChangeFunction? Find(string name) => LockQueue.FindChange(name) ?? _custom.GetValueOrDefault(name);
 
     private static ChangeResult.Refuse Refuse(RefusalReason reason) => new(reason);
 

@@ -101,7 +101,7 @@ public sealed class Eraser : RegisterTask
             // higher. So each later request of that operation finds that the register no longer shows its result, and
             // no clock is needed.
             _version = record.Version + (record.Recent.Finalized.IsEmpty ? 0 : 1);
-            if (!record.IsTombstone || _version - Ballot.CounterSlack > FirstCounter)
+            if (!record.IsErasable || _version - Ballot.CounterSlack > FirstCounter)
             {
                 End(ErasureResult.Live); // Or its version is implausibly high, and no acceptor would erase it.
             }

@@ -6,7 +6,7 @@ public enum ErasureResult
     /// <summary>No acceptor holds the register any more.</summary>
     Erased,
 
-    /// <summary>The register exists, so there is nothing to erase.</summary>
+    /// <summary>The register exists or has a fence, so there is nothing to erase.</summary>
     Live,
 
     /// <summary>

@@ -144,7 +144,11 @@ internal sealed class Proposal
         new ProposedOutcome(pending, Applied(etag, isRecovered: true, created: created), since));
 
     private Outcome.Applied Applied(ETag etag, bool isRecovered = false, bool isFinal = true, bool created = false) =>
-        new(etag, _current.View, isRecovered, isFinal, created) { Position = _current.Position };
+        new(etag, _current.View, isRecovered, isFinal, created)
+        {
+            Position = _current.Position,
+            Fence = _current.Fence,
+        };
 
     private void AnswerFinalized(PendingOperation pending, FinalizedOperation finalized) => Answer(
         pending,
@@ -166,6 +170,12 @@ internal sealed class Proposal
         var operation = pending.Operation;
         NeedsAccept |= pending.InDoubtSince is not null;
         Seals |= operation.Change is Change.SealedRead;
+        if (!operation.Change.IsRead && _current.Fence?.Admits(operation.Token) == false)
+        {
+            Stay(pending, RefusalReason.Fenced); // Only here, after a retry has looked for its own id (rule 26).
+            return;
+        }
+
         ChangeResult result;
         try
         {
@@ -183,7 +193,7 @@ internal sealed class Proposal
         {
             NeedsAccept = true;
             var created = _current.IsTombstone && result is ChangeResult.Write;
-            _current = Next(result);
+            _current = Next(result, fence: operation.Change is Change.Unfence ? null : operation.Token);
             _applied.Add((operation.Id, _current.ETag, created));
             _outcomes.Add(new ProposedOutcome(pending, Applied(_current.ETag, created: created), Base));
         }
@@ -262,9 +272,9 @@ internal sealed class Proposal
         }
     }
 
-    private RegisterRecord Next(ChangeResult result)
+    private RegisterRecord Next(ChangeResult result, FencingToken? fence)
     {
-        var next = _current with { Version = checked(_current.Version + 1) };
+        var next = _current with { Version = checked(_current.Version + 1), Fence = fence };
         return result switch
         {
             ChangeResult.Delete => next with { IsTombstone = true, Payload = default },

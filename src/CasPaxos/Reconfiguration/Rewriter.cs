@@ -132,7 +132,7 @@ public sealed class Rewriter : RegisterTask
         try
         {
             var found = Promises.Slots.Count > 0 ? Promises.Decode(Promises.Highest) : RegisterRecord.None;
-            var record = RegisterRecord.Absent(found.Version + VersionsSkipped);
+            var record = RegisterRecord.Absent(found.Version + VersionsSkipped) with { Fence = found.Fence };
             if (!found.IsTombstone)
             {
                 record = record with

@@ -6,13 +6,14 @@ namespace CasPaxos.Records;
 /// <summary>
 /// The stored form of a record, format 1. Integers are unsigned LEB128; ids are 16 bytes, big-endian. The fields are:
 /// format (1 byte);
-/// kind (1 byte): 1 live, 2 tombstone; plus 4 if it has finalized operations, plus 8 if it has a reach;
+/// kind (1 byte): 1 live, 2 tombstone; plus 4 if it has finalized operations, 8 a reach, 16 a fence;
 /// two checksums (4 bytes each, see <see cref="ValueChecksum"/>);
 /// version, creation id, and the version at which the creation began;
 /// the number of rounds, the number of ids of each round, and the ids;
 /// if it has finalized operations: their number, and for each one its id, version and refusal (1 byte: 0 for none,
 /// otherwise the reason plus 1);
 /// if it has a reach: the reach, the number of fingerprints, and the fingerprints (2 bytes each, big-endian);
+/// if it has a fence: its number, the length of its name, and the name in UTF-8;
 /// the payload, up to the end.
 /// </summary>
 public static class RecordCodec
@@ -22,6 +23,7 @@ public static class RecordCodec
     private const byte Tombstone = 2;
     private const byte WithFinalized = 4;
     private const byte WithReach = 8;
+    private const byte WithFence = 16;
     private const int IdBytes = 16;
     private const int FingerprintBytes = 2;
     private const int VarintBytesMax = 10;
@@ -46,11 +48,12 @@ public static class RecordCodec
         var head = RecordHead.BytesMax + (VarintBytesMax * (recent.Rounds.Length + 2)) + (IdBytes * recent.Ids.Length);
         var finalized = recent.Finalized.IsEmpty ? 0 : VarintBytesMax + (recent.Finalized.Length * FinalizedBytesMax);
         var reach = recent.Reach == 0 ? 0 : (2 * VarintBytesMax) + (FingerprintBytes * recent.Fingerprints.Length);
-        var buffer = new byte[head + finalized + reach + record.Payload.Length];
+        var fence = record.Fence is null ? 0 : (2 * VarintBytesMax) + (3 * record.Fence.LockName.Length);
+        var buffer = new byte[head + finalized + reach + fence + record.Payload.Length];
         var writer = new Writer(buffer);
         writer.Byte(Format);
         writer.Byte((byte)((record.IsTombstone ? Tombstone : Live)
-            | (finalized > 0 ? WithFinalized : 0) | (reach > 0 ? WithReach : 0)));
+            | (finalized > 0 ? WithFinalized : 0) | (reach > 0 ? WithReach : 0) | (fence > 0 ? WithFence : 0)));
         writer.Skip(ValueChecksum.Bytes);
         writer.Varint(record.Version);
         writer.Guid(record.CreationId);
@@ -79,6 +82,12 @@ public static class RecordCodec
             {
                 writer.Fingerprint(fingerprint);
             }
+        }
+
+        if (record.Fence is { } token)
+        {
+            writer.Varint(token.Number);
+            writer.Bytes(new RegisterKey(token.LockName).ToUtf8());
         }
 
         record.Payload.Span.CopyTo(buffer.AsSpan(writer.Position));
@@ -126,6 +135,7 @@ public static class RecordCodec
         var (reach, fingerprints) = (flags & WithReach) != 0
             ? ReadFingerprints(ref reader, head.Version - total)
             : (0, []);
+        var fence = head.IsFenced ? ReadFence(ref reader) : null;
         if (head.IsTombstone && reader.Left > 0)
         {
             throw new RecordFormatException($"A tombstone has no payload; this one has {reader.Left} bytes.");
@@ -138,7 +148,10 @@ public static class RecordCodec
             Finalized = finalized,
         };
         return new RegisterRecord(
-            head.Version, head.CreationId, creationVersion, head.IsTombstone, bytes[^reader.Left..], recent);
+            head.Version, head.CreationId, creationVersion, head.IsTombstone, bytes[^reader.Left..], recent)
+        {
+            Fence = fence,
+        };
     }
 
     /// <summary>Decodes the head of a record from its first <see cref="RecordHead.BytesMax"/> bytes or more.</summary>
@@ -204,6 +217,11 @@ public static class RecordCodec
         return (reach, fingerprints.MoveToImmutable());
     }
 
+    private static FencingToken ReadFence(ref Reader reader) =>
+        reader.Varint() is > 0 and var number && RegisterKey.TryFromUtf8(reader.Bytes(), out var name)
+            ? new FencingToken(name.Text, number)
+            : throw new RecordFormatException("The fence of the record has no valid number or name.");
+
     private static RecordHead ReadHead(ref Reader reader, out int flags)
     {
         var format = reader.Byte();
@@ -214,7 +232,7 @@ public static class RecordCodec
         }
 
         var kindAndFlags = reader.Byte();
-        flags = kindAndFlags & (WithFinalized | WithReach);
+        flags = kindAndFlags & (WithFinalized | WithReach | WithFence);
         var kind = kindAndFlags & ~flags;
         if (kind is not (Live or Tombstone))
         {
@@ -222,7 +240,10 @@ public static class RecordCodec
         }
 
         reader.Skip(ValueChecksum.Bytes);
-        var head = new RecordHead(reader.Varint(), reader.Guid(), kind == Tombstone);
+        var head = new RecordHead(reader.Varint(), reader.Guid(), kind == Tombstone)
+        {
+            IsFenced = (flags & WithFence) != 0,
+        };
         if (head.Version < (kind == Tombstone ? 0 : 1))
         {
             throw new RecordFormatException($"The record has version {head.Version}, but versions begin at 1.");
@@ -259,6 +280,13 @@ public static class RecordCodec
             Byte((byte)rest);
         }
 
+        public void Bytes(ReadOnlySpan<byte> value)
+        {
+            Varint(value.Length);
+            value.CopyTo(_buffer[Position..]);
+            Position += value.Length;
+        }
+
         public void Fingerprint(ushort value)
         {
             BinaryPrimitives.WriteUInt16BigEndian(_buffer[Position..], value);
@@ -281,6 +309,8 @@ public static class RecordCodec
         public void Skip(int bytes) => Take(bytes);
 
         public byte Byte() => Take(1)[0];
+
+        public ReadOnlySpan<byte> Bytes() => Take(Count(limit: Left));
 
         public ushort Fingerprint() => BinaryPrimitives.ReadUInt16BigEndian(Take(FingerprintBytes));
 

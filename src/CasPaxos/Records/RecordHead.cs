@@ -16,6 +16,9 @@ public readonly record struct RecordHead(long Version, Guid CreationId, bool IsT
     /// </summary>
     public const int BytesMax = 48;
 
+    /// <summary>True if the record has a <see cref="RegisterRecord.Fence"/>.</summary>
+    public bool IsFenced { get; init; }
+
     /// <summary>The position of the register.</summary>
     public Position Position => new(CreationId, Version);
 

@@ -40,6 +40,12 @@ public sealed record RegisterRecord(
     public static RegisterRecord Absent(long version) =>
         version == 0 ? None : None with { Version = version, CreationVersion = version };
 
+    /// <summary>The greatest token of an applied change; null if there is none. A tombstone keeps it (rule 26).</summary>
+    public FencingToken? Fence { get; init; }
+
+    /// <summary>True for a tombstone without a fence. Erasing a fence would let former holders write again.</summary>
+    public bool IsErasable => IsTombstone && Fence is null;
+
     /// <summary>The position of the register with this record, also for a tombstone.</summary>
     public Position Position => new(CreationId, Version);
 

@@ -45,6 +45,14 @@ public sealed partial class PackageReadmeTests
         Assert.All(examples, example => Assert.Equal([], Errors(example)));
     }
 
+    [Fact]
+    public void The_examples_of_coordination_compile_as_one_program()
+    {
+        var examples = Example().Matches(File.ReadAllText(Checkout.PathOf("docs", "coordination.md")));
+
+        Assert.Equal([], Errors(string.Concat(examples.Select(match => match.Groups["code"].Value))));
+    }
+
     private static string ReadmeOf(string package) =>
         File.ReadAllText(Checkout.PathOf("src", package, "README.md"));
 

@@ -181,6 +181,9 @@ public sealed class GrainAcceptorTests
         public Task<Answer<ConfiguredMessage>> ConfigureAsync(Guid nonce, Guid incarnation, byte[] configuration) =>
             throw new NotSupportedException();
 
+        public Task<Answer<NoticesMessage?>> PollAsync(Guid nonce, NoticeRequest request) =>
+            throw new NotSupportedException();
+
         public Task<Answer<AcceptorDescription>> DescribeAsync(Guid nonce, Guid incarnation) =>
             throw new NotSupportedException();
     }

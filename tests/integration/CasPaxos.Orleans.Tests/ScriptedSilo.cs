@@ -30,6 +30,8 @@ internal sealed class ScriptedSilo(long silo, int silos) : IRegisterServiceGrain
     public Task<PageMessage> ListAsync(ListQueryMessage query, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    public Task<WatchAnswer> WatchAsync(WatchRequest request) => throw new NotSupportedException();
+
     public Task<byte[]> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public Task<string?> ProbeAsync(string address, CancellationToken stop) => throw new NotSupportedException();

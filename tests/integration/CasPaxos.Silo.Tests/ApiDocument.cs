@@ -76,6 +76,7 @@ internal static class ApiDocument
 
     private static string TemplateOf(string method, string path) =>
         path.StartsWith("/cluster/members/", StringComparison.Ordinal) ? "/cluster/members/{slot}"
+        : path.StartsWith("/locks/", StringComparison.Ordinal) ? "/locks/{name}"
         : !path.StartsWith("/registers/", StringComparison.Ordinal) ? path
         : method != "POST" ? Register
         : $"{Register}/{path.Split('/')[^1]}";

@@ -36,6 +36,13 @@ public sealed class ApiDocumentTests(SiloFixture silo)
         "POST /registers/KEY/a/append 413 LARGE", "POST /registers/KEY/a/append 415 Content-Encoding: gzip",
         "POST /registers/KEY/a/append 409 FULL", "POST /registers/KEY/a/increment 409",
         "DELETE /registers/KEY 204",
+        "POST /registers/KEY/fence 204 Fencing-Token: 2@a",
+        "POST /registers/KEY/fence 409 Fencing-Token: 1@a",
+        "POST /registers/KEY/fence 400 Fencing-Token: a",
+        "POST /registers/KEY/fence 428 Operation-Id: ID",
+        "POST /registers/KEY/ids/fence 422 REPEATED",
+        "PUT /registers/KEY 409",
+        "DELETE /registers/KEY 409",
         "GET /health/live 200", "HEAD /health/live 200", "GET /health/ready 200", "HEAD /health/ready 200",
         "GET /openapi.json 200", "HEAD /openapi.json 200",
     ];
@@ -63,9 +70,9 @@ public sealed class ApiDocumentTests(SiloFixture silo)
                 new HttpMethod(described.Split(' ')[0]), path, headers: ("Origin", "https://elsewhere.example"));
         }
 
-        // ClusterApiTests has the requests for members.
+        // ClusterApiTests has the requests for members, and CoordinationApiTests those for locks.
         var missing = ApiDocument.Described.Except(ApiDocument.Seen.Keys)
-            .Where(one => !one.Contains(" /cluster", StringComparison.Ordinal))
+            .Where(one => !one.Contains(" /cluster") && !one.Contains(" /locks"))
             .Where(one => !Elsewhere.Contains(one.Split(' ')[2]) && !one.EndsWith(" 501", StringComparison.Ordinal));
         Assert.Equal([], missing);
     }
@@ -106,6 +113,8 @@ public sealed class ApiDocumentTests(SiloFixture silo)
         (string, string)[] headers = rest.StartsWith("REPEATED", StringComparison.Ordinal)
             ? [("Operation-Id", id), ("Operation-Since", "absent")]
             : rest.Split(": ") is [var name, var value] ? [(name, value)] : [];
+        var needsToken = parts[1].EndsWith("/fence", StringComparison.Ordinal) && headers[0].Item1 != "Fencing-Token";
+        headers = needsToken ? [.. headers, ("Fencing-Token", "2@a")] : headers;
         return silo.SendAsync(method, parts[1], body, headers: headers);
     }
 }

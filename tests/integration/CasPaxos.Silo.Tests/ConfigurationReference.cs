@@ -30,6 +30,8 @@ internal static class ConfigurationReference
         ("An access rule", typeof(CasPaxosAccessRule), "Section `CasPaxos:Access:N`."),
         ("A client of the service", typeof(GrainRegisterClientOptions),
             "`clientBuilder.AddCasPaxos(…)`; section `CasPaxos:Client`."),
+        ("Locks and watches", typeof(Coordination.CoordinationOptions),
+            "Sections `CasPaxos:Coordination` and `CasPaxos:Client:Coordination`, or given to `Coordinator`."),
         ("Grain storage", typeof(CasPaxosGrainStorageOptions),
             "`siloBuilder.AddCasPaxosGrainStorage(…)`; section `Orleans:GrainStorage:{name}` with `ProviderType` " +
             "`CasPaxos`."),

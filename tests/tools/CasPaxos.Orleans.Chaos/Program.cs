@@ -7,6 +7,11 @@ if (args is ["run" or "init"])
     return await MixedSilo.RunAsync(args); // This process is a silo of a run with --store mixed, or of members.
 }
 
+if (args is [LockWorker.Command, var owner, .. var gateways])
+{
+    return await LockWorker.RunAsync(owner, gateways);
+}
+
 var minutes = new Option<double>("--minutes")
 {
     Description = "The duration of the load.",
@@ -104,6 +109,21 @@ upgrade.SetAction(async parsed =>
     }
 });
 root.Add(upgrade);
+
+var handOvers = new Option<int>("--hand-overs")
+{
+    Description = "How often the lock must change its holder; at most 50,000.",
+    DefaultValueFactory = _ => 10_000,
+};
+var locks = new Command(
+    "locks",
+    "Lets processes hand a lock over while they are killed and paused, and silos are killed. The exit status is 1 if " +
+    "a write with a smaller token follows one with a greater token.")
+{
+    handOvers, seed,
+};
+locks.SetAction(async parsed => await LockRun.RunAsync(parsed.GetValue(handOvers), parsed.GetValue(seed)) ? 0 : 1);
+root.Add(locks);
 return await root.Parse(args).InvokeAsync();
 
 bool IsSkipped(ParseResult parsed)

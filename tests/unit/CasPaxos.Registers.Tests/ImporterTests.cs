@@ -130,6 +130,26 @@ public sealed class ImporterTests
         Assert.Equal("", await ListAsync(_target));
     }
 
+    [Fact]
+    public async Task An_import_keeps_fences_also_of_deleted_registers_and_never_lowers_one()
+    {
+        var (old, later) = (new FencingToken("lock", 5), new FencingToken("lock", 6));
+        await _source.WithToken(old).PutAsync(new("a"), "1"u8.ToArray());
+        await _source.WithToken(old).PutAsync(new("b"), "2"u8.ToArray());
+        await _source.WithToken(old).ExecuteAsync(new("c"), new Change.Fence());
+        await _target.WithToken(later).PutAsync(new("b"), "3"u8.ToArray());
+        var used = new RegisterKey($"{Locks.LockQueue.KeyPrefix}lock");
+        await _target.IncrementAsync(used);
+        await _target.DeleteAsync(used);
+
+        await ImportAsync(_target, await ExportAsync(_source), Import with { Overwrite = true });
+
+        var reads = await Task.WhenAll("abc".Select(key => _target.GetAsync(new($"{key}"))));
+        Assert.True(((Outcome.Applied)await _target.GetAsync(used)).Position?.Version > later.Number);
+        Assert.Equal([old, later, old], reads.Select(read => ((Outcome.Applied)read).Fence));
+        Assert.Equal("a=1 b=2", await ListAsync(_target));
+    }
+
     private static RegisterClient NewCluster(ChangeCatalog? catalog = null)
     {
         var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);

@@ -11,11 +11,13 @@ public sealed class ReferenceTests
     {
         ["CasPaxos"] = [],
         ["CasPaxos.Registers"] = ["CasPaxos"],
+        ["CasPaxos.Coordination"] = ["CasPaxos.Registers"],
+        ["CasPaxos.DistributedLock"] = ["CasPaxos.Coordination", "DistributedLock.Core"],
         ["CasPaxos.Grpc"] = ["CasPaxos.Registers", "Google.Protobuf", "Grpc.AspNetCore.Server", "Grpc.Net.Client"],
         ["CasPaxos.Postgres"] = ["CasPaxos.Registers", "Npgsql"],
         ["CasPaxos.Sqlite"] = ["CasPaxos.Registers", "SQLitePCLRaw.bundle_e_sqlite3", "System.IO.Hashing"],
         ["CasPaxos.Orleans.Abstractions"] =
-            ["CasPaxos.Registers", "Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Orleans.Sdk"],
+            ["CasPaxos.Coordination", "Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans"] =
         [
             "CasPaxos.Orleans.Abstractions",

@@ -51,6 +51,11 @@ internal static class SimulationCommand
         Description = "Write all histories as JSON lines to this file, in the checker's format.",
     };
 
+    private static readonly Option<bool> Coordination = new("--coordination")
+    {
+        Description = "Simulate locks and watches, with clocks that drift and stop. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -58,7 +63,7 @@ internal static class SimulationCommand
             + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
             + "the seed.")
         {
-            Seeds, First, Seed, Trace, Mutants, Rare, Mutant, Model, Deep, Export,
+            Seeds, First, Seed, Trace, Mutants, Rare, Mutant, Model, Deep, Export, Coordination,
         };
         command.Validators.Add(static result =>
         {
@@ -81,6 +86,14 @@ internal static class SimulationCommand
     {
         var first = result.GetValue(First);
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
+        if (result.GetValue(Coordination) || CoordinationMutants.All.Contains(mutant))
+        {
+            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
+            return mutant is null && !result.GetValue(Mutants)
+                ? CoordinationReport.Run(first, count, output)
+                : MutantReport.Run(mutant is null ? CoordinationMutants.All : [mutant], first, output);
+        }
+
         if (result.GetValue(Model))
         {
             return result.GetValue(Mutants) || mutant is not null

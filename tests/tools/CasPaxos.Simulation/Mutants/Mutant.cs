@@ -1,7 +1,7 @@
 namespace CasPaxos.Simulation;
 
 /// <summary>One replacement in one source file.</summary>
-/// <param name="File">The name of the file, after <c>core/</c> or <c>engine/</c>.</param>
+/// <param name="File">The name of the file, after <c>core/</c>, <c>coordination/</c> or <c>engine/</c>.</param>
 /// <param name="Old">
 /// The text to replace. It must occur exactly once: a mutant that no longer fits the code is an error, not a survivor.
 /// </param>

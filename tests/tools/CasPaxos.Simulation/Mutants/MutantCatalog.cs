@@ -6,7 +6,7 @@ internal static class MutantCatalog
     public static readonly Mutant[] All =
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
-        .. ConfigurationMutants.All,
+        .. ConfigurationMutants.All, .. CoordinationMutants.All,
     ];
 
     /// <summary>The mutant with a name; null if there is none.</summary>

@@ -1,6 +1,9 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.Loader;
 using System.Text;
+using CasPaxos.Coordination;
+using CasPaxos.Registers;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -24,6 +27,7 @@ internal static class MutantCompiler
 
     private static readonly CSharpParseOptions Language = new(LanguageVersion.CSharp14);
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
+    private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
     private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "engine/"));
     private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
 
@@ -58,9 +62,31 @@ internal static class MutantCompiler
     /// <exception cref="InvalidOperationException">
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
-    public static Assembly Load(Mutant mutant, bool forModel = false)
+    public static Assembly Load(Mutant mutant, bool forModel = false) =>
+        Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name));
+
+    /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>
+    public static Assembly LoadBelowSimulator(Mutant mutant)
     {
-        var compilation = (forModel ? Model : Engine).Value;
+        var (context, simulator) = (new AssemblyLoadContext(mutant.Name), typeof(MutantCompiler).Assembly);
+        Assembly[] layers =
+            [typeof(Ballot).Assembly, typeof(IRegisterClient).Assembly, typeof(Coordinator).Assembly, simulator];
+        var folder = mutant.Patches[0].File.Split('/')[0];
+        var broken = folder == "core" ? 0 : 2;
+        var identity = $"""
+            [assembly: System.Reflection.AssemblyVersion("{layers[broken].GetName().Version}")]
+            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{simulator.GetName().Name}")]
+            """;
+        var library = Libraries.GetOrAdd(folder, _ => Compile($"{folder}/")
+            .WithAssemblyName(layers[broken].GetName().Name)
+            .AddSyntaxTrees(Parse("identity.cs", identity))
+            .AddReferences(layers[..broken].Select(static below => MetadataReference.CreateFromFile(below.Location))));
+        Load(mutant, library, context);
+        return Array.ConvertAll(layers[(broken + 1)..], above => context.LoadFromAssemblyPath(above.Location))[^1];
+    }
+
+    private static Assembly Load(Mutant mutant, CSharpCompilation compilation, AssemblyLoadContext context)
+    {
         foreach (var (file, source) in Apply(mutant))
         {
             var old = compilation.SyntaxTrees.First(tree => tree.FilePath == file);
@@ -77,7 +103,7 @@ internal static class MutantCompiler
         }
 
         image.Position = 0;
-        return new AssemblyLoadContext(mutant.Name).LoadFromStream(image);
+        return context.LoadFromStream(image);
     }
 
     private static CSharpCompilation Compile(params string[] prefixes)

@@ -24,6 +24,11 @@ internal static class MutantRunner
     /// <summary>Looks for a seed that catches a mutant.</summary>
     public static MutantResult Run(Mutant mutant, long first)
     {
+        if (CoordinationMutants.All.Contains(mutant))
+        {
+            return CoordinationReport.Hunt(mutant, first);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
         var found = Call<string[]>(

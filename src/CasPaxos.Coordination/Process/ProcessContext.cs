@@ -1,0 +1,76 @@
+using CasPaxos.Changes;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Coordination;
+
+/// <summary>
+/// What coordination needs from its process: registers, a clock, threads and random ids. The simulator replaces all
+/// four, and so runs this very code. That is why no await in this library leaves its scheduler.
+/// </summary>
+internal sealed class ProcessContext(IRegisterClient registers, TaskScheduler scheduler, Func<Guid> newId)
+{
+    /// <summary>The pause after a failure, before the next attempt.</summary>
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly long _origin = registers.Time.GetTimestamp();
+
+    public ProcessContext(IRegisterClient registers)
+        : this(registers ?? throw new ArgumentNullException(nameof(registers)), TaskScheduler.Default, Guid.NewGuid)
+    {
+    }
+
+    public IRegisterClient Registers => registers;
+
+    public TimeProvider Time => registers.Time;
+
+    /// <summary>The monotonic clock of this process. It is never compared with that of another one.</summary>
+    public TimeSpan Now => Time.GetElapsedTime(_origin);
+
+    /// <summary>True for a failure that may pass. Each kind of register client has its own exceptions for it.</summary>
+    public static bool IsTransient(Exception failure) => failure is not (ArgumentException or FormatException
+        or UnauthorizedAccessException or InvalidOperationException or OperationCanceledException);
+
+    public static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
+
+    public Guid NewId() => newId();
+
+    /// <summary>Starts background work, apart from the caller's scheduler, trace and request context.</summary>
+    public Task Start(Func<Task> work)
+    {
+        using var apart = ExecutionContext.SuppressFlow();
+        return Task.Factory.StartNew(work, default, TaskCreationOptions.DenyChildAttach, scheduler).Unwrap();
+    }
+
+    /// <summary>Cancels in the background, because the callbacks of an application may block or throw.</summary>
+    public void Cancel(CancellationTokenSource source) => _ = Start(() =>
+    {
+        source.Cancel();
+        return Task.CompletedTask;
+    });
+
+    /// <summary>Waits until the time is over or the token is cancelled. Does not throw.</summary>
+    public Task PauseAsync(TimeSpan delay, CancellationToken cancellationToken) =>
+        new Signal(Time).WaitAsync(seen: 0, delay, cancellationToken);
+
+    public Task<Outcome> ExecuteAsync(
+        RegisterKey key, Change change, CancellationToken cancellationToken, TimeSpan? timeout = null) =>
+        registers.ExecuteAsync(key, new Operation(new OperationId(NewId()), change), timeout, cancellationToken);
+
+    /// <summary>Applies a change, and throws unless it was applied or refused.</summary>
+    public async Task<(Snapshot Current, RefusalReason? Refusal)> DecideAsync(
+        RegisterKey key, Change change, CancellationToken cancellationToken) =>
+        Decided(key, await ExecuteAsync(key, change, cancellationToken));
+
+    public (Snapshot Current, RefusalReason? Refusal) Decided(RegisterKey key, Outcome outcome) => outcome switch
+    {
+        Outcome.Applied applied => (applied.Current, null),
+        Outcome.Refused { Reason: RefusalReason.Fenced } => throw new InvalidOperationException(
+            $"Register '{key}' is fenced, so it cannot be used for coordination. Remove its fence."),
+        Outcome.Refused refused => (refused.Current, refused.Reason),
+        Outcome.Faulted faulted => throw new FormatException($"Register '{key}': {faulted.Exception.Message}"),
+        _ => throw registers.ToException(key, outcome),
+    };
+
+    public async Task<Snapshot> ReadAsync(RegisterKey key, CancellationToken cancellationToken) =>
+        (await DecideAsync(key, new Change.Read(), cancellationToken)).Current;
+}

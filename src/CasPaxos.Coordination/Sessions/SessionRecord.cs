@@ -1,0 +1,46 @@
+using System.Text.Json;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Coordination.Sessions;
+
+/// <summary>
+/// The value of a session's register. Its ETag is the heartbeat. A session ends when its register is deleted, and no
+/// id is used again (rule 27).
+/// </summary>
+/// <param name="Format">The version of the format.</param>
+/// <param name="Owner">The name of the process, for people.</param>
+/// <param name="Duration">See <see cref="CoordinationOptions.SessionDuration"/>.</param>
+/// <param name="Withdrawn">
+/// Entries of locks that no longer count, although they may be in a queue or may still arrive there.
+/// </param>
+/// <param name="Lock">The only lock of a session that its owner renews by explicit calls; otherwise null.</param>
+internal sealed record SessionRecord(int Format, string Owner, TimeSpan Duration, Guid[] Withdrawn, string? Lock = null)
+{
+    private const int FormatNow = 1;
+
+    public static SessionRecord Of(string owner, TimeSpan duration) => new(FormatNow, owner, duration, []);
+
+    public static RegisterKey KeyOf(string id) => CoordinationKeys.Of(CoordinationKeys.Sessions, id);
+
+    /// <summary>Returns null if the session has ended, or if this version does not understand the value.</summary>
+    public static SessionRecord? TryRead(Snapshot state)
+    {
+        try
+        {
+            return state.Exists && Documents.Read<SessionRecord>(state.Payload.Span) is { Format: FormatNow } record
+                && record.Owner.Length <= RegisterKey.BytesMax
+                && record.Duration > TimeSpan.Zero && record.Duration <= CoordinationOptions.DurationMax
+                    ? record
+                    : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The owner subtracts this from the duration, and others add it. It allows for clocks that drift.</summary>
+    internal TimeSpan Margin => Duration / 10;
+
+    public byte[] Encode() => Documents.Write(this);
+}

@@ -1,0 +1,76 @@
+using CasPaxos.Coordination;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Slots;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans.Coordinating;
+
+/// <summary>
+/// Ends the sessions of dead processes, and frees their locks even if nobody waits for them (rule 27). The silo with the
+/// first acceptor does it. Two at a time are harmless.
+/// </summary>
+internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    /// <summary>Withdrawn entries end no session, so the locks are also swept at this interval.</summary>
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(1);
+
+    private readonly PeriodicSweep _checks;
+    private readonly Coordinator _coordinator;
+    private readonly ILogger _logger;
+    private string[] _known = [];
+    private Task _sweep = Task.CompletedTask;
+    private TimeSpan _sweepDue = SweepInterval;
+
+    public SessionReaper(
+        Coordinator coordinator,
+        SiloSlots stores,
+        AcceptorMap map,
+        ILocalSiloDetails silo,
+        IOptions<CasPaxosOptions> options,
+        ILogger<SessionReaper> logger)
+    {
+        (_coordinator, _logger) = (coordinator, logger);
+        _checks = new PeriodicSweep(
+            options.Value.SessionCheckInterval,
+            isMine: () => stores.CanList && silo.SiloAddress.Equals(map.FindCaretaker()),
+            stop => PaceAsync(() => CheckAsync(stop), stop));
+    }
+
+    public void Participate(ISiloLifecycle lifecycle) => _checks.Participate(lifecycle, nameof(SessionReaper));
+
+    public void Dispose() => _checks.Dispose();
+
+    private async Task CheckAsync(CancellationToken stop)
+    {
+        var (alive, now) = (await _coordinator.Observer.CheckSessionsAsync(stop), _coordinator.Hub.Process.Now);
+        (_sweepDue, _known) = (_known.All(alive.ContainsKey) ? _sweepDue : now, [.. alive.Keys]);
+        if (now >= _sweepDue && _sweep.IsCompleted)
+        {
+            _sweepDue = now + SweepInterval;
+            _sweep = PaceAsync(() => _coordinator.Observer.SweepLocksAsync(alive, stop), stop);
+        }
+    }
+
+    /// <summary>Rests after a listing, so that very many sessions or locks cannot keep the stores busy.</summary>
+    private async Task PaceAsync(Func<Task> work, CancellationToken stop)
+    {
+        var process = _coordinator.Hub.Process;
+        try
+        {
+            var began = process.Now;
+            await work();
+            await process.PauseAsync(ProcessContext.Min(5 * (process.Now - began), SweepInterval), stop);
+        }
+#pragma warning disable CA1031 // The next check must run after any failure.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            LogFailed(failure.Message);
+        }
+    }
+
+    [LoggerMessage(8001, LogLevel.Debug, "Sessions and locks could not be checked. This is repeated. {Reason}")]
+    private partial void LogFailed(string reason);
+}
