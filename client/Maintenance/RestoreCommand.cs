@@ -31,7 +31,7 @@ internal static class RestoreCommand
     public static Command Import() => CommandLineProgram.Of(
         "import",
         "Creates the registers of a file in this or another cluster. A register with another value keeps it, and is " +
-        "reported with exit code 9. Orleans' membership and grain directory are left out. Needs --direct.",
+        "reported with exit code 9. Locks, Orleans' membership and the grain directory are left out. Needs --direct.",
         context => RunAsync(context, isRestore: false),
         Source, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, ImportCommand.ValueBytesMax);
 

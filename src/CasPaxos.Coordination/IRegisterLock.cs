@@ -1,5 +1,3 @@
-using CasPaxos.Locks;
-
 namespace CasPaxos.Coordination;
 
 /// <summary>
@@ -32,33 +30,3 @@ public interface IRegisterLock
         LockOptions? options = null,
         CancellationToken cancellationToken = default);
 }
-
-/// <summary>How a caller wants to hold a lock.</summary>
-public sealed record LockOptions
-{
-    private const int ValueLengthMax = 512;
-
-    /// <summary>For the readers of a reader-writer lock. Its writers acquire the same name exclusively.</summary>
-    public static LockOptions Shared { get; } = new() { HoldersMax = LockQueue.EntriesMax };
-
-    /// <summary>
-    /// The most holders at a time. Above 1, the lock is a semaphore. If holders differ, the smallest number applies.
-    /// Default 1; 1 to 1,024.
-    /// </summary>
-    public int HoldersMax { get; init; } = 1;
-
-    /// <summary>What observers see beside the owner. Default null; at most 512 characters.</summary>
-    public string? Value { get; init; }
-
-    internal void Validate()
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(HoldersMax, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(HoldersMax, LockQueue.EntriesMax);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(Value?.Length ?? 0, ValueLengthMax, "Value.Length");
-    }
-}
-
-/// <summary>A lock has no room for another holder or waiter.</summary>
-public sealed class LockQueueFullException(string name) : InvalidOperationException(
-    $"The queue of lock '{name}' is full. It takes {LockQueue.EntriesMax} holders and waiters, if they fit into one " +
-    "value. Try again later.");

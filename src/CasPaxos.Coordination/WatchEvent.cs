@@ -28,6 +28,3 @@ public abstract record WatchEvent
             state.Exists ? ValueText.Of(state.Payload) : new object())
         : new { type = "synced" };
 }
-
-/// <summary>A process or a caller has too many watches. The message names the limit.</summary>
-public sealed class WatchLimitException(string message) : InvalidOperationException(message);

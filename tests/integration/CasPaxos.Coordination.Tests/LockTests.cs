@@ -43,7 +43,7 @@ public sealed class LockTests : MemoryCluster
     public async Task One_heartbeat_renews_ten_thousand_locks()
     {
         var (owner, other) = (Start(), Start());
-        var handles = await Task.WhenAll(Enumerable.Range(0, 10_000).Select(i => owner.Locks.AcquireAsync($"{i}")));
+        var handles = await ManyAsync(10_000, i => owner.Locks.AcquireAsync($"{i}"));
         Assert.Null(await other.Locks.TryAcquireAsync("0"));
         owner.Writes.Clear();
 
@@ -165,7 +165,7 @@ public sealed class LockTests : MemoryCluster
         Assert.Throws<ArgumentException>(() => new Coordinator(process, new() { SessionDuration = TimeSpan.Zero }));
         Assert.Empty(process.Writes);
 
-        var all = await Task.WhenAll(Enumerable.Range(0, 1024).Select(_ => locks.AcquireAsync("a", LockOptions.Shared)));
+        var all = await ManyAsync(1024, _ => locks.AcquireAsync("a", LockOptions.Shared));
         await Registers.PutAsync(CoordinationKeys.OfLock("b"), Bytes("{\"format\":2,\"entries\":[]}"));
 
         Assert.Throws<InvalidOperationException>(() => all[0].Token);

@@ -30,6 +30,13 @@ public abstract class MemoryCluster : IDisposable
         _started.ForEach(static one => one.Dispose());
     }
 
+    /// <summary>Starts many calls without the context of xunit, which is slow with many continuations.</summary>
+    protected static Task<T[]> ManyAsync<T>(int count, Func<int, Task<T>> call)
+    {
+        SynchronizationContext.SetSynchronizationContext(null);
+        return Task.WhenAll(Enumerable.Range(0, count).Select(call));
+    }
+
     protected RegisterClient Connect(IAcceptor[] acceptors) =>
         new(_configuration, acceptors, options: new RegisterClientOptions { Timeout = Patience });
 

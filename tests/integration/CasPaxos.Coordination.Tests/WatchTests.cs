@@ -32,8 +32,7 @@ public sealed class WatchTests : MemoryCluster
     {
         await using var watching = new Coordinator(Connect(Acceptors), Quiet);
         var first = (Outcome.Applied)await Registers.PutAsync(Key, Bytes(1));
-        var next = Task.WhenAll(
-            Enumerable.Range(0, 10_000).Select(_ => new Watcher(watching.WatchAsync(Key, first.ETag)).NextAsync()));
+        var next = ManyAsync(10_000, _ => new Watcher(watching.WatchAsync(Key, first.ETag)).NextAsync());
         await Registers.PutAsync(Key, Bytes(2));
         var before = watching.Hub.Reads;
 

@@ -67,7 +67,7 @@ public sealed class ReservedKeyTests(SiloFixture silo)
         ])
         {
             var refused = await Assert.ThrowsAsync<UnauthorizedAccessException>(call);
-            Assert.Contains($"'{key[..(key.IndexOf('/', StringComparison.Ordinal) + 1)]}'", refused.Message);
+            Assert.Contains($"'{ReservedKeys.Prefixes.Single(key.StartsWith)}'", refused.Message);
         }
 
         Assert.Equal(before, await ReadDirectlyAsync(key));

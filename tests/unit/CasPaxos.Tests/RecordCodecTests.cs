@@ -169,7 +169,7 @@ public sealed class RecordCodecTests
     [InlineData(0, 0, "none finalized")]
     [InlineData(0, 3, "more than bytes")]
     [InlineData(17, 6, "finalized at a version yet to come")]
-    [InlineData(18, 9, "a reason that there is not")]
+    [InlineData(18, 99, "a reason that there is not")]
     public void Finalized_operations_that_contradict_the_record_are_refused(int index, byte value, string what)
     {
         var bytes = RecordCodec.Encode(Finalized("", version: 5)).Bytes.ToArray();
