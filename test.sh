@@ -49,11 +49,11 @@ if ! scripts/postgres-available.sh; then
 fi
 
 # Some tests start MariaDB. Another one connects through PgBouncer, to see that it is refused. Without the programs,
-# these tests are skipped.
+# these tests are skipped. The tests of the console need Chromium.
 if [ -n "${CI:-}" ] && [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null &&
-    ! { [ -x /usr/sbin/pgbouncer ] && [ -x /usr/sbin/mariadbd ]; }; then
-    { apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y pgbouncer mariadb-server; } >/dev/null 2>&1 ||
-        true
+    ! { [ -x /usr/sbin/pgbouncer ] && [ -x /usr/sbin/mariadbd ] && [ -x /usr/bin/chromium ]; }; then
+    { apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
+        pgbouncer mariadb-server chromium fonts-liberation; } >/dev/null 2>&1 || true
 fi
 
 echo "== restore and build"

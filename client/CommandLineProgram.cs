@@ -125,6 +125,7 @@ internal static partial class CommandLineProgram
             LockCommand.Session(),
             OperationCommand.Fence(),
             StatusCommand.Create(),
+            TopCommand.Create(),
             ClusterCommand.Create(),
             InspectCommand.Create(),
             VerifyCommand.Create(),

@@ -90,6 +90,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos status --json | jq '.slots[] | select(.serves | not)'
               caspaxos status --direct "$SLOT0" --direct "$SLOT1" --direct "$SLOT2"
             """,
+        ["top"] = "  caspaxos top --gateway silo1:30000",
         ["cluster"] =
             """
               caspaxos cluster show

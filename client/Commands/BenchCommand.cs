@@ -54,10 +54,10 @@ internal static class BenchCommand
             await NewLoad().FillAsync(Math.Min(concurrency, 64), context.Token);
         }
 
-        await MeasureAsync(NewLoad(), concurrency, TimeSpan.FromSeconds(1), _ => { }, context.Token);
+        await MeasureAsync(NewLoad(), concurrency, TimeSpan.FromSeconds(1), (_, _) => { }, context.Token);
         var load = NewLoad();
         var elapsed = await MeasureAsync(
-            load, concurrency, TimeSpan.FromSeconds(seconds), text => context.Printer.Note(text), context.Token);
+            load, concurrency, TimeSpan.FromSeconds(seconds), context.Printer.Progress, context.Token);
         if (load.Failed > 0)
         {
             context.Printer.Note($"{load.Failed} operations were not applied; the last: {load.Failure}");
@@ -71,7 +71,7 @@ internal static class BenchCommand
 
     /// <summary>Runs the load for a time, and reports every second.</summary>
     private static async Task<TimeSpan> MeasureAsync(
-        BenchLoad load, int concurrency, TimeSpan time, Action<string> say, CancellationToken cancellationToken)
+        BenchLoad load, int concurrency, TimeSpan time, Action<string, double?> say, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var began = Stopwatch.GetTimestamp();
@@ -83,10 +83,11 @@ internal static class BenchCommand
             await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var count = load.Latencies.Count;
-            say(string.Create(
+            var line = string.Create(
                 CultureInfo.InvariantCulture,
                 $"{second,4} s {count - before,8} op/s   median {Milliseconds(load, 0.5),8:0.00} ms   " +
-                $"99 % {Milliseconds(load, 0.99),8:0.00} ms   failed {load.Failed}"));
+                $"99 % {Milliseconds(load, 0.99),8:0.00} ms   failed {load.Failed}");
+            say(line, second / time.TotalSeconds);
             before = count;
         }
 

@@ -35,7 +35,8 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         {
             _next = _clock.Elapsed + Interval;
             var rate = (change.Registers - _first.Change!.Rewritten) / _clock.Elapsed.TotalSeconds;
-            printer.Note(Describe(change with { RegistersPerSecond = rate }));
+            printer.Progress(
+                Describe(change with { RegistersPerSecond = rate }), (double)change.Registers / change.Total);
         }
     }
 

@@ -59,7 +59,7 @@ internal sealed class ImportReport : IAsyncDisposable
     {
         while (await Task.WhenAny(running, Task.Delay(ProgressInterval)) != running)
         {
-            _context.Printer.Note(Text(import));
+            _context.Printer.Progress(Text(import), share: null);
         }
 
         await running;

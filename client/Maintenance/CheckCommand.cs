@@ -66,9 +66,14 @@ internal static class CheckCommand
                 BufferSize = 0
             });
         context.Printer.Note($"Measuring for {time.TotalSeconds} s.");
-        var checks = await Task.WhenAll(peers.Select(peer => MeasurePeerAsync(context, peer, time))
+        var measuring = Task.WhenAll(peers.Select(peer => MeasurePeerAsync(context, peer, time))
             .Prepend(Task.Run(() => MeasureDisk(context, file, time))));
+        for (var second = 1; await Task.WhenAny(measuring, Task.Delay(TimeSpan.FromSeconds(1))) != measuring; second++)
+        {
+            context.Printer.Progress($"{second} s", second / time.TotalSeconds);
+        }
 
+        var checks = await measuring;
         var table = new TextTable("VERDICT", "CHECK", "SAMPLES", "MEDIAN (ms)", "P99 (ms)", "LIMIT (ms)");
         foreach (var one in checks)
         {

@@ -36,7 +36,7 @@ internal static class Job
     public static Pace ReadPace(CommandContext context, string done) => context.Get(Rate) is not < 1 and var rate
         ? new Pace(TimeProvider.System, rate, progress =>
         {
-            context.Printer.Note(Describe(progress, done));
+            context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
             return Task.CompletedTask;
         })
         : throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.");

@@ -17,12 +17,24 @@ internal sealed class Printer : IDisposable
     };
 
     private readonly StandardOutput _output = new();
+    private readonly ProgressBar _bar = new();
 
     /// <summary>True if results are printed as JSON.</summary>
     public bool Json { get; init; }
 
     /// <summary>Prints a line of the result.</summary>
-    public void Line(string text) => _output.Write(Encoding.UTF8.GetBytes(text + "\n"));
+    public void Line(string text) => Raw(Encoding.UTF8.GetBytes(text + "\n"));
+
+    /// <summary>Shows progress: as a bar on a terminal, and otherwise as a line on standard error.</summary>
+    /// <param name="text">The progress in words.</param>
+    /// <param name="share">From 0 to 1; null if the total is not known.</param>
+    public void Progress(string text, double? share)
+    {
+        if (!_bar.TryDraw(text, share))
+        {
+            Note(text);
+        }
+    }
 
     /// <summary>Prints a line of the result. Beside JSON, it goes to standard error.</summary>
     public void Detail(string text)
@@ -36,6 +48,7 @@ internal sealed class Printer : IDisposable
     /// </summary>
     public void Raw(ReadOnlyMemory<byte> bytes)
     {
+        _bar.Erase();
         _output.Write(bytes.Span);
         if (!Console.IsOutputRedirected && !bytes.Span.EndsWith("\n"u8))
         {
@@ -54,6 +67,7 @@ internal sealed class Printer : IDisposable
             json.WriteEndObject();
         }
 
+        _bar.Erase();
         _output.Write(buffer.WrittenSpan);
         _output.Write("\n"u8);
     }
@@ -64,12 +78,11 @@ internal sealed class Printer : IDisposable
     /// <summary>Prints a message to standard error. If this fails, the message is lost.</summary>
     /// <param name="text">The message. Passwords of connection strings in it are masked.</param>
     /// <param name="command">A shell command, which is printed without changes; null for none.</param>
-#pragma warning disable CA1822 // An instance method, like the other methods that print.
     public void Note(string text, string? command = null)
-#pragma warning restore CA1822
     {
         try
         {
+            _bar.Erase();
             Console.Error.WriteLine(Redaction.Apply(text) + (command is null ? "" : $"\n  {command}"));
         }
         catch (IOException)

@@ -18,17 +18,14 @@ internal sealed class OtlpExport(SiloHostOptions options) : IHostedService, IDis
     private MeterProvider? _metrics;
     private TracerProvider? _traces;
 
+    public static MeterProviderBuilder AddMeters(MeterProviderBuilder metrics, SiloHostOptions host) =>
+        metrics.SetResourceBuilder(ResourceOf(host)).AddMeter(Registers, Orleans);
+
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        var resource = ResourceBuilder.CreateDefault()
-            .AddService(options.ServiceId, serviceInstanceId: options.EffectiveName);
-        _metrics = Sdk.CreateMeterProviderBuilder()
-            .SetResourceBuilder(resource)
-            .AddMeter(Registers, Orleans)
-            .AddOtlpExporter(Configure)
-            .Build();
+        _metrics = AddMeters(Sdk.CreateMeterProviderBuilder(), options).AddOtlpExporter(Configure).Build();
         _traces = Sdk.CreateTracerProviderBuilder()
-            .SetResourceBuilder(resource)
+            .SetResourceBuilder(ResourceOf(options))
             .AddSource(Registers, Orleans, $"{Orleans}.*")
             .AddOtlpExporter(Configure)
             .Build();
@@ -43,6 +40,9 @@ internal sealed class OtlpExport(SiloHostOptions options) : IHostedService, IDis
         _traces?.Dispose();
         _metrics?.Dispose();
     }
+
+    private static ResourceBuilder ResourceOf(SiloHostOptions host) => ResourceBuilder.CreateDefault().AddService(
+        host.ServiceId, serviceVersion: CasPaxos.Registers.Versions.Software, serviceInstanceId: host.EffectiveName);
 
     private void Configure(OtlpExporterOptions exporter)
     {

@@ -167,7 +167,9 @@ internal sealed class CoordinationApi(
         }
     }
 
-    /// <summary>Watches and waiters get only half of the connections, so that holders can still renew and release.</summary>
+    /// <summary>
+    /// Watches and waiters get only half of the connections, so that holders can still renew and release.
+    /// </summary>
     private async Task LastAsync(Func<Task> handle)
     {
         var most = (host.HttpConnectionsMax + 1) / 2;

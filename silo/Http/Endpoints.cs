@@ -46,6 +46,7 @@ internal static class Endpoints
 
         application.Services.GetRequiredService<ClusterApi>().Map(application);
         application.Services.GetRequiredService<MaintenanceApi>().Map(application);
+        MapDiagnostics(application, access);
         application.MapMethods(ApiDescription.Path, GetOrHead, ApiDescription.Get);
         application.MapMethods("/health/live", GetOrHead, async (HttpContext context) =>
         {
@@ -69,6 +70,20 @@ internal static class Endpoints
                 : Results.Json(
                     caller.May(AccessRights.Admin) ? report : report.WithoutPlaces(), statusCode: status);
         });
+    }
+
+    private static void MapDiagnostics(WebApplication application, HttpAccess access)
+    {
+        var options = application.Services.GetRequiredService<SiloHostOptions>();
+        if (options.Console)
+        {
+            application.MapCasPaxosConsole();
+        }
+
+        if (options.Prometheus)
+        {
+            PrometheusExport.Map(application, options, access);
+        }
     }
 
     /// <summary>Explains why a browser may have sent the request for a page of another site; null if not.</summary>

@@ -88,6 +88,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             $"  export AUTH=\"Authorization: Bearer $(cat {TokenFile})\"",
             $"  curl -H \"$AUTH\" -X PUT --data hello {_silos[0].HttpUrl}registers/greeting",
             $"  curl -H \"$AUTH\" -i {_silos[1].HttpUrl}registers/greeting",
+            $"Console: {_silos[0].HttpUrl}console  (sign in with the token)",
         ]);
 
     /// <summary>Reports each silo that ends, until the token is cancelled.</summary>
@@ -123,6 +124,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             ["Silo:HttpUrl"] = url.ToString(),
             ["Silo:ClusterId"] = ClusterId,
             ["Silo:ServiceId"] = ClusterId,
+            ["Silo:Console"] = "true",
             ["Silo:DrainTime"] = "00:00:00",
             ["CasPaxos:Access:0:Name"] = "local",
             ["CasPaxos:Access:0:Token"] = token,

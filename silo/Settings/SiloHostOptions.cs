@@ -121,6 +121,14 @@ public sealed class SiloHostOptions
     /// </summary>
     public string? OtlpEndpoint { get; set; }
 
+    /// <summary>
+    /// True to serve metrics for Prometheus at <c>/metrics</c>. With access rules, it needs a token. Default false.
+    /// </summary>
+    public bool Prometheus { get; set; }
+
+    /// <summary>True to serve the web console at <c>/console</c>. Default false.</summary>
+    public bool Console { get; set; }
+
     /// <summary>The name in status reports: <see cref="Name"/>, or its default.</summary>
     public string EffectiveName => string.IsNullOrWhiteSpace(Name) ? $"silo-{SiloPort}" : Name;
 }

@@ -8,8 +8,9 @@ using CasPaxos.Registers;
 namespace CasPaxos.Coordination;
 
 /// <summary>
-/// Watches and locks on registers; <see cref="Recipes"/> adds elections and barriers. Share one coordinator in the whole
-/// process, so that one heartbeat renews all its locks. It sends nothing while it is unused. Safe for concurrent use.
+/// Watches and locks on registers; <see cref="Recipes"/> adds elections and barriers. Share one coordinator in the
+/// whole process, so that one heartbeat renews all its locks. It sends nothing while it is unused. Safe for concurrent
+/// use.
 /// </summary>
 public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
 {
@@ -75,7 +76,9 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     /// Delivers all registers with a prefix, then <see cref="WatchEvent.Synced"/>, and then changes. Each register has
     /// the guarantees of <see cref="WatchAsync"/>. Events of different registers have no order.
     /// </summary>
-    /// <param name="prefix">Empty for all registers. The watch keeps their keys in memory, and skips damaged ones.</param>
+    /// <param name="prefix">
+    /// Empty for all registers. The watch keeps their keys in memory, and skips damaged ones.
+    /// </param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <inheritdoc cref="WatchAsync" path="/exception"/>
     public async IAsyncEnumerable<WatchEvent> WatchPrefixAsync(

@@ -49,7 +49,9 @@ public static class Recipes
         this IRegisterLock locks, string name, CancellationToken cancellationToken = default) =>
         await (await locks.AcquireAsync(name, LockOptions.Shared, cancellationToken)).DisposeAsync();
 
-    /// <summary>Reports that a participant has finished. Each one counts once, so a failed call can be repeated.</summary>
+    /// <summary>
+    /// Reports that a participant has finished. Each one counts once, so a failed call can be repeated.
+    /// </summary>
     /// <param name="coordinator">The coordinator.</param>
     /// <param name="name">The countdown. It stays until <see cref="DeleteCountdownAsync"/> is called.</param>
     /// <param name="participant">Any name; not empty.</param>

@@ -14,8 +14,8 @@ namespace Orleans.Hosting;
 public static class CasPaxosClientBuilderExtensions
 {
     /// <summary>
-    /// Adds an <see cref="IRegisterClient"/> and a <see cref="Coordinator"/> to the services. They use the registers of the cluster that the client is
-    /// connected to.
+    /// Adds an <see cref="IRegisterClient"/> and a <see cref="Coordinator"/> to the services. They use the registers of
+    /// the cluster that the client is connected to.
     /// </summary>
     /// <param name="builder">The client.</param>
     /// <param name="configure">Sets options; null for the defaults.</param>

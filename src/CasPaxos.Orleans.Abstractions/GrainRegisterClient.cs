@@ -185,14 +185,23 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable
         OfAnySilo((silo, stop) => silo.ProbeAsync(address, stop)),
         cancellationToken);
 
+    /// <summary>Returns the whole cluster. It prefers one silo, because that one keeps the history of the load.</summary>
+    internal async Task<Overviews.Overview> OverviewAsync(CancellationToken cancellationToken) =>
+        Documents.Read<Overviews.Overview>(await AskAsync(
+            _pageTimes,
+            _options.Timeout,
+            OfAnySilo(static (silo, stop) => silo.OverviewAsync(stop), hash: 0),
+            cancellationToken));
+
     WatchSource IWatchable.CreateSource(ProcessContext process) => new ServiceWatchSource(process, _routes, _options);
 
     private RegisterRoutes RoutesOf(RegisterKey key) => new(_routes, StableHash.ComputeHash(key.Text));
 
     /// <summary>Returns a function that asks another silo each time it is called.</summary>
-    private Func<CancellationToken, Task<T>> OfAnySilo<T>(Func<IRegisterServiceGrain, CancellationToken, Task<T>> ask)
+    private Func<CancellationToken, Task<T>> OfAnySilo<T>(
+        Func<IRegisterServiceGrain, CancellationToken, Task<T>> ask, uint? hash = null)
     {
-        var routes = new RegisterRoutes(_routes, (uint)Random.Shared.Next());
+        var routes = new RegisterRoutes(_routes, hash ?? (uint)Random.Shared.Next());
         return stop => routes.Next().AskAsync(silo => ask(silo, stop));
     }
 

@@ -47,4 +47,8 @@ internal interface IRegisterServiceGrain : IGrainWithIntegerKey
     /// <summary>Waits for a newer state of a register, or for changes of the registers with a prefix.</summary>
     [Alias("Watch")]
     Task<WatchAnswer> WatchAsync(WatchRequest request);
+
+    /// <summary>Returns the <see cref="Overviews.Overview"/>, as JSON.</summary>
+    [Alias("Overview")]
+    Task<byte[]> OverviewAsync(CancellationToken cancellationToken);
 }

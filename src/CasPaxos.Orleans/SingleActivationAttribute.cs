@@ -14,8 +14,8 @@ namespace CasPaxos.Orleans;
 /// </summary>
 /// <remarks>
 /// A second activation waits for the lock before it reads its state. One that loses the lock refuses calls, and
-/// deactivates. Not covered: other storages, transactional state, outgoing calls, and what a suspended activation reads.
-/// Cost: one write for the lock, one for each state, and one at the deactivation.
+/// deactivates. Not covered: other storages, transactional state, outgoing calls, and what a suspended activation
+/// reads. Cost: one write for the lock, one for each state, and one at the deactivation.
 /// </remarks>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class SingleActivationAttribute : Attribute, IGrainPropertiesProviderAttribute

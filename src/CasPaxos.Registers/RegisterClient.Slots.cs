@@ -14,12 +14,16 @@ public sealed partial class RegisterClient
     /// <summary>After a gap, all watches read at once. They must not fill the queues of the slots.</summary>
     private readonly SemaphoreSlim _peeks = new(256);
 
-    /// <summary>Raised when a proposer learns of a new chosen record. Handlers must be fast and must not throw.</summary>
+    /// <summary>
+    /// Raised when a proposer learns of a new chosen record. Handlers must be fast and must not throw.
+    /// </summary>
     internal event Action<RegisterKey, RegisterRecord>? Chosen
     {
         add => _hosts.Chosen += value;
         remove => _hosts.Chosen -= value;
     }
+
+    internal OperationCounter Counter { get; }
 
     /// <summary>The limits of changes.</summary>
     internal ChangeCatalog Catalog => _catalog;

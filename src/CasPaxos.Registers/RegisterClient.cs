@@ -77,6 +77,7 @@ public sealed partial class RegisterClient : IRegisterClient
         _options.Validate();
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
+        Counter = new OperationCounter(_time);
         _scans = new SemaphoreSlim(_options.ScansMax);
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
@@ -133,9 +134,9 @@ public sealed partial class RegisterClient : IRegisterClient
         // The code below does not need the caller's scheduler, and must not keep it busy: it may belong to a grain or
         // to a user interface.
         var outcome = await ExecuteUntilAsync(key, operation, timeout, cancellationToken).ConfigureAwait(false);
-        Telemetry.Operated(operation.Change, outcome, _time.GetElapsedTime(began));
-        activity?.SetTag("kind", Telemetry.KindOf(operation.Change));
-        activity?.SetTag("outcome", Telemetry.OutcomeOf(outcome));
+        var duration = _time.GetElapsedTime(began);
+        Telemetry.Operated(operation.Change, outcome, duration, activity);
+        Counter.Add(key, outcome, duration);
         return cancellationToken.IsCancellationRequested && outcome is Outcome.Unknown or Outcome.Unavailable
             ? throw new RegisterCanceledException(key, outcome, cancellationToken)
             : outcome;

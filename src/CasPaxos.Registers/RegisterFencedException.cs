@@ -1,6 +1,8 @@
 namespace CasPaxos.Registers;
 
-/// <summary>The register has a fence that does not admit the token of a change. Nothing was changed (rule 26).</summary>
+/// <summary>
+/// The register has a fence that does not admit the token of a change. Nothing was changed (rule 26).
+/// </summary>
 public sealed class RegisterFencedException(RegisterKey key, Outcome.Refused outcome)
     : RegisterException($"Register '{key}' was not changed. {Explanation}", outcome)
 {

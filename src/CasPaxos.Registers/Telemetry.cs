@@ -75,21 +75,29 @@ public static class Telemetry
 
     internal static readonly ActivitySource Source = new(Name);
 
-    private static readonly Meter Meter = new(Name);
-    private static readonly Histogram<double> Operation = Meter.CreateHistogram<double>(OperationDuration, "s");
-    private static readonly Counter<long> Round = Meter.CreateCounter<long>(Rounds);
-    private static readonly Counter<long> OneRoundTrip = Meter.CreateCounter<long>(OneRoundTrips);
-    private static readonly Counter<long> Conflict = Meter.CreateCounter<long>(Conflicts);
-    private static readonly Counter<long> FailedAttempt = Meter.CreateCounter<long>(FailedAttempts);
-    private static readonly UpDownCounter<long> AttemptQueue = Meter.CreateUpDownCounter<long>(Waiting);
-    private static readonly UpDownCounter<long> Queue = Meter.CreateUpDownCounter<long>(QueueLength);
-    private static readonly Histogram<int> Batch = Meter.CreateHistogram<int>(BatchSize);
-    private static readonly Histogram<double> BatchTime = Meter.CreateHistogram<double>(BatchDuration, "s");
+    internal static readonly Meter Meter = new(Name);
+    private static readonly Histogram<double> Operation = CreateDuration(OperationDuration, "One operation on a register.");
+    private static readonly Counter<long> Round = Meter.CreateCounter<long>(Rounds, "{round}");
+    private static readonly Counter<long> OneRoundTrip = Meter.CreateCounter<long>(OneRoundTrips, "{round}");
+    private static readonly Counter<long> Conflict = Meter.CreateCounter<long>(Conflicts, "{attempt}");
+    private static readonly Counter<long> FailedAttempt = Meter.CreateCounter<long>(FailedAttempts, "{attempt}");
+    private static readonly UpDownCounter<long> AttemptQueue = Meter.CreateUpDownCounter<long>(Waiting, "{attempt}");
+    private static readonly UpDownCounter<long> Queue = Meter.CreateUpDownCounter<long>(QueueLength, "{request}");
+    private static readonly Histogram<int> Batch = Meter.CreateHistogram<int>(BatchSize, "{request}");
+    private static readonly Histogram<double> BatchTime = CreateDuration(BatchDuration, "One batch at an acceptor.");
     private static readonly UpDownCounter<int> Unreachable = Meter.CreateUpDownCounter<int>(SlotUnreachable);
-    private static readonly Counter<long> Damage = Meter.CreateCounter<long>(DamagedValues);
-    private static readonly Counter<long> Contradiction = Meter.CreateCounter<long>(Contradictions);
+    private static readonly Counter<long> Damage = Meter.CreateCounter<long>(DamagedValues, "{value}");
+    private static readonly Counter<long> Contradiction = Meter.CreateCounter<long>(Contradictions, "{attempt}");
     private static readonly Gauge<long> Epoch = Meter.CreateGauge<long>(ConfigurationEpoch);
-    private static readonly Counter<long> Copy = Meter.CreateCounter<long>(CopiedRegisters);
+    private static readonly Counter<long> Copy = Meter.CreateCounter<long>(CopiedRegisters, "{register}");
+
+    /// <summary>Makes a histogram of seconds. The default buckets of exporters are meant for milliseconds.</summary>
+    internal static Histogram<double> CreateDuration(string name, string description) =>
+        Meter.CreateHistogram(name, "s", description, tags: null, new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries =
+                [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
+        });
 
     internal static void Configured(long epoch) => Epoch.Record(epoch);
 
@@ -101,8 +109,16 @@ public static class Telemetry
     internal static void FoundContradiction(string hop) =>
         Contradiction.Add(1, new KeyValuePair<string, object?>("hop", hop));
 
-    internal static void Operated(Change change, Outcome outcome, TimeSpan duration)
+    internal static void Operated(Change change, Outcome outcome, TimeSpan duration, Activity? span)
     {
+        // The names with a dot are those of OpenTelemetry's semantic conventions. A refusal is no error.
+        span?.SetTag("kind", KindOf(change)).SetTag("outcome", OutcomeOf(outcome))
+            .SetTag("db.system.name", "caspaxos").SetTag("db.operation.name", KindOf(change));
+        if (outcome is not (Outcome.Applied or Outcome.Refused))
+        {
+            span?.SetTag("error.type", OutcomeOf(outcome)).SetStatus(ActivityStatusCode.Error);
+        }
+
         if (Operation.Enabled)
         {
             Operation.Record(

@@ -29,8 +29,8 @@ public sealed record Operation(
     bool Overtaken = false)
 {
     /// <summary>
-    /// The token of the caller's lock; null for none. A change that is applied makes it the fence of the register, which
-    /// from then on refuses changes without such a token (rule 26). Reads ignore it.
+    /// The token of the caller's lock; null for none. A change that is applied makes it the fence of the register,
+    /// which from then on refuses changes without such a token (rule 26). Reads ignore it.
     /// </summary>
     public FencingToken? Token { get; init; }
 

@@ -43,7 +43,8 @@ internal sealed class Acquisition(WatchHub hub, SessionObserver observer, string
         options.Validate();
         var isEndless = wait == Timeout.InfiniteTimeSpan || wait > TimeSpan.MaxValue / 2;
         ArgumentOutOfRangeException.ThrowIfLessThan(isEndless ? default : wait, TimeSpan.Zero, nameof(wait));
-        _deadline = isEndless ? TimeSpan.MaxValue : _process.Now + wait;
+        var began = _process.Now;
+        _deadline = isEndless ? TimeSpan.MaxValue : began + wait;
         for (var late = 0; late < LateAttemptsMax;)
         {
             late += _process.Now < _deadline ? 0 : 1;
@@ -52,6 +53,7 @@ internal sealed class Acquisition(WatchHub hub, SessionObserver observer, string
             {
                 if (await AttemptAsync(newClaim(), stop) is var handle && (handle is not null || _isBusy))
                 {
+                    CoordinationTelemetry.Waited.Record((_process.Now - began).TotalSeconds);
                     return handle;
                 }
             }

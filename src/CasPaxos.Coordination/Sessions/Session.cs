@@ -244,6 +244,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     {
         if (_claims.Remove(claim, out var lost))
         {
+            CoordinationTelemetry.Lost.Add(_isDetached ? 0 : 1);
             process.Cancel(lost);
         }
     }

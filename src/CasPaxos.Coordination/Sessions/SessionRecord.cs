@@ -39,7 +39,9 @@ internal sealed record SessionRecord(int Format, string Owner, TimeSpan Duration
         }
     }
 
-    /// <summary>The owner subtracts this from the duration, and others add it. It allows for clocks that drift.</summary>
+    /// <summary>
+    /// The owner subtracts this from the duration, and others add it. It allows for clocks that drift.
+    /// </summary>
     internal TimeSpan Margin => Duration / 10;
 
     public byte[] Encode() => Documents.Write(this);

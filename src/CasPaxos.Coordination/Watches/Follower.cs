@@ -19,7 +19,9 @@ internal abstract class Follower(WatchHub hub, WatchTarget target) : IDisposable
 
     protected Lock Gate { get; } = new();
 
-    /// <summary>Adds a watcher, which must call <see cref="Dispose"/>. Returns false if the follower has ended.</summary>
+    /// <summary>
+    /// Adds a watcher, which must call <see cref="Dispose"/>. Returns false if the follower has ended.
+    /// </summary>
     public bool TryEnter(bool subscribes)
     {
         lock (Gate)

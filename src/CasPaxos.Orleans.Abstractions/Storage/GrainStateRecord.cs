@@ -39,13 +39,20 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
     /// <exception cref="InvalidDataException">
     /// The value is no grain state, has a newer format, or belongs to another grain.
     /// </exception>
-    public static GrainStateRecord Decode(GrainStateKey key, ReadOnlyMemory<byte> bytes)
+    public static GrainStateRecord Decode(GrainStateKey key, ReadOnlyMemory<byte> bytes) =>
+        Parse(key.Register, bytes) is var record && record.FullName == key.FullName ? record
+            : throw new InvalidDataException(
+                $"Register '{key.Register}' contains the state '{record.FullName ?? key.Register.Text}', but the " +
+                $"state '{key.FullName ?? key.Register.Text}' was expected.");
+
+    /// <summary>Does the same as <see cref="Decode"/> for the state of any grain.</summary>
+    public static GrainStateRecord Parse(RegisterKey key, ReadOnlyMemory<byte> bytes)
     {
         var span = bytes.Span;
         if (span.Length < HeadBytes || span[0] != Format || (span[1] & ~(ClearedFlag | FullNameFlag)) != 0)
         {
             throw new InvalidDataException(
-                $"Register '{key.Register}' does not contain a grain's state in a format that this version knows: " +
+                $"Register '{key}' does not contain a grain's state in a format that this version knows: " +
                 $"it begins with {Convert.ToHexString(span[..Math.Min(HeadBytes, span.Length)])}, not with " +
                 $"{Format:X2} and flags up to {ClearedFlag | FullNameFlag:X2}.");
         }
@@ -57,17 +64,13 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
             var length = rest.Length < sizeof(int) ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest.Span);
             if (length < 0 || length > rest.Length - sizeof(int))
             {
-                throw new InvalidDataException($"Register '{key.Register}' contains a truncated grain state.");
+                throw new InvalidDataException($"Register '{key}' contains a truncated grain state.");
             }
 
             name = Encoding.UTF8.GetString(rest.Span.Slice(sizeof(int), length));
             rest = rest[(sizeof(int) + length)..];
         }
 
-        return name == key.FullName
-            ? new GrainStateRecord((span[1] & ClearedFlag) != 0, name, rest)
-            : throw new InvalidDataException(
-                $"Register '{key.Register}' contains the state '{name ?? key.Register.Text}', but the state " +
-                $"'{key.FullName ?? key.Register.Text}' was expected.");
+        return new GrainStateRecord((span[1] & ClearedFlag) != 0, name, rest);
     }
 }

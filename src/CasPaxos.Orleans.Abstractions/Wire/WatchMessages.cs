@@ -2,7 +2,9 @@ using CasPaxos.Coordination.Watches;
 
 namespace CasPaxos.Orleans.Wire;
 
-/// <summary>Asks a silo for newer states. The silo keeps nothing between two requests, so any silo can answer.</summary>
+/// <summary>
+/// Asks a silo for newer states. The silo keeps nothing between two requests, so any silo can answer.
+/// </summary>
 /// <param name="Target">A key, or a prefix.</param>
 /// <param name="IsPrefix">True for a prefix.</param>
 /// <param name="After">The last position of the key, or the cursor of the prefix; null in a first request.</param>

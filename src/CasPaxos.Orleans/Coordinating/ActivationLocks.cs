@@ -22,7 +22,9 @@ internal sealed class ActivationLocks(
         return configurator is not null;
     }
 
-    /// <summary>Orleans holds all calls until the last stage has started, and stops the stages before a migration.</summary>
+    /// <summary>
+    /// Orleans holds all calls until the last stage has started, and stops the stages before a migration.
+    /// </summary>
     public void Configure(IGrainContext context)
     {
         var migration = new Migration(context);

@@ -7,7 +7,9 @@ using Orleans.LeaseProviders;
 
 namespace CasPaxos.Orleans.Coordinating;
 
-/// <summary>Leases for Orleans' queue balancers. Clusters with the same service id compete for the same leases.</summary>
+/// <summary>
+/// Leases for Orleans' queue balancers. Clusters with the same service id compete for the same leases.
+/// </summary>
 internal sealed class RegisterLeaseProvider(
     [FromKeyedServices(CoordinationKeys.Reserved)] Coordinator coordinator,
     IOptions<CasPaxosOptions> options,

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Options;
 namespace CasPaxos.Orleans.Coordinating;
 
 /// <summary>
-/// Ends the sessions of dead processes, and frees their locks even if nobody waits for them (rule 27). The silo with the
-/// first acceptor does it. Two at a time are harmless.
+/// Ends the sessions of dead processes, and frees their locks even if nobody waits for them (rule 27). The silo with
+/// the first acceptor does it. Two at a time are harmless.
 /// </summary>
 internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {

@@ -90,6 +90,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<SiloRegisters>();
         services.AddSingleton<ServiceReporter>();
+        services.AddSingleton<ClusterMonitor>();
         services.AddSingleton<StoreProbes>();
         services.AddSingleton<ClientKeys>();
         services.AddSingleton<ClientRequests>();

@@ -19,6 +19,7 @@ internal sealed class RegisterServiceGrain(
     ClientWatches watches,
     ClientKeys keys,
     StoreProbes probes,
+    ClusterMonitor monitor,
     ServiceReporter reporter) : Grain, IRegisterServiceGrain
 {
     public Task<AnswersMessage> ExecuteAsync(Guid batch, RequestMessage[] requests) =>
@@ -66,4 +67,7 @@ internal sealed class RegisterServiceGrain(
         clients.Admit(AccessFilter.Caller, AccessRights.Read, request.Target, "Watch");
         return watches.AnswerAsync(AccessFilter.Caller, request);
     }
+
+    public async Task<byte[]> OverviewAsync(CancellationToken cancellationToken) =>
+        Documents.Write(await monitor.ReadAsync(AccessFilter.Caller, cancellationToken));
 }

@@ -21,8 +21,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
         .Min();
 
     /// <summary>
-    /// Refuses an operation with a token while a silo is known that cannot read fences. A silo that has only just joined
-    /// does not count, because every start would then stop fenced writes. If it is old, it refuses fenced registers.
+    /// Refuses an operation with a token while a silo is known that cannot read fences. A silo that has only just
+    /// joined does not count, because every start would then stop fenced writes. If it is old, it refuses fenced
+    /// registers.
     /// </summary>
     public Outcome? FindRefusal(Operation operation)
     {
@@ -36,6 +37,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
 
     /// <summary>Returns the version of a silo's software; null if it is not known.</summary>
     public string? Find(SiloAddress silo) => FindProperties(silo)?.Properties.GetValueOrDefault(SoftwareProperty);
+
+    /// <summary>False if a silo has no register service, or has not joined yet.</summary>
+    public bool HasService(SiloAddress silo) => FindProperties(silo) is not null;
 
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Registers.Maintenance;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -14,13 +15,29 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
     /// <summary>Says why the silo cannot use the store with its own credentials; null if it can.</summary>
     [Alias("Probe")]
     Task<string?> ProbeAsync(string address);
+
+    /// <summary>Returns the <see cref="SiloReport"/> of the silo, as JSON.</summary>
+    [Alias("Report")]
+    Task<byte[]> ReportAsync();
 }
 
 /// <inheritdoc cref="IStoreProbeGrain"/>
 [GrainType(Name), Reentrant, RandomPlacement, Immovable, GrainDirectory(ComputedDirectory.Name)]
-internal sealed class StoreProbeGrain(SiloSlots stores, ILocalSiloDetails silo) : Grain, IStoreProbeGrain
+internal sealed class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+    : Grain, IStoreProbeGrain
 {
     public const string Name = "caspaxos.probe";
+
+    public async Task<byte[]> ReportAsync()
+    {
+        if (this.GetPrimaryKeyString() != silo.SiloAddress.ToParsableString())
+        {
+            DeactivateOnIdle(); // Orleans has placed the grain here, because its own silo is not active.
+            throw new OrleansException("The silo is not active.");
+        }
+
+        return Documents.Write(await monitor.ReportAsync());
+    }
 
     public async Task<string?> ProbeAsync(string address)
     {
@@ -48,13 +65,21 @@ internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider mani
         return problems.OfType<string>().FirstOrDefault();
     }
 
+    /// <summary>Asks a silo what it sees of the present members.</summary>
+    public async Task<SiloReport> ReportAsync(SiloAddress silo) =>
+        Documents.Read<SiloReport>(await GrainOn(silo).ReportAsync());
+
+    private IStoreProbeGrain GrainOn(SiloAddress silo)
+    {
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, silo);
+        return grains.GetGrain<IStoreProbeGrain>(silo.ToParsableString());
+    }
+
     private async Task<string?> AskAsync(SiloAddress silo, string address, CancellationToken cancellationToken)
     {
         try
         {
-            RequestContext.Set(IPlacementDirector.PlacementHintKey, silo);
-            return await grains.GetGrain<IStoreProbeGrain>(silo.ToParsableString()).ProbeAsync(address)
-                .WaitAsync(GrainRegisterClient.ProbeTime, cancellationToken);
+            return await GrainOn(silo).ProbeAsync(address).WaitAsync(GrainRegisterClient.ProbeTime, cancellationToken);
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException)
         {

@@ -21,9 +21,8 @@ public sealed record ClusterMembers(
     /// <summary>Who has changed the members, when and why: up to 64 events, the oldest first.</summary>
     public IReadOnlyList<ConfigurationEvent> History { get; init; } = [];
 
-    internal static ClusterMembers Of(ConfigurationRecord record)
+    internal static IReadOnlyList<ClusterMember> MembersOf(Configuration configuration)
     {
-        var configuration = record.Configuration;
         var (before, after) = (configuration.Halves[0].Slots, configuration.Halves[^1].Slots);
         var members = ImmutableArray.CreateBuilder<ClusterMember>();
         foreach (var slot in configuration.All)
@@ -34,12 +33,18 @@ public sealed record ClusterMembers(
             members.Add(new ClusterMember(slot, configuration.Members[slot].Address, state));
         }
 
+        return members.ToImmutable();
+    }
+
+    internal static ClusterMembers Of(ConfigurationRecord record)
+    {
+        var configuration = record.Configuration;
         return new ClusterMembers(
             configuration.ClusterId,
             configuration.Epoch,
             configuration.PrepareQuorum,
             configuration.AcceptQuorum,
-            members.ToImmutable(),
+            MembersOf(configuration),
             record.Change is { } change ? ProgressOf(change, record.History.LastOrDefault()?.At) : null)
         {
             History = record.History,

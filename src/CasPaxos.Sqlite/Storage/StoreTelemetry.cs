@@ -8,7 +8,7 @@ internal static class StoreTelemetry
 {
     private static readonly Meter Meter = new(Telemetry.Name);
     private static readonly Histogram<double> Sync =
-        Meter.CreateHistogram<double>("caspaxos.store.sync.duration", "s", "One sync of a commit to the disk.");
+        Telemetry.CreateDuration("caspaxos.store.sync.duration", "One sync of a commit to the disk.");
 
     private static readonly Histogram<int> Group =
         Meter.CreateHistogram<int>("caspaxos.store.commit.batches", null, "Batches that shared one commit.");

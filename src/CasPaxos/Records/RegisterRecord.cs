@@ -40,7 +40,9 @@ public sealed record RegisterRecord(
     public static RegisterRecord Absent(long version) =>
         version == 0 ? None : None with { Version = version, CreationVersion = version };
 
-    /// <summary>The greatest token of an applied change; null if there is none. A tombstone keeps it (rule 26).</summary>
+    /// <summary>
+    /// The greatest token of an applied change; null if there is none. A tombstone keeps it (rule 26).
+    /// </summary>
     public FencingToken? Fence { get; init; }
 
     /// <summary>True for a tombstone without a fence. Erasing a fence would let former holders write again.</summary>

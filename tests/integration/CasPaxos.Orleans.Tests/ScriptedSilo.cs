@@ -32,6 +32,8 @@ internal sealed class ScriptedSilo(long silo, int silos) : IRegisterServiceGrain
 
     public Task<WatchAnswer> WatchAsync(WatchRequest request) => throw new NotSupportedException();
 
+    public Task<byte[]> OverviewAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
     public Task<byte[]> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public Task<string?> ProbeAsync(string address, CancellationToken stop) => throw new NotSupportedException();

@@ -7,9 +7,9 @@ if (args is ["run" or "init"])
     return await MixedSilo.RunAsync(args); // This process is a silo of a run with --store mixed, or of members.
 }
 
-if (args is [LockWorker.Command, var owner, .. var gateways])
+if (args is [LockWorker.Command, var owner, var trigger, .. var gateways])
 {
-    return await LockWorker.RunAsync(owner, gateways);
+    return await LockWorker.RunAsync(owner, trigger, gateways);
 }
 
 var minutes = new Option<double>("--minutes")

@@ -28,6 +28,7 @@ public sealed class ReferenceTests
         ],
         ["CasPaxos.Orleans.Clustering"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
         ["CasPaxos.Orleans.Direct"] =
         [
             "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk",

@@ -1,5 +1,4 @@
 using System.Text;
-using CasPaxos.Coordination;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
@@ -13,7 +12,6 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
     private static readonly TimeSpan LongPause = LockWorker.Duration + TimeSpan.FromSeconds(30);
 
-    private readonly Coordinator _observer = new(registers);
     private readonly List<LoggedProcess> _workers = [];
     private readonly List<string> _faults = [];
     private long[] _tokens = [];
@@ -32,7 +30,6 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
     public async ValueTask DisposeAsync()
     {
-        await _observer.DisposeAsync();
         foreach (var worker in _workers)
         {
             await worker.DisposeAsync();
@@ -42,14 +39,16 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
     private async Task<bool> RunAsync(int handOvers)
     {
-        _workers.AddRange(Enumerable.Range(0, Workers).Select(i => $"{i}").Append(LockWorker.Sleeper).Select(NewWorker));
+        _workers.AddRange(Enumerable.Range(0, Workers).Select(i => $"{i}").Append(LockWorker.Sleeper)
+            .Select(owner => NewWorker(owner, Path.GetTempFileName())));
         var sleeper = _workers[^1];
+        var asleep = StopAsHolderAsync(sleeper);
         sleeper.Start();
-        await Eventually.HoldsAsync(() => Task.FromResult(sleeper.ReadLog().Contains(LockWorker.Asleep)));
+        await asleep;
         var pause = Task.Delay(LongPause);
         while (HandOvers < handOvers || !pause.IsCompleted)
         {
-            await WaitForHandOversAsync(random.Next(1, Math.Clamp(handOvers / 10, 2, 80)));
+            await WaitForHandOversAsync(random.Next(1, Math.Clamp(handOvers / 6, 2, 120)));
             await (random.Next(12) == 0 && pause.IsCompleted ? HarmSiloAsync() : HarmWorkerAsync());
         }
 
@@ -61,17 +60,17 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
         Console.WriteLine(string.Join(", ", _faults.CountBy(one => one).Select(one => $"{one.Key}: {one.Value}")));
         Console.WriteLine(
             $"{HandOvers:N0} hand-overs, {_tokens.Length:N0} fenced writes, {late} out of order, {refused} refused. " +
-            $"The holder that slept 30 s past its lease was {(wasRefused ? "refused" : "NOT REFUSED")}.");
+            $"The holder that slept over 30 s past its lease {(wasRefused ? "was refused" : "HAS FAILED")}.");
+        Console.Write(wasRefused ? "" : sleeper.ReadLog());
         return late == 0 && wasRefused;
     }
 
     private async Task HarmWorkerAsync()
     {
         var (kills, aimsAtHolder) = (random.Next(3) == 0, random.Next(4) > 0);
-        var leader = await _observer.ObserveLeaderAsync(LockWorker.Lock).Skip(1).FirstAsync(one => one is not null)
-            .AsTask().WaitAsync(TimeSpan.FromMinutes(3));
-        var victim = _workers[aimsAtHolder && int.TryParse(leader!.Owner, out var one) ? one : random.Next(Workers)];
-        _faults.Add(kills ? "workers killed" : "workers paused");
+        var victim = _workers[random.Next(Workers)];
+        await (aimsAtHolder ? StopAsHolderAsync(victim) : Task.CompletedTask);
+        _faults.Add($"{(kills ? "killed" : "paused")} {(aimsAtHolder ? "as holder" : "at any moment")}");
         if (kills || victim.Id is null)
         {
             await victim.KillAsync();
@@ -82,6 +81,14 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
         await Task.Delay(LockWorker.Duration * (0.5 + (1.2 * random.NextDouble())));
         victim.Resume();
     }
+
+    private static Task StopAsHolderAsync(LoggedProcess worker)
+    {
+        File.WriteAllText(TriggerOf(worker.Log), "");
+        return Eventually.HoldsAsync(() => Task.FromResult(!File.Exists(TriggerOf(worker.Log))));
+    }
+
+    private static string TriggerOf(string log) => $"{log}.stop";
 
     private async Task HarmSiloAsync()
     {
@@ -97,6 +104,7 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
         return Eventually.HoldsAsync(async () =>
         {
             _workers[..Workers].FindAll(static worker => worker.Id is null).ForEach(static worker => worker.Start());
+            _workers[..Workers].ForEach(static worker => worker.Resume()); // One may have stopped itself late.
             _tokens = await registers.GetAsync(LockWorker.Log) is Outcome.Applied { Current.Payload: var log }
                 ? Array.ConvertAll(Encoding.ASCII.GetString(log.Span).Split(' ')[..^1], long.Parse)
                 : _tokens;
@@ -104,10 +112,10 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
         });
     }
 
-    private LoggedProcess NewWorker(string owner) => new(
-        Path.GetTempFileName(),
+    private LoggedProcess NewWorker(string owner, string log) => new(
+        log,
         [
-            "dotnet", "exec", typeof(LockRun).Assembly.Location, LockWorker.Command, owner,
+            "dotnet", "exec", typeof(LockRun).Assembly.Location, LockWorker.Command, owner, TriggerOf(log),
             .. cluster.Gateways.Select(static gateway => $"{gateway}"),
         ]);
 }

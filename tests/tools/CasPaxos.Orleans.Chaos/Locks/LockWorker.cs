@@ -8,20 +8,24 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>A process that takes a lock and appends its token to a log. It never asks whether it has lost the lock.</summary>
+/// <summary>
+/// A process that takes a lock and appends its token to a log. It never asks whether it has lost the lock.
+/// </summary>
 internal static class LockWorker
 {
     public const string Command = "lock-worker";
     public const string Sleeper = "sleeper";
     public const string Lock = "contended";
-    public const string Asleep = "asleep";
     public const string FencedOut = "fenced out";
 
     public static readonly RegisterKey Log = new("tokens");
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
 
-    /// <summary>Runs until it is killed. The sleeper stops itself between two writes, and ends after the second.</summary>
-    public static async Task<int> RunAsync(string owner, string[] gateways)
+    /// <summary>Runs until it is killed. The sleeper ends after one turn, with 0 if it was refused and knows why.</summary>
+    /// <param name="owner">Its name.</param>
+    /// <param name="trigger">If this file exists, the worker deletes it, and stops itself between two writes.</param>
+    /// <param name="gateways">The cluster.</param>
+    public static async Task<int> RunAsync(string owner, string trigger, string[] gateways)
     {
         using var host = SiloClients.Build(
             SiloProcessCluster.ClusterId, Array.ConvertAll(gateways, IPEndPoint.Parse), static _ => { });
@@ -32,11 +36,15 @@ internal static class LockWorker
         {
             await using var handle = await locks.AcquireAsync(Lock);
             await WriteAsync(registers, handle.Token);
+            if (File.Exists(trigger))
+            {
+                File.Delete(trigger);
+                Processes.Signal(Environment.ProcessId, Processes.SigStop);
+            }
+
             if (owner == Sleeper)
             {
-                Console.WriteLine(Asleep);
-                Processes.Signal(Environment.ProcessId, Processes.SigStop);
-                await Eventually.HoldsAsync(() => Task.FromResult(handle.Lost.IsCancellationRequested));
+                await Task.Delay(Timeout.Infinite, handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 var late = await Eventually.ReachedAsync(
                     () => WriteAsync(registers, handle.Token), outcome => outcome is Outcome.Applied or Outcome.Refused);
                 return late is Outcome.Refused && !await handle.ReleaseAsync() ? 0 : 1;

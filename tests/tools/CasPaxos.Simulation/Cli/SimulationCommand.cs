@@ -21,6 +21,11 @@ internal static class SimulationCommand
 
     private static readonly Option<bool> Trace = new("--trace") { Description = "With --seed: print every message." };
 
+    private static readonly Option<FileInfo?> Html = new("--html")
+    {
+        Description = "With --seed: draw its messages, faults and points of linearization into this file.",
+    };
+
     private static readonly Option<bool> Mutants = new("--mutants")
     {
         Description = "Break the protocol in every known way, and look for a seed that catches the fault.",
@@ -63,13 +68,18 @@ internal static class SimulationCommand
             + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
             + "the seed.")
         {
-            Seeds, First, Seed, Trace, Mutants, Rare, Mutant, Model, Deep, Export, Coordination,
+            Seeds, First, Seed, Trace, Html, Mutants, Rare, Mutant, Model, Deep, Export, Coordination,
         };
         command.Validators.Add(static result =>
         {
             if (result.GetResult(Seeds) is { Implicit: false } seeds && seeds.GetValueOrDefault<long>() < 1)
             {
                 result.AddError("--seeds must be 1 or more.");
+            }
+
+            if (result.GetResult(Html) is not null && (result.GetResult(Seed) is null || result.GetValue(Coordination)))
+            {
+                result.AddError("--html draws one seed of the protocol. Use it with --seed, without --coordination.");
             }
 
             if (result.GetValue(Mutant) is { } name && MutantCatalog.Find(name) is null)
@@ -109,7 +119,9 @@ internal static class SimulationCommand
 
         if (result.GetValue(Seed) is { } seed)
         {
-            return Replay.Run(seed, mutant, result.GetValue(Trace), output);
+            return result.GetValue(Html) is { } file
+                ? HtmlReport.Write(seed, mutant, file, output)
+                : Replay.Run(seed, mutant, result.GetValue(Trace), output);
         }
 
         return mutant is not null

@@ -19,7 +19,7 @@ internal sealed class AcceptorHost(World world, Database database, int index)
         if (world.Trace.IsOn)
         {
             var text = $"{Describe.Request(request.Request)} from {request.Sender}";
-            world.Trace.Add(request.Register, $"  at {this}: {text}");
+            world.Trace.Add(request.Register, $"  at {this}: {text}", "request", request.LanesTo(database));
         }
 
         if (database.Index == world.Scenario.LyingSlot)

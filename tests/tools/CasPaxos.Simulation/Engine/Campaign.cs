@@ -1,3 +1,6 @@
+global using Drawing = (
+    string? Violation, int Culprit, (long Time, int Register, string Kind, string Text, string? From, string? To)[] Lines);
+
 namespace CasPaxos.Simulation;
 
 /// <summary>Runs many seeds.</summary>
@@ -86,4 +89,26 @@ internal static class Campaign
 
     /// <summary>Describes the violation of one seed. Mutants call this method by reflection.</summary>
     public static string Explain(long seed) => SeedRunner.Explain(seed, linesMax: int.MaxValue);
+
+    /// <summary>Returns the steps of a seed for its picture. Mutants call this method by reflection.</summary>
+    public static Drawing Draw(long seed)
+    {
+        var result = SeedRunner.Run(seed, traced: true);
+        var violation = result.Verdict as Checker.CheckResult.Violation;
+        var culprit = violation is null ? result.Breach?.Register ?? -1 : int.Parse(violation.Key, provider: null);
+        var marks =
+            from one in violation?.Operations ?? []
+            let time = one.End == Checker.HistoryOperation.NeverEnded ? one.Start : one.End
+            select new TraceLine(time / 100, culprit, $"the explanation names this operation of {one.Client}")
+            {
+                Kind = "violation",
+            };
+        var lines =
+            from line in result.Trace.Concat(marks)
+            orderby line.Time
+            select (line.Time, line.Register, line.Kind, line.Text, line.Lanes?.From, line.Lanes?.To);
+        var breach = result.Breach is { } broken ? $"Invariant broken, {broken.Rule}: {broken.Text}\n" : "";
+        var verdict = result.Verdict is Checker.CheckResult.Linearizable ? null : result.Verdict;
+        return (result.IsViolation ? $"{breach}{verdict}" : null, culprit, [.. lines]);
+    }
 }

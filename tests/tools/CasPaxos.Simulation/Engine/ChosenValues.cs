@@ -138,7 +138,7 @@ internal sealed class ChosenValues(World world, int register)
     {
         if (world.Trace.IsOn)
         {
-            world.Trace.Add(register, $"chosen: {proposal.Ballot} {proposal}");
+            world.Trace.AddChosen(register, proposal.Record, $"chosen: {proposal.Ballot} {proposal}");
         }
 
         foreach (var finalized in proposal.Record.Recent.Finalized)

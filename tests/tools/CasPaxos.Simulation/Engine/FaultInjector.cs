@@ -159,7 +159,7 @@ internal sealed class FaultInjector(World world)
     {
         if (world.Trace.IsOn)
         {
-            world.Trace.Add(-1, text);
+            world.Trace.Add(-1, text, "fault");
         }
     }
 }

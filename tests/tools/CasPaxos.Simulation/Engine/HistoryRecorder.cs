@@ -35,6 +35,11 @@ internal sealed class HistoryRecorder(int registers)
     public void Add(World world, string client, OperationRun run, long start, Outcome? outcome)
     {
         Tally(world.Statistics, outcome);
+        if (world.Trace.IsOn && run.Change.IsRead && outcome is Outcome.Applied { Position: { } seen })
+        {
+            world.Trace.AddRead(run.Register, start / 100, seen, $"the read of {run} takes effect");
+        }
+
         var told = run.Change is Change.Custom { Name: Workload.Ensure } ensure
             ? Translate(ensure, outcome)
             : Translate(outcome);

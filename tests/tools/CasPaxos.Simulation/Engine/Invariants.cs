@@ -47,7 +47,7 @@ internal sealed class Invariants
         GoesOn &= rule != "liveness";
         if (_world.Trace.IsOn)
         {
-            _world.Trace.Add(register, $"!! {rule}: {text}");
+            _world.Trace.Add(register, $"!! {rule}: {text}", "violation");
         }
     }
 

@@ -33,6 +33,8 @@ internal sealed class Envelope(IReplyTarget sender, Effect.Send send)
 
     /// <summary>The life of the activation that took the request. It changes with each crash.</summary>
     public int HostLife { get; set; }
+
+    public (string Node, string Store) LanesTo(Database store) => ($"node {sender.Node}", $"store {store.Index}");
 }
 
 /// <summary>
@@ -71,6 +73,7 @@ internal sealed class Network(World world)
         if (!world.Settling && random.Chance(drop))
         {
             world.Statistics.Add(Count.RequestsDropped);
+            TraceLoss(envelope);
             return;
         }
 
@@ -95,6 +98,7 @@ internal sealed class Network(World world)
         if (!world.Settling && random.Chance(faults.ReplyDrop))
         {
             world.Statistics.Add(Count.RepliesDropped);
+            TraceLoss(request, reply);
             return;
         }
 
@@ -115,6 +119,7 @@ internal sealed class Network(World world)
         var store = world.FindStore(request.Send.Configuration.Incarnations[request.Send.Slot]);
         if (store is not { IsUp: true } || store.IsCut(request.Sender.Node, isReply: false))
         {
+            TraceLoss(request);
             return;
         }
 
@@ -127,13 +132,15 @@ internal sealed class Network(World world)
         var (sender, slot, attempt) = (request.Sender, request.Send.Slot, request.Send.Attempt);
         if (store.IsCut(sender.Node, isReply: true))
         {
+            TraceLoss(request, reply);
             return;
         }
 
         if (world.Trace.IsOn)
         {
             var text = $"from {store.Index}, attempt {attempt}: {Describe.Reply(reply)}";
-            world.Trace.Add(request.Register, $"  to {sender}: {text}");
+            var lanes = request.LanesTo(store);
+            world.Trace.Add(request.Register, $"  to {sender}: {text}", "reply", (lanes.Store, lanes.Node));
         }
 
         if (told is not null)
@@ -148,6 +155,18 @@ internal sealed class Network(World world)
         else
         {
             sender.Receive(slot, attempt, reply);
+        }
+    }
+
+    private void TraceLoss(Envelope request, AcceptorReply? reply = null)
+    {
+        if (world.Trace.IsOn && world.FindStore(request.Send.Configuration.Incarnations[request.Send.Slot]) is { } at)
+        {
+            var (node, store) = request.LanesTo(at);
+            var (text, lanes) = reply is null
+                ? (Describe.Request(request.Request), (node, store))
+                : (Describe.Reply(reply), (store, node));
+            world.Trace.Add(request.Register, $"  lost between {node} and {store}: {text}", "fault", lanes);
         }
     }
 

@@ -53,7 +53,8 @@ internal sealed class ProposerInstance : IReplyTarget
         {
             var since = operation.RetryPosition is { } retry ? $" since {Describe.Position(retry)}"
                 : operation.FirstPosition is { } known ? $" known since {Describe.Position(known)}" : "";
-            _world.Trace.Add(Register, $"{run} asks {this}: {Describe.Change(run.Change)}{since}, call {call.Ticket}");
+            var text = $"{run} asks {this}: {Describe.Change(run.Change)}{since}, call {call.Ticket}";
+            _world.Trace.Add(Register, text, "request", ("clients", $"node {Node}"));
         }
 
         // The proposer may answer at once, but the caller must have the call before the answer.
@@ -191,7 +192,8 @@ internal sealed class ProposerInstance : IReplyTarget
     {
         if (_world.Trace.IsOn)
         {
-            _world.Trace.Add(Register, $"{this} answers call {ticket}: {Describe.Outcome(outcome)}");
+            var text = $"{this} answers call {ticket}: {Describe.Outcome(outcome)}";
+            _world.Trace.Add(Register, text, "reply", ($"node {Node}", "clients"));
         }
 
         if (outcome is Outcome.Applied or Outcome.Refused)

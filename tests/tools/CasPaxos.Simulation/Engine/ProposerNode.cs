@@ -207,7 +207,7 @@ internal sealed class ProposerNode(World world, int index)
     {
         if (world.Trace.IsOn)
         {
-            world.Trace.Add(-1, $"node {index} {what}");
+            world.Trace.Add(-1, $"node {index} {what}", "fault");
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class StoreSupply(World world)
         if (DrawDispensable() is { } lost)
         {
             world.Statistics.Add(Count.DatabasesLost);
-            world.Trace.Add(-1, $"acceptor {lost.Index} loses its data");
+            world.Trace.Add(-1, $"acceptor {lost.Index} loses its data", "fault");
             lost.Initialize(world.Random.NextGuid());
         }
     }
@@ -66,7 +66,7 @@ internal sealed class StoreSupply(World world)
         if (DrawDispensable() is { } store && store.TryLose(register))
         {
             world.Statistics.Add(Count.RowsLost);
-            world.Trace.Add(register, $"acceptor {store.Index} loses its row");
+            world.Trace.Add(register, $"acceptor {store.Index} loses its row", "fault");
         }
     }
 

@@ -45,6 +45,8 @@ internal static class MutantRunner
     /// <summary>Runs a seed under a mutant. Describes the violation, and lists all messages.</summary>
     public static string Explain(Mutant mutant, long seed) => Call<string>(mutant, nameof(Campaign.Explain), seed);
 
+    public static Drawing Draw(Mutant mutant, long seed) => Call<Drawing>(mutant, nameof(Campaign.Draw), seed);
+
     /// <summary>Explores a scenario of the exhaustive model under a mutant of the core.</summary>
     public static (long States, string? Violation, bool IsDeepEnough) Explore(Mutant mutant, ModelScenario scenario) =>
         ((long, string?, bool))MutantCompiler.Load(mutant, forModel: true).GetType(typeof(ExhaustiveModel).FullName!)!

@@ -1,0 +1,102 @@
+using System.CommandLine;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Overviews;
+using Spectre.Console;
+
+namespace CasPaxos.Client;
+
+/// <summary>Shows the cluster page of the console in a terminal.</summary>
+internal static class TopCommand
+{
+    private const string Bars = "▁▂▃▄▅▆▇█";
+    private const int SamplesMax = 40;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(0.75);
+
+    private static readonly Option<bool> Once = new("--once")
+    {
+        Description = "Prints the cluster once. This is the default without a terminal, and with --json.",
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "top", "Shows the silos, the slots and the load, until Ctrl-C. Needs silos, so not --direct.", RunAsync, Once);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        await using var service = context.Settings is ConnectionSettings.Silos ? await context.ConnectAsync()
+            : throw CommandFailedException.Usage("top asks the silos. Use --gateway or --nodes, or 'status --direct'.");
+        var client = (GrainRegisterClient)service.Registers;
+        var cluster = await client.OverviewAsync(context.Token);
+        if (context.Get(Once) || context.Printer.Json || Console.IsOutputRedirected)
+        {
+            await Task.Delay(Interval, context.Token); // Rates need two looks.
+            cluster = await client.OverviewAsync(context.Token);
+            using var text = new StringWriter();
+            var plain = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(text) });
+            (plain.Profile.Width, plain.Profile.Capabilities.Ansi) = (120, false);
+            plain.Profile.Capabilities.ColorSystem = ColorSystem.NoColors;
+            plain.Write(Draw(cluster));
+            return context.Finish(cluster.HasQuorum ? ExitCodes.Applied : ExitCodes.Unavailable, cluster, [$"{text}"]);
+        }
+
+        await AnsiConsole.Live(Draw(cluster)).StartAsync(async screen =>
+        {
+            for (screen.Refresh(); !context.Token.IsCancellationRequested;)
+            {
+                try
+                {
+                    await Task.Delay(Interval, context.Token);
+                    screen.UpdateTarget(Draw(cluster = await client.OverviewAsync(context.Token)));
+                }
+                catch (Exception failure) when (failure is RegisterGrainException or OperationCanceledException)
+                {
+                    var problem = context.Interruption.Happened ? "" : $"Out of date. {failure.Message}";
+                    screen.UpdateTarget(new Rows(Draw(cluster), Cell(problem, isGood: false)));
+                }
+            }
+        });
+        return ExitCodes.Applied;
+    }
+
+    private static Rows Draw(Overview cluster) => new(
+    [
+        Cell(cluster.Summary, cluster.IsHealthy),
+        .. cluster.Change is { } change ? new[] { Cell(Overview.Describe(change)) } : [],
+        TableOf(SlotView.Columns, cluster.Slots.Select(static Text[] (slot) =>
+            [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. slot.Figures().Select(one => Cell(one))])),
+        .. from slot in cluster.Slots
+           where slot.Problem is not null
+           select Cell($"Slot {slot.Slot} is down. {slot.Problem}", isGood: false),
+        TableOf(
+            ["Silo", "State", .. cluster.Slots.Select(static slot => $"To slot {slot.Slot}")],
+            cluster.Silos.Select(Text[] (silo) =>
+            [
+                Cell(silo.Name),
+                Cell(silo.Health, silo.Ways is not null),
+                .. cluster.Slots.Select(slot => Cell(silo.FindWay(slot.Slot))),
+            ])),
+        TableOf(["Load", "Now", "Before"], Load([.. cluster.Samples.TakeLast(SamplesMax)])),
+        .. cluster.Busiest.Select(static one => Cell($"Busy: {one.Key}, about {one.Share:P0} of the operations")),
+    ]);
+
+    private static IEnumerable<Text[]> Load(Sample[] samples) =>
+        from series in new (string Name, Func<Sample, double?> Of)[]
+        {
+            ("applied a second", static one => one.Applied),
+            ("refused a second", static one => one.Refused),
+            ("unavailable a second", static one => one.Unavailable),
+            ("unknown a second", static one => one.Unknown),
+            ("median in ms", static one => one.Median),
+            ("99 % in ms", static one => one.P99),
+        }
+        let values = samples.Select(series.Of).ToList()
+        let bars = values.Select(value => value > 0 ? Bars[(int)((Bars.Length - 1) * value / values.Max())!] : ' ')
+        select new[] { Cell(series.Name), Cell($"{values.LastOrDefault():#,0.#}"), Cell(string.Concat(bars)) };
+
+    private static Table TableOf(string[] columns, IEnumerable<Text[]> rows) =>
+        rows.Aggregate(new Table().RoundedBorder().AddColumns(columns), static (table, row) => table.AddRow(row));
+
+    private static Text Cell(object? content, bool? isGood = null) => new(
+        ShellText.Escape($"{content ?? "–"}"),
+        new Style(isGood switch { true => Color.Green, false => Color.Red, null => Color.Default }));
+}

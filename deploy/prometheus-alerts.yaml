@@ -1,0 +1,85 @@
+# "Alarms" in docs/operations.md explains these. A counter appears with its first event, which increase() would miss.
+# So the rules for rare events compare with an earlier value.
+groups:
+  - name: caspaxos
+    rules:
+      - alert: CasPaxosSiloDown
+        expr: up{job=~"caspaxos.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer. Start it, or replace its node."
+      - alert: CasPaxosMostSilosDown
+        expr: avg by (job) (up{job=~"caspaxos.*"}) <= 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Half of the silos or more do not answer. Run caspaxos status --direct."
+      - alert: CasPaxosSlotUnreachable
+        expr: max by (job, slot) (caspaxos_slot_unreachable) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slot {{ $labels.slot }} does not answer. Run caspaxos status."
+      - alert: CasPaxosOperationsFail
+        expr: sum by (job) (rate(caspaxos_operation_duration_seconds_count{outcome=~"unavailable|unknown"}[5m])) > 0.01 * sum by (job) (rate(caspaxos_operation_duration_seconds_count[5m]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Over 1 % of the operations are unavailable or unknown. Run caspaxos top."
+      - alert: CasPaxosSlotBehind
+        expr: max by (job, slot) (caspaxos_slot_behind) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Slot {{ $labels.slot }} keeps lacking changes. Run caspaxos verify --repair."
+      - alert: CasPaxosUnrepaired
+        expr: max by (job, slot) (caspaxos_slot_unrepaired) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slot {{ $labels.slot }} has copies that were not repaired. Run caspaxos verify --repair."
+      - alert: CasPaxosOverloaded
+        expr: sum by (job, instance) (caspaxos_attempts_waiting) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Operations wait on {{ $labels.instance }}. Reduce the load."
+      - alert: CasPaxosSlowStore
+        expr: histogram_quantile(0.99, sum by (job, slot, le) (rate(caspaxos_acceptor_batch_duration_seconds_bucket{hop="store"}[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slot {{ $labels.slot }} is slow. Run caspaxos check perf on its machine."
+      - alert: CasPaxosConflicts
+        expr: sum by (job) (rate(caspaxos_conflicts_total[5m])) > 1 + 0.1 * sum by (job) (rate(caspaxos_operation_duration_seconds_count[5m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Silos compete for the same registers. caspaxos top names the busiest ones."
+      - alert: CasPaxosDiskAlmostFull
+        expr: caspaxos_store_disk_free_bytes < 1024 ^ 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has less than 1 GiB for its store. Free some space."
+      - alert: CasPaxosStoreRefuses
+        expr: caspaxos_store_refusals_total > 0 unless caspaxos_store_refusals_total == caspaxos_store_refusals_total offset 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} refuses writes. Log event 2032 has the reason."
+      - alert: CasPaxosDamagedValue
+        expr: caspaxos_damaged_values_total > 0 unless caspaxos_damaged_values_total == caspaxos_damaged_values_total offset 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Slot {{ $labels.slot }} holds a damaged value. Run caspaxos verify --repair."
+      - alert: CasPaxosContradiction
+        expr: caspaxos_contradictions_total > 0 unless caspaxos_contradictions_total == caspaxos_contradictions_total offset 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two slots hold different values for one ballot. Run caspaxos verify."
+      - alert: CasPaxosLockLost
+        expr: caspaxos_lock_lost_total > 0 unless caspaxos_lock_lost_total == caspaxos_lock_lost_total offset 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost a lock. Look for pauses of its process."

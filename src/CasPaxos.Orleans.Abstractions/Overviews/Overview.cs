@@ -1,0 +1,99 @@
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Orleans.Overviews;
+
+/// <summary>The whole cluster at one moment, for the console and for <c>caspaxos top</c>. It is sent as JSON.</summary>
+/// <param name="Epoch">The epoch of the configuration.</param>
+/// <param name="HasQuorum">True if the slots that serve are enough for every operation.</param>
+/// <param name="Silos">The silos that are not declared dead.</param>
+/// <param name="Slots">The slots.</param>
+/// <param name="Samples">The recent load, the oldest sample first.</param>
+/// <param name="Busiest">The registers with the most operations.</param>
+/// <param name="Change">The change of the members under way; null for none, or if it is not known.</param>
+/// <param name="VerifiedAt">When the lag was measured; null for never.</param>
+internal sealed record Overview(
+    long Epoch,
+    bool HasQuorum,
+    IReadOnlyList<SiloView> Silos,
+    IReadOnlyList<SlotView> Slots,
+    IReadOnlyList<Sample> Samples,
+    IReadOnlyList<BusyRegister> Busiest,
+    MemberChangeProgress? Change,
+    DateTimeOffset? VerifiedAt)
+{
+    public bool IsHealthy => Slots.All(static slot => slot.Problem is null)
+        && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
+
+    public string Summary =>
+        $"{(IsHealthy ? "Healthy" : HasQuorum ? "Degraded" : "No quorum")}: " +
+        $"{Slots.Count(static slot => slot.Problem is null)} of {Slots.Count} slots serve, and " +
+        $"{Silos.Count(static silo => silo.Ways is not null)} of {Silos.Count} silos answer. Epoch {Epoch}.";
+
+    internal string LagNote => VerifiedAt is { } at
+        ? $"Behind: the registers that a slot lacked in the verification of {at:u}."
+        : "Behind: not known before the first verification.";
+
+    public static string Describe(MemberChangeProgress change) =>
+        $"A change by {change.By} is under way: {change.Registers:N0}" +
+        $"{(change.Total is { } total ? $" of about {total:N0}" : "")} registers copied" +
+        $"{(change.TimeLeft is { } left ? $", about {left} left" : "")}.";
+
+    /// <summary>Removes what only admins may see: names, addresses, and the messages of stores and sockets.</summary>
+    public Overview WithoutPlaces() => this with
+    {
+        Silos = [.. Silos.Select(static (silo, i) => silo with { Name = $"Silo {i + 1}" })],
+        Slots =
+        [
+            .. Slots.Select(static slot =>
+                slot with { Address = null, Problem = slot.Problem is null ? null : PublicProblems.NotServing }),
+        ],
+        Change = Change is null ? null : Change with { By = "an admin" },
+    };
+}
+
+/// <summary>A silo. Its ways are null if it did not answer.</summary>
+internal sealed record SiloView(string Name, string Health, string? Version, IReadOnlyList<Way>? Ways)
+{
+    public Way? FindWay(int slot) => Ways?.FirstOrDefault(way => way.Slot == slot);
+}
+
+/// <summary>How a silo reaches a slot.</summary>
+/// <param name="Slot">The slot.</param>
+/// <param name="Milliseconds">The time for a check of the slot; null if the silo cannot use it.</param>
+/// <param name="HasAcceptor">True if an acceptor grain of the slot runs on this silo.</param>
+internal sealed record Way(int Slot, double? Milliseconds, bool HasAcceptor)
+{
+    public override string ToString() =>
+        (Milliseconds is { } time ? $"{time:0.0} ms" : "unusable") + (HasAcceptor ? ", acceptor here" : "");
+}
+
+/// <summary>A slot. It has a problem if no silo can use it. Figures that are not known are null.</summary>
+internal sealed record SlotView(
+    int Slot, MemberState State, string? Address, string? Problem, long? Epoch, long? Rows, long? Behind, long? Bytes)
+{
+    public static readonly string[] Columns = ["Slot", "Health", "Role", "Epoch", "Rows", "Behind", "Size", "Address"];
+
+    public string Health => Problem is null ? "serves" : "down";
+
+    /// <summary>Returns the cells after the first two <see cref="Columns"/>.</summary>
+    public string[] Figures() => Array.ConvertAll(
+        [
+            $"{State}".ToLowerInvariant(), $"{Epoch}", $"{Rows:N0}", $"{Behind:N0}",
+            $"{Bytes / 1024.0 / 1024:#,0.0 MiB}", $"{Address}",
+        ],
+        static cell => cell is "" ? "–" : cell);
+}
+
+/// <summary>The operations a second of all silos, by outcome, and their latency in milliseconds.</summary>
+internal sealed record Sample(
+    double Second,
+    double Applied,
+    double Refused,
+    double Unavailable,
+    double Unknown,
+    double Faulted,
+    double? Median,
+    double? P99);
+
+/// <summary>A register, and its estimated share of all operations, from 0 to 1.</summary>
+internal sealed record BusyRegister(string Key, double Share);

@@ -1,0 +1,129 @@
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Overviews;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers.Membership;
+using Microsoft.AspNetCore.Http;
+using static CasPaxos.Orleans.Web.Html;
+using static CasPaxos.Orleans.Web.Parts;
+
+namespace CasPaxos.Orleans.Web.Pages;
+
+/// <summary>The silos, the slots, the load, and changes of the members.</summary>
+internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster members, AuditLog audit)
+{
+    /// <summary>Together with the time limits of the monitor, this shows a dead slot within 2 s.</summary>
+    private const int RefreshMilliseconds = 750;
+
+    private static readonly string[] Fields = ["remove", "add", "reason", "rate", "degraded"];
+
+    public async Task<IResult> ShowAsync(Visit visit)
+    {
+        var cluster = await monitor.ReadAsync(visit.Caller, visit.Aborted);
+        var body = H($"""
+            <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy)}
+            <div>{Progress(visit, cluster.Change)}</div>
+            <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
+            {Slots(cluster)}{Silos(cluster)}
+            {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
+                static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
+            {(visit.IsAdmin ? ChangeForm(visit) : null)}
+            """);
+        return new Page(visit, "Cluster", body) { Refresh = ("cluster", RefreshMilliseconds) };
+    }
+
+    /// <summary>The first request is always a dry run. Its page has the form that begins the change.</summary>
+    public async Task<IResult> ChangeAsync(Visit visit)
+    {
+        var change = new MemberChange(visit.Number("remove"), visit.Field("add").Trim() is [_, ..] added ? added : null)
+        {
+            By = visit.Caller.Name!,
+            Reason = visit.Field("reason") is [_, ..] reason ? reason : null,
+            RegistersPerSecond = visit.Number("rate"),
+            AllowDegraded = visit.Field("degraded") is not "",
+            IfEpoch = visit.Number("epoch"),
+        };
+        if (change is { Removed: null, Added: null })
+        {
+            throw new ArgumentException("Name a slot that leaves, a store that joins, or both.");
+        }
+
+        if (change.IfEpoch is not null)
+        {
+            return await AuditAsync(visit, $"{change}", members.BeginAsync(change));
+        }
+
+        var plan = await members.PlanAsync(change, visit.Aborted);
+        var fields = Fields.Select(name => Hidden(name, visit.Field(name))).Append(Hidden("epoch", plan.Epoch - 1));
+        var body = H($"""
+            {Notice("The change is possible. Nothing was changed yet.", isGood: true)}
+            {Facts(
+                ("Registers to copy", plan.Change?.Total is { } total ? $"about {total:N0}" : null),
+                ("Prepare quorum", plan.PrepareQuorum),
+                ("Accept quorum", plan.AcceptQuorum))}
+            {Table("Members", ["Slot", "Address", "State"], plan.Members.Select(
+                static object?[] (member) => [member.Slot, member.Address, member.State]))}
+            {Form(visit, "change", H($"{fields}<button>Begin the change</button>{Link("Cancel", "cluster")}"))}
+            """);
+        return new Page(visit, "Dry run", body) { Section = "Cluster" };
+    }
+
+    public async Task<IResult> AbortAsync(Visit visit) =>
+        $"{(await members.ReadAsync(visit.Aborted)).Change?.Id}" == visit.Query("change")
+            ? await AuditAsync(visit, "abort", members.AbortAsync(visit.Caller.Name))
+            : throw new InvalidOperationException("That change is no longer under way.");
+
+    private static Html Charts(IReadOnlyList<Sample> samples) => H($"""
+        {Pictures.Chart("Operations a second", samples, ("applied", one => one.Applied), ("refused", one => one.Refused))}
+        {Pictures.Chart("Latency in ms", samples, ("median", one => one.Median), ("99 %", one => one.P99))}
+        {Pictures.Chart(
+            "Failures a second",
+            samples,
+            ("unavailable", one => one.Unavailable),
+            ("unknown", one => one.Unknown),
+            ("faulted", one => one.Faulted))}
+        """);
+
+    private static Html Slots(Overview cluster) => H($"""
+        {Table("Slots", SlotView.Columns, cluster.Slots.Select(
+            static object?[] (slot) => [slot.Slot, Badge(slot.Health, slot.Problem is null), .. slot.Figures()]))}
+        <p class="hint">{cluster.LagNote}</p>
+        <div>{from slot in cluster.Slots
+            where slot.Problem is not null
+            select H($"""<p class="notice bad">Slot {slot.Slot} is down. {slot.Problem}</p>""")}</div>
+        """);
+
+    private static Html Silos(Overview cluster) => Table(
+        "Silos",
+        ["Silo", "State", .. cluster.Slots.Select(static slot => $"To slot {slot.Slot}"), "Version"],
+        cluster.Silos.Select(object?[] (silo) =>
+        [
+            silo.Name,
+            Badge(silo.Health, silo.Ways is not null),
+            .. cluster.Slots.Select(slot => silo.FindWay(slot.Slot)),
+            silo.Version,
+        ]));
+
+    private static Html? Progress(Visit visit, MemberChangeProgress? change) => change is null ? null : H($"""
+        <div class="card"><label>{Overview.Describe(change)}
+        <progress value="{change.Registers}" max="{Math.Max(change.Total ?? 0, change.Registers + 1)}"></progress></label>
+        {(visit.IsAdmin ? Form(visit, Url("abort", ("change", change.Id)), H($"<button>Abort the change</button>")) : null)}
+        </div>
+        """);
+
+    private static Html ChangeForm(Visit visit) => H($"""
+        <h2>Change the members</h2><div class="card">{Form(visit, "change", H($"""
+            {Input("Slot that leaves", "remove")}{Input("Address of an empty store that joins", "add")}
+            {Input("Reason", "reason")}{Input("Registers a second", "rate")}
+            <label class="check"><input type="checkbox" name="degraded"> Even if another slot is down</label>
+            <button>Dry run</button>
+            """))}</div>
+        """);
+
+    private async Task<IResult> AuditAsync(Visit visit, string what, Task change)
+    {
+        await change.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        audit.ChangedMembers(visit.Caller, what, change.Exception?.InnerException?.Message ?? "done in the console");
+        await change;
+        return Results.Redirect("cluster");
+    }
+}

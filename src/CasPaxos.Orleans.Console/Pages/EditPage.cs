@@ -1,0 +1,107 @@
+using System.Text;
+using CasPaxos.Changes;
+using CasPaxos.Registers;
+using Microsoft.AspNetCore.Http;
+using static CasPaxos.Orleans.Web.Html;
+using static CasPaxos.Orleans.Web.Parts;
+
+namespace CasPaxos.Orleans.Web.Pages;
+
+/// <summary>Edits and deletes a register. Each change is conditional on the state that the admin has reviewed.</summary>
+internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
+{
+    private const string Changed =
+        "Somebody has changed the register, so nothing was saved. The differences are now those to the new value.";
+
+    public async Task<IResult> ShowAsync(Visit visit)
+    {
+        registers.DemandWrite(visit, visit.Key);
+        var state = await registers.ReadAsync(visit);
+        var isText = IsText(state.Payload);
+
+        // Browsers drop the first line break of a text area.
+        return Frame(visit, "Edit", Form(visit, UrlOf("review", visit, state), H($"""
+            <label class="wide">Value <textarea name="value" rows="16" spellcheck="false">{'\n'}{
+                Format(state.Payload, isText)}</textarea></label>
+            <label class="check"><input type="checkbox" name="base64" {(isText ? "" : "checked")}> This is base64</label>
+            <button>Review</button>{KeyLink(visit.Key, "Cancel")}
+            """)));
+    }
+
+    public async Task<IResult> ReviewAsync(Visit visit)
+    {
+        registers.DemandWrite(visit, visit.Key);
+        var (value, state) = (ReadValue(visit), await registers.ReadAsync(visit));
+        registers.Client.Catalog.Validate(new Change.Put(value));
+        return Review(visit, state, value);
+    }
+
+    public async Task<IResult> SaveAsync(Visit visit)
+    {
+        var value = ReadValue(visit);
+        var outcome = await registers.ChangeAsync(visit, visit.Key, new Change.CompareAndSwap(Expected(visit), value));
+        return outcome is Outcome.Refused { Reason: RefusalReason.ETagMismatch } lost
+            ? Review(visit, lost.Current, value)
+            : await detail.ShowAsync(visit, Describe(outcome));
+    }
+
+    public async Task<IResult> ConfirmDeleteAsync(Visit visit)
+    {
+        registers.DemandWrite(visit, visit.Key);
+        var state = await registers.ReadAsync(visit);
+        var buttons = H($"<button>Delete version {state.ETag.Version}</button>{KeyLink(visit.Key, "Cancel")}");
+        return !state.Exists ? await detail.ShowAsync(visit, notice: null) : Frame(visit, "Delete", H(
+            $"{ValueView.Of(state.Payload, null)[0].Content}{Form(visit, UrlOf("delete", visit, state), buttons)}"));
+    }
+
+    public async Task<IResult> DeleteAsync(Visit visit) => await detail.ShowAsync(
+        visit, Describe(await registers.ChangeAsync(visit, visit.Key, new Change.Delete(Expected(visit)))));
+
+    /// <summary>Says exactly what is known about an operation (rule 11).</summary>
+    public static Html Describe(Outcome outcome) => Notice(
+        outcome switch
+        {
+            Outcome.Applied { Current.Exists: false } => "Applied. The register is absent.",
+            Outcome.Applied applied => $"Applied. The register is at version {applied.Current.ETag.Version}.",
+            Outcome.Refused { Reason: RefusalReason.Fenced } => $"Refused. {RegisterFencedException.Explanation}",
+            Outcome.Refused => "Refused, because somebody has changed the register. Look at it, and decide again.",
+            Outcome.Unavailable failure => $"Unavailable. Nothing was changed. {failure.Reason}",
+            Outcome.Unknown doubt => $"Unknown. Operation {doubt.Id} may be applied, now or later. {doubt.Reason}",
+            _ => throw new System.Diagnostics.UnreachableException(),
+        },
+        isGood: outcome is Outcome.Applied)!;
+
+    private static Page Review(Visit visit, Snapshot state, byte[] value)
+    {
+        var isText = IsText(state.Payload) && IsText(value);
+        return Frame(visit, "Review", H($"""
+            {Notice(state.ETag == Expected(visit) ? null : Changed, isGood: false)}
+            {Facts(("Expected ETag", Code(state.ETag)), ("Size", $"{state.Payload.Length:N0} → {value.Length:N0} bytes"))}
+            {ValueView.Diff(Format(state.Payload, isText), Format(value, isText))}
+            {Form(visit, UrlOf("save", visit, state), H($"""
+                {Hidden("value", Convert.ToBase64String(value))}{Hidden("base64", "on")}
+                <button>Save</button>{KeyLink(visit.Key, "Cancel")}
+                """))}
+            """));
+    }
+
+    private static Page Frame(Visit visit, string title, Html content) =>
+        new(visit, title, H($"""<p class="key">{Code(visit.Key)}</p>{content}""")) { Section = "Registers" };
+
+    /// <summary>True if a text area returns the value unchanged.</summary>
+    private static bool IsText(ReadOnlyMemory<byte> value) =>
+        System.Text.Unicode.Utf8.IsValid(value.Span) && !Encoding.UTF8.GetString(value.Span).Any(IsHidden);
+
+    private static string Format(ReadOnlyMemory<byte> value, bool asText) =>
+        asText ? Encoding.UTF8.GetString(value.Span) : Convert.ToBase64String(value.Span);
+
+    private static byte[] ReadValue(Visit visit) => visit.Field("base64") is ""
+        ? Encoding.UTF8.GetBytes(visit.Field("value"))
+        : Convert.FromBase64String(visit.Field("value"));
+
+    private static string UrlOf(string page, Visit visit, Snapshot seen) =>
+        Url(page, ("key", visit.Key), ("etag", seen.ETag));
+
+    private static ETag Expected(Visit visit) => ETag.TryParse(visit.Query("etag"), out var etag) ? etag
+        : throw new ArgumentException($"'{visit.Query("etag")}' is not an ETag. Open the register again.");
+}

@@ -1,0 +1,166 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using static CasPaxos.Orleans.Web.Html;
+using static CasPaxos.Orleans.Web.Parts;
+
+namespace CasPaxos.Orleans.Web.Pages;
+
+/// <summary>What Orleans stores: the states of grains, their reminders, and the membership.</summary>
+internal sealed class GrainsPage(
+    VisitorRegisters registers,
+    IEnumerable<ReservedPrefix> storages,
+    IMembershipTable membership,
+    IOptions<ClusterOptions> cluster)
+{
+    /// <summary>Appended to a prefix, it sorts after all practical keys with that prefix.</summary>
+    private const string Last = "\U0010FFFF";
+
+    private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
+
+    public static IEnumerable<string> PrefixesOf(IEnumerable<ReservedPrefix> storages) =>
+        storages.Select(static one => one.Text).DefaultIfEmpty(ReservedKeys.Grains).Distinct();
+
+    public async Task<IResult> ShowStatesAsync(Visit visit)
+    {
+        var (type, id, parts) = (visit.Query("type"), visit.Query("id"), new List<Html>());
+        foreach (var storage in PrefixesOf(storages))
+        {
+            var service = $"{storage}{Escape(cluster.Value.ServiceId)}/";
+            parts.Add(await (type is "" ? ListTypesAsync(visit, service) : ListStatesAsync(visit, service, type, id)));
+        }
+
+        return Frame(visit, "Grains", H($"{Search(visit)}{parts}"));
+    }
+
+    public async Task<IResult> ShowRemindersAsync(Visit visit)
+    {
+        var (keys, type, id) = (new ReminderKeys(cluster.Value.ServiceId), visit.Query("type"), visit.Query("id"));
+        if (type is "" != id is "")
+        {
+            throw new ArgumentException("Reminders are stored by grain. Give both its type and its id, or neither.");
+        }
+
+        var prefixes = id is "" ? [keys.Prefix]
+            : from name in SpellType(type) from key in SpellId(id) select keys.PrefixOf(GrainId.Create(name, key));
+        var page = await ListAsync(visit, prefixes, withValues: true);
+        var table = Table("Stored reminders", ["Grain", "Name", "First due", "Period"], page.Registers.Select(Describe));
+        return Frame(visit, "Reminders", H($"{Search(visit)}{table}{Pager(visit, page)}"));
+    }
+
+    public async Task<IResult> ShowMembershipAsync(Visit visit)
+    {
+        visit.Caller.Demand(AccessRights.Admin);
+        var table = await membership.ReadAllAsync(visit.Aborted);
+        var rows = table.Members.Select(static row => row.Item1).OrderBy(static silo => (silo.Status, silo.SiloName));
+        return Frame(visit, "Membership", Table(
+            $"Version {table.Version.Version}",
+            ["Silo", "State", "Address", "Started", "Last heartbeat", "Suspected by"],
+            rows.Select(static object?[] (silo) =>
+            [
+                silo.SiloName,
+                Badge($"{silo.Status}".ToLowerInvariant(), silo.Status == SiloStatus.Active),
+                Code(silo.SiloAddress),
+                $"{silo.StartTime:u}",
+                $"{silo.IAmAliveTime:u}",
+                silo.SuspectTimes is [_, ..] votes ? string.Join(", ", votes.Select(static vote => vote.Item1)) : null,
+            ])));
+    }
+
+    /// <summary>Jumps from type to type, so it does not read the millions of states in between.</summary>
+    private async Task<Html> ListTypesAsync(Visit visit, string service)
+    {
+        var (types, after) = (new List<string>(), (string?)visit.Query("after"));
+        for (var i = 0; i < VisitorRegisters.PageSize && after is not null; i++)
+        {
+            var page = await registers.ListAsync(visit, service, after);
+            var found = page.Registers.Select(one => one.Key.Text[service.Length..].Split('/') is [var type, _, ..]
+                ? $"{type}/" : "#").ToList();
+            types.AddRange(found);
+            after = page.Next is not null && found is [.., var last] ? service + last + Last : page.Next?.Text;
+        }
+
+        var links = types.Distinct().Select(type => Uri.UnescapeDataString(type[..^1]) is [_, ..] name
+            ? Link(name, Url("grains", ("type", name)))
+            : Link("States with very long names", Url("registers", ("prefix", service + type))));
+        return H($"""
+            {Table($"Types in {service}", ["Grain type"], links.Select(static object?[] (link) => [link]))}
+            {Pager(visit, new RegisterPage([], after is null ? null : new RegisterKey(after)))}
+            """);
+    }
+
+    private async Task<Html> ListStatesAsync(Visit visit, string service, string type, string id)
+    {
+        var prefixes =
+            from name in SpellType(type)
+            from key in SpellId(id)
+            select $"{service}{Escape(name)}/{(key is "" ? "" : $"{Escape(key)}/")}";
+        var page = await ListAsync(visit, prefixes, withValues: false);
+        var rows =
+            from one in page.Registers
+            let parts = Array.ConvertAll(one.Key.Text[service.Length..].Split('/'), Uri.UnescapeDataString)
+            select new object?[] { parts[0], parts[1], KeyLink(one.Key, parts[^1]), one.ETag.Version };
+        return H($"{Table($"States in {service}", ["Type", "Id", "State", "Version"], rows)}{Pager(visit, page)}");
+    }
+
+    private async Task<RegisterPage> ListAsync(Visit visit, IEnumerable<string> prefixes, bool withValues)
+    {
+        var pages = await Task.WhenAll(
+            prefixes.Distinct().Select(prefix => registers.ListAsync(visit, prefix, visit.Query("after"), withValues)));
+        return new([.. pages.SelectMany(static page => page.Registers)], pages.Min(static page => page.Next))
+        {
+            Unreadable = [.. pages.SelectMany(static page => page.Unreadable)],
+        };
+    }
+
+    /// <summary>By default, Orleans calls the class AccountGrain "account".</summary>
+    private static string[] SpellType(string type) =>
+        [type, (type is [_, .., 'G', 'r', 'a', 'i', 'n'] ? type[..^"Grain".Length] : type).ToLowerInvariant()];
+
+    /// <summary>Orleans writes a Guid without dashes, and an integer in hexadecimal digits.</summary>
+    private static string[] SpellId(string id) =>
+        Guid.TryParse(id, out var guid) ? [id, $"{GrainIdKeyExtensions.CreateGuidKey(guid)}"]
+        : long.TryParse(id, CultureInfo.InvariantCulture, out var number)
+        ? [id, $"{GrainIdKeyExtensions.CreateIntegerKey(number)}"]
+        : [id];
+
+    private static string Escape(string part)
+    {
+        var text = new StringBuilder();
+        GrainStateKey.Escape(text, Encoding.UTF8.GetBytes(part));
+        return text.ToString();
+    }
+
+    private static object?[] Describe(ListedRegister stored)
+    {
+        try
+        {
+            var one = Registers.Maintenance.Documents.Read<Reminder>(stored.Value.Span);
+            return [one.Grain, KeyLink(stored.Key, one.Name), $"{one.StartAt:u}", one.Period];
+        }
+        catch (JsonException)
+        {
+            return [Badge("unknown format", isGood: false), KeyLink(stored.Key), null, null];
+        }
+    }
+
+    private static Html Search(Visit visit) => H($"""
+        <form action="{visit.Page}" class="card">{Input("Grain type or class", "type", visit.Query("type"))}
+        {Input("Id: string, Guid or integer", "id", visit.Query("id"))}<button>Find</button></form>
+        <p class="hint">The tables show ids as Orleans writes them: integers are hexadecimal.</p>
+        """);
+
+    private static Page Frame(Visit visit, string title, Html content)
+    {
+        var tabs = Tabs.Select(name => Tab(name is "Grains" ? "States" : name, name.ToLowerInvariant(), name == title));
+        return new(visit, title, H($"""<nav aria-label="Data of Orleans">{tabs}</nav>{content}""")) { Section = "Grains" };
+    }
+
+    private sealed record Reminder(string Grain, string Name, DateTime StartAt, TimeSpan Period);
+}

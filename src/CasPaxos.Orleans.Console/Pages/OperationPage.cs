@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text;
+using CasPaxos.Acceptors;
+using CasPaxos.Changes;
+using Microsoft.AspNetCore.Http;
+using static CasPaxos.Orleans.Web.Html;
+using static CasPaxos.Orleans.Web.Parts;
+
+namespace CasPaxos.Orleans.Web.Pages;
+
+/// <summary>Runs one real operation, and draws its messages.</summary>
+internal sealed class OperationPage(VisitorRegisters registers)
+{
+    private const string Caller = "You";
+    private const string Proposer = "Proposer";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long the page waits for slots that the operation did not need.</summary>
+    private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(2);
+
+    public async Task<IResult> ReadAsync(Visit visit)
+    {
+        if (visit.Query("key") is "")
+        {
+            return Show(visit, key: null, result: null);
+        }
+
+        registers.DemandRead(visit, visit.Key.Text);
+        var steps = new ConcurrentQueue<Step>();
+        var outcome = await TraceAsync(visit.Key, new(new OperationId(Guid.NewGuid()), new Change.Read()), steps);
+        return Show(visit, visit.Key, Draw(outcome, steps));
+    }
+
+    public async Task<IResult> PutAsync(Visit visit)
+    {
+        var (key, steps) = (new RegisterKey(visit.Field("key")), new ConcurrentQueue<Step>());
+        var put = new Change.Put(Encoding.UTF8.GetBytes(visit.Field("value")));
+        var outcome = await registers.ChangeAsync(visit, key, put, operation => TraceAsync(key, operation, steps));
+        return Show(visit, key, Draw(outcome, steps));
+    }
+
+    private static Page Show(Visit visit, RegisterKey? key, Html? result)
+    {
+        var put = H($"{Input("Key to overwrite", "key")}{Input("New value", "value")}<button>Put</button>");
+        return new(visit, "Operation", H($"""
+            <p class="hint">The operation is real, and has a new proposer. So a put needs a prepare, which the silo's own
+            proposer leaves out for the next changes of a register.</p><div class="cards">
+            <form action="operation" class="card">{Input("Key to read", "key", key)}<button>Read</button></form>
+            {(visit.IsAdmin ? H($"""<div class="card">{Form(visit, "operation", put)}</div>""") : null)}</div>{result}
+            """));
+    }
+
+    private static Html Draw(Outcome outcome, IEnumerable<Step> recorded)
+    {
+        var steps = recorded.OrderBy(static step => step.Milliseconds).ToList();
+        List<string> lanes = [.. new[] { Caller, Proposer }.Union(steps.Select(static step => step.To!).Order())];
+        return H($"{EditPage.Describe(outcome)}{SequenceDiagram.Draw("Messages", lanes, steps)}");
+    }
+
+    private async Task<Outcome> TraceAsync(RegisterKey key, Operation operation, ConcurrentQueue<Step> steps)
+    {
+        var (sole, clock) = (registers.Client.NewSoleOperation(key), Stopwatch.StartNew());
+        var sent = new ConcurrentDictionary<(int Slot, long Attempt), (TimeSpan At, TaskCompletionSource Answered)>();
+        sole.MaySend = send =>
+        {
+            Add("request", Describe(send.Request), Proposer, $"Slot {send.Slot}");
+            return sent.TryAdd((send.Slot, send.Attempt), (clock.Elapsed, new(TaskCreationOptions.RunContinuationsAsynchronously)));
+        };
+        sole.Replied = (slot, attempt, reply) =>
+        {
+            var ((at, answered), (kind, text)) = (sent[(slot, attempt)], Describe(reply));
+            Add(kind, $"{text} ({(clock.Elapsed - at).TotalMilliseconds:0.00} ms)", $"Slot {slot}", Proposer);
+            answered.TrySetResult();
+        };
+        Add("request", $"{(operation.Change.IsRead ? "read" : "put")} {key}", Caller, Proposer);
+        var outcome = await sole.RunAsync(operation, Timeout);
+        Add(outcome is Outcome.Applied ? "point" : "fault", Registers.Telemetry.OutcomeOf(outcome), Proposer, Caller);
+        await Task.WhenAll(sent.Values.Select(static request => request.Answered.Task)).WaitAsync(StragglersMax)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return outcome;
+
+        void Add(string kind, string text, string from, string to) =>
+            steps.Enqueue(new Step(clock.Elapsed.TotalMilliseconds, kind, text, from, to));
+    }
+
+    private static string Describe(AcceptorRequest request) => request switch
+    {
+        AcceptorRequest.Prepare prepare => $"prepare {prepare.Ballot}",
+        AcceptorRequest.Accept accept => $"accept {accept.Ballot}, {accept.Value.Length:N0} bytes",
+        _ => "read",
+    };
+
+    private static (string Kind, string Text) Describe(AcceptorReply reply) => reply switch
+    {
+        AcceptorReply.Promised promised => ("reply", $"promised; {Holds(promised.AcceptedBallot)}"),
+        AcceptorReply.Report report => ("reply", Holds(report.AcceptedBallot)),
+        AcceptorReply.Accepted accepted => ("reply", $"accepted; promises {accepted.Promise}"),
+        AcceptorReply.Refused refused => ("fault", $"refused, because of ballot {refused.Winner}"),
+        AcceptorReply.Failed failed => ("fault", $"no answer: {failed.Reason}"),
+        AcceptorReply.Denied denied => ("fault", $"denied: {denied.Reason}"),
+        _ => ("fault", "has another configuration"),
+    };
+
+    private static string Holds(Ballot accepted) => accepted.IsZero ? "holds nothing" : $"holds the value of {accepted}";
+}

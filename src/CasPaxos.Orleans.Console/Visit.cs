@@ -1,0 +1,63 @@
+using CasPaxos.Orleans.Access;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace CasPaxos.Orleans.Web;
+
+/// <summary>One request to the console.</summary>
+internal sealed class Visit(HttpContext context)
+{
+    public const string PageParameter = "consolePage";
+    public const string ProofField = "proof";
+
+    private IFormCollection _form = FormCollection.Empty;
+
+    public HttpContext Context => context;
+
+    /// <summary>The last segment of the path.</summary>
+    public string Page { get; } = context.Request.RouteValues[PageParameter] as string ?? "";
+
+    /// <summary>The path of the console, without a slash at its end.</summary>
+    public string Root =>
+        $"{context.Request.PathBase + new PathString(context.Request.Path.Value!.TrimEnd('/')[..^Page.Length])}"
+            .TrimEnd('/');
+
+    /// <summary>The address of this request, relative to the console.</summary>
+    public string Address => Page + context.Request.QueryString;
+
+    /// <summary>Has no rights until <see cref="SignIn"/> has admitted it.</summary>
+    public Caller Caller { get; set; } =
+        new(Name: null, (object?)context.Connection.RemoteIpAddress ?? "an unknown address", [], "Sign in first.");
+
+    /// <summary>The secret that each form must send, against cross-site request forgery.</summary>
+    public string? Proof { get; set; }
+
+    public bool IsAdmin => Caller.May(AccessRights.Admin);
+
+    public bool IsPost => HttpMethods.IsPost(context.Request.Method);
+
+    public CancellationToken Aborted => context.RequestAborted;
+
+    /// <summary>Keys travel in addresses, because forms change line breaks.</summary>
+    public RegisterKey Key => new(Query("key"));
+
+    /// <summary>Returns a prefix, or the widest part of it that the caller may read.</summary>
+    public string FindReadable(string prefix) => Caller.Grants.Select(static grant => grant.Prefix).Append(prefix)
+        .Where(part => part.StartsWith(prefix, StringComparison.Ordinal) && Caller.May(AccessRights.Read, part))
+        .MinBy(static part => part.Length) ?? prefix;
+
+    public string Query(string name) => context.Request.Query[name].FirstOrDefault() ?? "";
+
+    public string Field(string name) =>
+        (_form[name].FirstOrDefault() ?? "").Replace("\r\n", "\n", StringComparison.Ordinal);
+
+    /// <summary>Returns a number of the form; null if its field is empty.</summary>
+    public int? Number(string name) => Field(name) is "" ? null
+        : int.TryParse(Field(name), out var number) ? number
+        : throw new ArgumentException($"The field '{name}' must be a whole number, not '{Field(name)}'.");
+
+    public async Task ReadFormAsync(int bytesMax) => _form = !IsPost ? _form
+        : context.Request is { HasFormContentType: true, ContentLength: { } bytes } && bytes <= bytesMax
+        ? await context.Request.ReadFormAsync(new FormOptions { ValueLengthLimit = bytesMax }, Aborted)
+        : throw new ArgumentException($"The request must be a form of at most {bytesMax} bytes.");
+}

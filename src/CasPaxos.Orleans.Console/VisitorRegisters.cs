@@ -1,0 +1,86 @@
+using CasPaxos.Changes;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Orleans.Web;
+
+/// <summary>
+/// The registers, with the rights of a visitor (rule 25). As in an export, an admin can read reserved keys. Nobody can
+/// change them.
+/// </summary>
+internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys, AuditLog audit)
+{
+    public const int PageSize = 50;
+
+    /// <summary>Tombstones can fill a scan. A page tries so many scans, each with more rows.</summary>
+    private const int ScansMax = 5;
+
+    public RegisterClient Client => registers.Client;
+
+    public bool MayRead(Visit visit, string key) => keys.MayShow(visit.Caller, key);
+
+    public bool MayWrite(Visit visit, RegisterKey key) =>
+        visit.IsAdmin && visit.Caller.May(AccessRights.Write, key.Text) && keys.IsOpen(key.Text);
+
+    /// <exception cref="UnauthorizedAccessException">The visitor may not read the key, or the whole prefix.</exception>
+    public void DemandRead(Visit visit, string key)
+    {
+        visit.Caller.Demand(AccessRights.Read, key);
+        if (!MayRead(visit, key))
+        {
+            throw new UnauthorizedAccessException(
+                SystemKeys.Contains(key) ? SystemKeys.Refusal : "Only an Admin may see the registers of Orleans itself.");
+        }
+    }
+
+    /// <exception cref="UnauthorizedAccessException">The visitor may not change the register.</exception>
+    public void DemandWrite(Visit visit, RegisterKey key)
+    {
+        visit.Caller.Demand(AccessRights.Admin);
+        visit.Caller.Demand(AccessRights.Write, key.Text);
+        keys.Admit(key.Text);
+    }
+
+    /// <summary>Reads the register of a page without writing. Returns null if no quorum agrees.</summary>
+    public async Task<Outcome.Applied?> PeekAsync(Visit visit)
+    {
+        DemandRead(visit, visit.Key.Text);
+        return await Client.PeekAsync(visit.Key) as Outcome.Applied;
+    }
+
+    public async Task<Snapshot> ReadAsync(Visit visit) =>
+        (await PeekAsync(visit) ?? await Client.GetAsync(visit.Key, visit.Aborted)) switch
+        {
+            Outcome.Applied read => read.Current,
+            var failure => throw Client.ToException(visit.Key, failure),
+        };
+
+    /// <summary>Applies a change, and writes it to the audit log.</summary>
+    public async Task<Outcome> ChangeAsync(
+        Visit visit, RegisterKey key, Change change, Func<Operation, Task<Outcome>>? execute = null)
+    {
+        DemandWrite(visit, key);
+        var operation = new Operation(new OperationId(Guid.NewGuid()), change);
+        var outcome = await (execute?.Invoke(operation) ?? Client.ExecuteAsync(key, operation, timeout: null));
+        audit.Changed(visit.Caller, key.Text, operation, outcome);
+        return outcome;
+    }
+
+    /// <summary>Lists up to <see cref="PageSize"/> registers. The cost does not depend on how many precede them.</summary>
+    public async Task<RegisterPage> ListAsync(Visit visit, string prefix, string after, bool withValues = false)
+    {
+        DemandRead(visit, prefix);
+        var all = new RegisterPage([], after is "" ? null : new RegisterKey(after));
+        for (var scan = 0; scan == 0 || (scan < ScansMax && all is { Next: { }, Registers.Count: <= PageSize }); scan++)
+        {
+            var query = new ListQuery(prefix) { After = all.Next, Limit = (PageSize + 1) << scan, WithValues = withValues };
+            var page = await registers.ListAsync(query, visit.Aborted);
+            page = visit.IsAdmin ? page : keys.Admitted(page);
+            all = new([.. all.Registers, .. page.Registers], page.Next) { Unreadable = [.. all.Unreadable, .. page.Unreadable] };
+        }
+
+        return all.Registers.Count <= PageSize ? all
+            : all with { Registers = [.. all.Registers.Take(PageSize)], Next = all.Registers[PageSize - 1].Key };
+    }
+}

@@ -1,0 +1,158 @@
+using System.Diagnostics;
+using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Overviews;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Orleans.Service;
+
+/// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
+internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts);
+
+/// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
+internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
+
+/// <summary>
+/// Asks all silos what they see. It works only while somebody looks, and all who look share its answers. It needs no
+/// quorum, because it matters most when there is none.
+/// </summary>
+internal sealed class ClusterMonitor(
+    SiloRegisters registers,
+    StoreProbes probes,
+    ServiceReporter reporter,
+    SiloVersions versions,
+    ClientKeys keys,
+    IClusterMembershipService membership,
+    ILocalSiloDetails self)
+{
+    /// <summary>Up to so many rows, the lag is measured for the page. Above, the background verification has it.</summary>
+    private const int SmallRows = 5000;
+
+    private static readonly TimeSpan SlotTimeout = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan SiloTimeout = TimeSpan.FromMilliseconds(850);
+    private static readonly TimeSpan ShareTime = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan LagInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly LoadHistory _load = new();
+    private Task<Overview>? _overview;
+    private TimeSpan _overviewDue;
+    private TimeSpan _lagDue;
+    private volatile VerificationReport? _lag;
+
+    /// <summary>Returns the cluster, as far as a caller may see it.</summary>
+    public async Task<Overview> ReadAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        Task<Overview> shared;
+        lock (_gate)
+        {
+            if (_overview is null || (_overview.IsCompleted && _clock.Elapsed >= _overviewDue))
+            {
+                (_overview, _overviewDue) = (Task.Run(TakeAsync, CancellationToken.None), _clock.Elapsed + ShareTime);
+            }
+
+            shared = _overview;
+        }
+
+        var all = await shared.WaitAsync(cancellationToken);
+        return (caller.May(AccessRights.Admin) ? all : all.WithoutPlaces()) with
+        {
+            Busiest = [.. all.Busiest.Where(register => keys.MayShow(caller, register.Key))],
+        };
+    }
+
+    /// <summary>Returns what this silo sees.</summary>
+    public async Task<SiloReport> ReportAsync()
+    {
+        var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
+        int[] slots = [.. configuration.All];
+        return new(await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot))), counts);
+    }
+
+    private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
+    {
+        var began = _clock.Elapsed;
+        var calls = Enumerable.Range(0, registers.Shards)
+            .Select(shard => registers.FindAcceptor(configuration, slot, shard).DescribeAsync(default)).ToList();
+        var found = await Task.WhenAll(calls.Select(static call => TryAsync(call, SlotTimeout)));
+        var problem = calls.Zip(found, static (call, store) => store is not null ? store.Problem
+            : call.Exception?.InnerException?.Message ?? $"It did not answer within {SlotTimeout.TotalSeconds} s.")
+            .OfType<string>().FirstOrDefault();
+        var isHere = Array.Exists(found, store => store?.Silo == $"{self.SiloAddress}");
+        return new(new(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere), problem, found[0]);
+    }
+
+    private async Task<Overview> TakeAsync()
+    {
+        var (configuration, second) = (registers.Configuration, _clock.Elapsed.TotalSeconds);
+        var record = configuration.Halves.Length == 1 ? null
+            : TryAsync(new MembershipChanges(registers.Client, new()).ReadAsync(default), SiloTimeout);
+        var silos = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
+            .Where(member => member.Status != SiloStatus.Dead && versions.HasService(member.SiloAddress))
+            .OrderBy(static member => member.Name, StringComparer.Ordinal)
+            .Select(async member => (Member: member, Report: member.SiloAddress.Equals(self.SiloAddress)
+                ? await ReportAsync()
+                : await TryAsync(probes.ReportAsync(member.SiloAddress), SiloTimeout))));
+        _load.Add(second, silos.Where(static silo => silo.Report is not null)
+            .ToDictionary(static silo => $"{silo.Member.SiloAddress}", static silo => silo.Report!.Counts));
+
+        var checks = silos.SelectMany(static silo => silo.Report?.Slots ?? []).ToLookup(static check => check.Way.Slot);
+        var slots = ClusterMembers.MembersOf(configuration)
+            .Select(member => Describe(member, configuration.Incarnations[member.Slot], checks[member.Slot])).ToList();
+        var serving = slots.Where(static slot => slot.Problem is null)
+            .Aggregate(default(SlotSet), static (all, slot) => all.With(slot.Slot));
+        OperationSender.Forget(MeasureLagAsync(isSmall: slots.Max(static slot => slot.Rows) <= SmallRows));
+        return new Overview(
+            configuration.Epoch,
+            configuration.IsReadQuorum(serving),
+            [.. silos.Select(silo => Describe(silo.Member, silo.Report))],
+            slots,
+            _load.Samples,
+            _load.Busiest,
+            record is not null && await record is ConfigurationRecord read ? ClusterMembers.Of(read).Change : null,
+            _lag?.Ended);
+    }
+
+    private SiloView Describe(global::Orleans.Runtime.ClusterMember silo, SiloReport? report) => new(
+        silo.Name,
+        report is null && silo.Status == SiloStatus.Active ? "no answer" : $"{silo.Status}".ToLowerInvariant(),
+        versions.Find(silo.SiloAddress),
+        report?.Slots.Select(static check => check.Way).ToList());
+
+    private SlotView Describe(Registers.Membership.ClusterMember member, Guid incarnation, IEnumerable<SlotCheck> checks)
+    {
+        var best = checks.MinBy(static check => (check.Problem is not null, check.Store is null));
+        var (store, lag) = (best?.Store, _lag?.Slots.Find(slot => slot.Incarnation == incarnation));
+        return new SlotView(
+            member.Slot,
+            member.State,
+            member.Address,
+            best is null ? "No silo has checked it yet." : best.Problem,
+            store?.Epoch,
+            store?.RowsEstimate,
+            lag is { Complete: true } ? lag.Behind : null,
+            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag is { Complete: true } ? lag.Bytes : null);
+    }
+
+    private async Task MeasureLagAsync(bool isSmall)
+    {
+        if (_clock.Elapsed >= _lagDue)
+        {
+            _lagDue = _clock.Elapsed + LagInterval;
+            _lag = isSmall
+                ? (await reporter.SurveyAsync(default)).Verification
+                : (await VerificationRecord.ReadAsync(registers.Client, default)).Last;
+        }
+    }
+
+    private static async Task<T?> TryAsync<T>(Task<T> call, TimeSpan timeout)
+    {
+        await ((Task)call).WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        OperationSender.Forget(call);
+        return call.IsCompletedSuccessfully ? await call : default;
+    }
+}
