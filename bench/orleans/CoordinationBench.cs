@@ -84,7 +84,8 @@ internal static class CoordinationBench
         var leases = await Task.WhenAll(Enumerable.Range(0, Contenders).Select(
             _ => new Lease.LeaseClient(etcd.Channels[0]).LeaseGrantAsync(new() { TTL = 86_400 }).ResponseAsync));
         var watch = new Watch.WatchClient(etcd.Channels[0]).Watch();
-        await watch.RequestStream.WriteAsync(new() { CreateRequest = new() { Key = ByteString.CopyFromUtf8("key/0001") } });
+        await watch.RequestStream.WriteAsync(
+            new() { CreateRequest = new() { Key = ByteString.CopyFromUtf8("key/0001") } });
         return
         [
             ($"{etcd.Name}: write", ended => RepeatAsync(() => values.WriteAsync(0, new byte[100]), ended)),
@@ -160,7 +161,8 @@ internal static class CoordinationBench
             ["--Logging:LogLevel:Default=None", .. settings.Select(static one => $"--{one.Key}={one.Value}")]);
         await silo.StartAsync();
         var (coordinator, key) = ((Coordinator)silo.Services.GetService(typeof(Coordinator))!, new RegisterKey("many"));
-        var watchers = Enumerable.Range(0, 10_000).Select(_ => coordinator.WatchAsync(key).GetAsyncEnumerator()).ToList();
+        var watchers =
+            Enumerable.Range(0, 10_000).Select(_ => coordinator.WatchAsync(key).GetAsyncEnumerator()).ToList();
         await NextAsync();
         var before = 0L;
         for (var i = -10; i < Changes; i++)
@@ -169,7 +171,8 @@ internal static class CoordinationBench
             await Task.WhenAll(NextAsync(), Operations.AppliedAsync(writer.IncrementAsync(key)));
         }
 
-        Console.WriteLine($"10,000 watchers on one silo: {coordinator.Hub.Reads - before} reads for {Changes} changes.");
+        Console.WriteLine(
+            $"10,000 watchers on one silo: {coordinator.Hub.Reads - before} reads for {Changes} changes.");
         await silo.StopAsync();
 
         Task NextAsync() => Task.WhenAll(watchers.Select(static watcher => watcher.MoveNextAsync().AsTask()));

@@ -71,7 +71,8 @@ internal static class BenchCommand
 
     /// <summary>Runs the load for a time, and reports every second.</summary>
     private static async Task<TimeSpan> MeasureAsync(
-        BenchLoad load, int concurrency, TimeSpan time, Action<string, double?> say, CancellationToken cancellationToken)
+        BenchLoad load, int concurrency, TimeSpan time, Action<string, double?> say,
+        CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var began = Stopwatch.GetTimestamp();

@@ -69,7 +69,8 @@ internal static class ChildProcess
     {
         var children = (OperatingSystem.IsLinux() ? Process.GetProcesses() : []).Select(static one => one.Id)
             .ToLookup(FindParent);
-        return [.. ids.SelectMany(Below).Distinct().Where(static id => !OperatingSystem.IsLinux() || FindParent(id) is not null)];
+        return [.. ids.SelectMany(Below).Distinct()
+            .Where(static id => !OperatingSystem.IsLinux() || FindParent(id) is not null)];
 
         IEnumerable<int> Below(int id) => [id, .. children[$"{id}"].SelectMany(Below)];
     }

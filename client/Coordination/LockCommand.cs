@@ -43,8 +43,8 @@ internal static class LockCommand
 
     public static Command Lock() => CommandLineProgram.Of(
         "lock",
-        $"Runs a command while it holds a lock, with the fencing token in {ChildProcess.TokenVariable}. Passes signals " +
-        "and the exit code on. If the lock is lost, it ends the command, with exit code 10.",
+        $"Runs a command while it holds a lock, with the fencing token in {ChildProcess.TokenVariable}. Passes " +
+        "signals and the exit code on. If the lock is lost, it ends the command, with exit code 10.",
         context => HoldAsync(
             context,
             new LockOptions { HoldersMax = context.Get(Holders) ?? 1 },

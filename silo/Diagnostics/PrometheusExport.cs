@@ -3,7 +3,9 @@ using OpenTelemetry.Metrics;
 
 namespace CasPaxos.Silo;
 
-/// <summary>Serves the metrics of the registers and of Orleans to Prometheus. Every known caller may read them.</summary>
+/// <summary>
+/// Serves the metrics of the registers and of Orleans to Prometheus. Every known caller may read them.
+/// </summary>
 internal static class PrometheusExport
 {
     private const string Path = "/metrics";

@@ -45,7 +45,8 @@ internal sealed class CoordinationApi(
             ? coordinator.WatchPrefixAsync(target, stop)
                 .Where(next => next is not WatchEvent.Changed changed || keys.IsOpen(changed.Key.Text))
             : coordinator.WatchAsync(new RegisterKey(target), ReadPosition(request), stop);
-        return LastAsync(() => watches.CountAsync(caller, isPrefix, () => SendAsync(context, events, target, !isPrefix)));
+        return LastAsync(
+            () => watches.CountAsync(caller, isPrefix, () => SendAsync(context, events, target, !isPrefix)));
     });
 
     public Task HandleLockAsync(HttpContext context, RegisterPath path) => TranslateAsync(context, stop =>
@@ -124,8 +125,10 @@ internal sealed class CoordinationApi(
         };
         Audit(context, $"lock {name}");
         await (await coordinator.Leases.TryAcquireAsync(name, terms, options, wait, stop) is var (lease, token)
-            ? Answers.WriteAsync(context, StatusCodes.Status201Created, new { lease, token = token?.ToString(), duration })
-            : RefuseAsync(context, StatusCodes.Status409Conflict, "held", $"Others hold lock '{name}', or wait for it."));
+            ? Answers.WriteAsync(
+                context, StatusCodes.Status201Created, new { lease, token = token?.ToString(), duration })
+            : RefuseAsync(
+                context, StatusCodes.Status409Conflict, "held", $"Others hold lock '{name}', or wait for it."));
     }
 
     private async Task UseLeaseAsync(HttpContext context, string name, Func<string, Task<bool>> tryAsync)
@@ -138,7 +141,8 @@ internal sealed class CoordinationApi(
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         if (!await tryAsync(lease))
         {
-            await RefuseAsync(context, StatusCodes.Status410Gone, "lost", "The lease was lost or released. Stop its work.");
+            await RefuseAsync(
+                context, StatusCodes.Status410Gone, "lost", "The lease was lost or released. Stop its work.");
         }
     }
 
@@ -203,7 +207,8 @@ internal sealed class CoordinationApi(
                 {
                     _ when context.Response.HasStarted => Task.CompletedTask, // The caller connects again.
                     WatchLimitException or LockQueueFullException => Answers.TooManyAsync(context, failure.Message),
-                    OperationCanceledException => Answers.UnavailableAsync(context, "This silo stops. Use another one."),
+                    OperationCanceledException =>
+                        Answers.UnavailableAsync(context, "This silo stops. Use another one."),
                     RegisterGrainException => Answers.UnavailableAsync(context, failure.Message),
                     _ => Answers.BadRequestAsync(context, failure.Message),
                 });

@@ -94,7 +94,10 @@ internal static class Endpoints
     internal static string? FindStranger(HttpRequest request, bool onlyAddresses)
     {
         var (origin, host) = (request.Headers.Origin.ToString(), request.Host.Host);
+
+        // Behind a proxy that ends TLS, the pages of the console have the scheme https.
         if (origin.Length > 0
+            && !string.Equals(origin, $"https://{request.Host}", StringComparison.OrdinalIgnoreCase)
             && !string.Equals(origin, $"{request.Scheme}://{request.Host}", StringComparison.OrdinalIgnoreCase))
         {
             return $"Pages of another site ('{origin}') may not send requests to this silo.";

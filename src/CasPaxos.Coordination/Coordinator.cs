@@ -39,7 +39,8 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
 
     internal Coordinator(WatchHub hub, CoordinationOptions options, string? sessionPrefix = null)
     {
-        (Hub, Observer, _sessionPrefix) = (hub, new SessionObserver(hub.Process), sessionPrefix ?? options.SessionPrefix);
+        (Hub, Observer, _sessionPrefix) =
+            (hub, new SessionObserver(hub.Process), sessionPrefix ?? options.SessionPrefix);
         _terms = SessionRecord.Of(options.Owner, options.SessionDuration);
         Leases = new Leases(hub, Observer, NewSession);
     }
@@ -175,5 +176,6 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
         }
     }
 
-    private Session NewSession(SessionRecord terms) => new(Hub.Process, $"{_sessionPrefix}{Hub.Process.NewId():N}", terms);
+    private Session NewSession(SessionRecord terms) =>
+        new(Hub.Process, $"{_sessionPrefix}{Hub.Process.NewId():N}", terms);
 }

@@ -20,7 +20,8 @@ internal sealed class NamedLock(IRegisterLock locks, string name, LockOptions op
 
     public ValueTask<Handle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if ((timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan) || timeout.TotalMilliseconds > int.MaxValue)
+        if ((timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
+            || timeout.TotalMilliseconds > int.MaxValue)
         {
             throw new ArgumentOutOfRangeException(
                 nameof(timeout), timeout, $"A timeout is infinite, or from 0 to {int.MaxValue} ms.");

@@ -185,7 +185,9 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable
         OfAnySilo((silo, stop) => silo.ProbeAsync(address, stop)),
         cancellationToken);
 
-    /// <summary>Returns the whole cluster. It prefers one silo, because that one keeps the history of the load.</summary>
+    /// <summary>
+    /// Returns the whole cluster. It prefers one silo, because that one keeps the history of the load.
+    /// </summary>
     internal async Task<Overviews.Overview> OverviewAsync(CancellationToken cancellationToken) =>
         Documents.Read<Overviews.Overview>(await AskAsync(
             _pageTimes,

@@ -11,7 +11,8 @@ public static class CasPaxosConsoleExtensions
 {
     /// <summary>
     /// Serves the console. Users sign in with a token of the rules in <c>CasPaxos:Access</c>. Without rules, it is
-    /// read-only, and serves only this machine. Sign-ins are kept in the memory of this silo.
+    /// read-only, and serves only this machine in the environment Development. Sign-ins are kept in the memory of this
+    /// silo.
     /// </summary>
     /// <param name="routes">The application.</param>
     /// <param name="path">Where the console is; begins with a slash.</param>

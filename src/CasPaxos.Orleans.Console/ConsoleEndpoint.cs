@@ -9,7 +9,9 @@ using static CasPaxos.Orleans.Web.Html;
 
 namespace CasPaxos.Orleans.Web;
 
-/// <summary>Answers all requests to the console. Pages are read with GET. Every POST after sign-in needs an admin.</summary>
+/// <summary>
+/// Answers all requests to the console. Pages are read with GET. Every POST after sign-in needs an admin.
+/// </summary>
 internal sealed class ConsoleEndpoint
 {
     private const string Policy =
@@ -76,12 +78,12 @@ internal sealed class ConsoleEndpoint
         {
             if (failure is UnauthorizedAccessException && visit.Caller.Name is not null)
             {
-                _audit.Refused(visit.Caller, "the console", $"{visit.Page}{context.Request.QueryString}", failure.Message);
+                _audit.Refused(
+                    visit.Caller, "the console", $"{visit.Page}{context.Request.QueryString}", failure.Message);
             }
 
-            var parameter = $" (Parameter '{(failure as ArgumentException)?.ParamName}')";
-            var message = failure.Message.Replace(parameter, "", StringComparison.Ordinal);
-            await new Page(visit, title, H($"""<p class="notice bad">{message}</p>"""), status).ExecuteAsync(context);
+            var notice = Parts.Notice(Parts.Sentence(failure), isGood: false)!;
+            await new Page(visit, title, notice, status).ExecuteAsync(context);
         }
     }
 
@@ -96,7 +98,8 @@ internal sealed class ConsoleEndpoint
         if (Assets.TryGetValue(visit.Page, out var type))
         {
             visit.Context.Response.Headers.CacheControl = "no-cache";
-            var build = new Microsoft.Net.Http.Headers.EntityTagHeaderValue($"\"{assembly.ManifestModule.ModuleVersionId}\"");
+            var build =
+                new Microsoft.Net.Http.Headers.EntityTagHeaderValue($"\"{assembly.ManifestModule.ModuleVersionId}\"");
             return Results.Stream(assembly.GetManifestResourceStream(visit.Page)!, type, entityTag: build);
         }
 
@@ -117,7 +120,7 @@ internal sealed class ConsoleEndpoint
     private static (int Status, string Title)? Explain(Exception failure) => failure switch
     {
         UnauthorizedAccessException => (StatusCodes.Status403Forbidden, "Not allowed"),
-        ArgumentException or FormatException or InvalidDataException or BadHttpRequestException =>
+        ArgumentException or FormatException or InvalidDataException =>
             (StatusCodes.Status400BadRequest, "Invalid input"),
         InvalidOperationException or MemberRefusedException => (StatusCodes.Status409Conflict, "Refused"),
         RegisterException or AcceptorUnavailableException or OrleansException =>

@@ -2,7 +2,10 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using static CasPaxos.Orleans.Web.Html;
 
 namespace CasPaxos.Orleans.Web;
@@ -11,7 +14,7 @@ namespace CasPaxos.Orleans.Web;
 /// Identifies visitors. The cookie holds only a random id. The token stays in this process, and is checked for each
 /// request, so a revoked token stops working at once.
 /// </summary>
-internal sealed class SignIn(AccessControl access)
+internal sealed class SignIn(AccessControl access, IHostEnvironment environment, IOptions<ConnectionGuardOptions> guard)
 {
     private const int SignInsPerTokenMax = 100;
     private const int FormBytesMax = 8 * 1024;
@@ -89,7 +92,8 @@ internal sealed class SignIn(AccessControl access)
     {
         var (request, remote) = (visit.Context.Request, visit.Context.Connection.RemoteIpAddress);
         var isOwnPage = request.Headers["Sec-Fetch-Site"] is [var site] ? site == "same-origin"
-            : request.Headers.Origin is not [var origin] || origin!.EndsWith($"://{request.Host}", StringComparison.Ordinal);
+            : request.Headers.Origin is not [var origin]
+                || origin!.EndsWith($"://{request.Host}", StringComparison.Ordinal);
         if (visit.IsPost && !isOwnPage)
         {
             throw new UnauthorizedAccessException("Pages of another site may not send forms to the console.");
@@ -99,10 +103,13 @@ internal sealed class SignIn(AccessControl access)
         var isLocal = remote is not null && IPAddress.IsLoopback(remote)
             && Uri.TryCreate($"http://{request.Host}", UriKind.Absolute, out var host) && host.IsLoopback
             && !request.Headers.Keys.Any(static name => name.Contains("forwarded", StringComparison.OrdinalIgnoreCase));
-        if (access.IsOpen && !isLocal)
+
+        // A proxy on this machine can look local. The host that has only registers offers them over HTTP anyway.
+        if (access.IsOpen && !(isLocal && (environment.IsDevelopment() || guard.Value.OnlyRegisters)))
         {
             throw new UnauthorizedAccessException(
-                "Without access rules, the console serves only this machine. Add a rule to CasPaxos:Access.");
+                "Without access rules, the console serves only this machine, and an application only in the " +
+                "environment Development. Add a rule to CasPaxos:Access.");
         }
     }
 
@@ -125,7 +132,8 @@ internal sealed class SignIn(AccessControl access)
         }
 
         visit.Context.Response.Cookies.Append(CookieOf(visit), ticket.Id, OptionsOf(visit));
-        var isPage = next.Split('?')[0].All(char.IsAsciiLetter) && next.All(static letter => letter is > ' ' and <= '~');
+        var isPage =
+            next.Split('?')[0].All(char.IsAsciiLetter) && next.All(static letter => letter is > ' ' and <= '~');
         return Results.Redirect($"{visit.Root}/{(isPage ? next : "")}");
     }
 

@@ -56,8 +56,19 @@ internal sealed class Visit(HttpContext context)
         : int.TryParse(Field(name), out var number) ? number
         : throw new ArgumentException($"The field '{name}' must be a whole number, not '{Field(name)}'.");
 
-    public async Task ReadFormAsync(int bytesMax) => _form = !IsPost ? _form
-        : context.Request is { HasFormContentType: true, ContentLength: { } bytes } && bytes <= bytesMax
-        ? await context.Request.ReadFormAsync(new FormOptions { ValueLengthLimit = bytesMax }, Aborted)
-        : throw new ArgumentException($"The request must be a form of at most {bytesMax} bytes.");
+    /// <exception cref="ArgumentException">A POST has no valid form within the limit.</exception>
+    public async Task ReadFormAsync(int bytesMax)
+    {
+        try
+        {
+            _form = !IsPost ? _form
+                : context.Request is { HasFormContentType: true, ContentLength: { } bytes } && bytes <= bytesMax
+                ? await context.Request.ReadFormAsync(new FormOptions { ValueLengthLimit = bytesMax }, Aborted)
+                : throw new ArgumentException($"The request must be a form of at most {bytesMax} bytes.");
+        }
+        catch (Exception wrong) when (wrong is IOException or NotSupportedException)
+        {
+            throw new ArgumentException($"The form cannot be read: {wrong.Message}", wrong);
+        }
+    }
 }

@@ -30,7 +30,8 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
         if (!MayRead(visit, key))
         {
             throw new UnauthorizedAccessException(
-                SystemKeys.Contains(key) ? SystemKeys.Refusal : "Only an Admin may see the registers of Orleans itself.");
+                SystemKeys.Contains(key) ? SystemKeys.Refusal
+                    : "Only an Admin may see the registers of Orleans itself.");
         }
     }
 
@@ -67,17 +68,23 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
         return outcome;
     }
 
-    /// <summary>Lists up to <see cref="PageSize"/> registers. The cost does not depend on how many precede them.</summary>
+    /// <summary>
+    /// Lists up to <see cref="PageSize"/> registers. The cost does not depend on how many precede them.
+    /// </summary>
     public async Task<RegisterPage> ListAsync(Visit visit, string prefix, string after, bool withValues = false)
     {
         DemandRead(visit, prefix);
         var all = new RegisterPage([], after is "" ? null : new RegisterKey(after));
         for (var scan = 0; scan == 0 || (scan < ScansMax && all is { Next: { }, Registers.Count: <= PageSize }); scan++)
         {
-            var query = new ListQuery(prefix) { After = all.Next, Limit = (PageSize + 1) << scan, WithValues = withValues };
+            var query =
+                new ListQuery(prefix) { After = all.Next, Limit = (PageSize + 1) << scan, WithValues = withValues };
             var page = await registers.ListAsync(query, visit.Aborted);
             page = visit.IsAdmin ? page : keys.Admitted(page);
-            all = new([.. all.Registers, .. page.Registers], page.Next) { Unreadable = [.. all.Unreadable, .. page.Unreadable] };
+            all = new([.. all.Registers, .. page.Registers], page.Next)
+            {
+                Unreadable = [.. all.Unreadable, .. page.Unreadable],
+            };
         }
 
         return all.Registers.Count <= PageSize ? all

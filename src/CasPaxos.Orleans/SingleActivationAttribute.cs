@@ -39,6 +39,7 @@ public sealed class SingleActivationAttribute : Attribute, IGrainPropertiesProvi
             ? "the silo has no register service. Call AddCasPaxos or UseCasPaxosCluster."
             : null;
         properties[ActivationLocks.Property] = problem is null ? "true"
-            : throw new OrleansConfigurationException($"Grain class {grainClass} has [SingleActivation], but {problem}");
+            : throw new OrleansConfigurationException(
+                $"Grain class {grainClass} has [SingleActivation], but {problem}");
     }
 }

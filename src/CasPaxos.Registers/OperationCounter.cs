@@ -38,7 +38,8 @@ internal sealed class OperationCounter(TimeProvider time)
             Outcome.Unknown => 3,
             _ => 4,
         }]);
-        Interlocked.Increment(ref _durations[Math.Clamp((int)(4 * Math.Log2(duration.TotalMicroseconds)), 0, Buckets - 1)]);
+        Interlocked.Increment(
+            ref _durations[Math.Clamp((int)(4 * Math.Log2(duration.TotalMicroseconds)), 0, Buckets - 1)]);
         if (Random.Shared.Next(OneSampleIn * _samples.Length) is var place && place < _samples.Length)
         {
             _samples[place] = new(key.Text, time.GetTimestamp());

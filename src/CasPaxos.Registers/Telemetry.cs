@@ -76,7 +76,8 @@ public static class Telemetry
     internal static readonly ActivitySource Source = new(Name);
 
     internal static readonly Meter Meter = new(Name);
-    private static readonly Histogram<double> Operation = CreateDuration(OperationDuration, "One operation on a register.");
+    private static readonly Histogram<double> Operation =
+        CreateDuration(OperationDuration, "One operation on a register.");
     private static readonly Counter<long> Round = Meter.CreateCounter<long>(Rounds, "{round}");
     private static readonly Counter<long> OneRoundTrip = Meter.CreateCounter<long>(OneRoundTrips, "{round}");
     private static readonly Counter<long> Conflict = Meter.CreateCounter<long>(Conflicts, "{attempt}");

@@ -84,7 +84,8 @@ internal sealed class Acquisition(WatchHub hub, SessionObserver observer, string
                 return _isBusy && refusal == RefusalReason.TooLarge ? throw new LockQueueFullException(name) : null;
             }
 
-            var atOnce = outcome is Outcome.Applied { Recovered: false } ? FindGrant(LockQueue.Read(state), claim) : null;
+            var atOnce =
+                outcome is Outcome.Applied { Recovered: false } ? FindGrant(LockQueue.Read(state), claim) : null;
             var version = atOnce ?? await WaitAsync(claim, state, stop);
             return handle = version is { } granted && claim.IsValid
                 ? new LockHandle(_process, name, claim, options.HoldersMax == 1 ? granted : null)

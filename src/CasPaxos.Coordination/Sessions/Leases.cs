@@ -22,7 +22,9 @@ internal sealed class Leases(WatchHub hub, SessionObserver observer, Func<Sessio
         try
         {
             handle = await new Acquisition(hub, observer, name, options).RunAsync(
-                () => session?.TryClaim() ?? (session = newSession(terms with { Lock = name })).TryClaim()!, wait, stop);
+                () => session?.TryClaim() ?? (session = newSession(terms with { Lock = name })).TryClaim()!,
+                wait,
+                stop);
             return handle is null ? null : (session!.Id, handle.IsExclusive ? handle.Token : null);
         }
         finally

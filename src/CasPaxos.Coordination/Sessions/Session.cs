@@ -181,7 +181,8 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
 
         try
         {
-            TimeSpan? timeout = _etag.IsAbsent ? null : ProcessContext.Min(record.Duration / 2, TimeSpan.FromSeconds(5));
+            TimeSpan? timeout =
+                _etag.IsAbsent ? null : ProcessContext.Min(record.Duration / 2, TimeSpan.FromSeconds(5));
             var outcome = await process.ExecuteAsync(_key, beat, CancellationToken.None, timeout);
             var (current, refusal) = process.Decided(_key, outcome);
             return TakeAnswer(current, refusal is null, sentAt);

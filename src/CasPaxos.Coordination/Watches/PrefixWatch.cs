@@ -80,7 +80,8 @@ internal sealed class PrefixWatch(WatchHub hub, string prefix)
     }
 
     /// <summary>Returns the current state of each register that differs from the delivered one.</summary>
-    private async IAsyncEnumerable<ChosenState> ListAsync(bool isSynced, [EnumeratorCancellation] CancellationToken stop)
+    private async IAsyncEnumerable<ChosenState> ListAsync(
+        bool isSynced, [EnumeratorCancellation] CancellationToken stop)
     {
         var differing = _delivered.Keys.ToHashSet();
         var query = new ListQuery(prefix) { WithValues = !isSynced };

@@ -49,7 +49,8 @@ internal class WatchSource(ProcessContext process)
             Outcome.Applied { Position: { } exact } when proposers is not null => new(key, default, exact),
 
             // A service may report a later position than that of the read.
-            Outcome.Applied read => new(key, default, new(default, read.Position?.Version ?? RegisterRecord.VersionMax)),
+            Outcome.Applied read =>
+                new(key, default, new(default, read.Position?.Version ?? RegisterRecord.VersionMax)),
             Outcome.Unavailable { Unreadable: true, Reason: var reason } =>
                 throw new FormatException($"Register '{key}' cannot be read: {reason}"),
             _ => null,

@@ -25,7 +25,7 @@ internal sealed record Overview(
         && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
 
     public string Summary =>
-        $"{(IsHealthy ? "Healthy" : HasQuorum ? "Degraded" : "No quorum")}: " +
+        $"{(IsHealthy ? "Healthy" : HasQuorum ? "Degraded" : "No quorum answers in time")}: " +
         $"{Slots.Count(static slot => slot.Problem is null)} of {Slots.Count} slots serve, and " +
         $"{Silos.Count(static silo => silo.Ways is not null)} of {Silos.Count} silos answer. Epoch {Epoch}.";
 

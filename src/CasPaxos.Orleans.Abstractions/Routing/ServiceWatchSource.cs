@@ -57,7 +57,8 @@ internal sealed class ServiceWatchSource(
         {
             var route = candidates.Next();
             var call = OperationSender.Begin(() => route.WatchAsync(request));
-            await ((Task)call).WaitAsync(request.Wait + (attempt * options.ResendAfter), Process.Time, cancellationToken)
+            await ((Task)call)
+                .WaitAsync(request.Wait + (attempt * options.ResendAfter), Process.Time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompletedSuccessfully
                 || call.Exception?.InnerException is UnauthorizedAccessException or FormatException)

@@ -21,7 +21,8 @@ internal sealed class Html(int literalLength, int formattedCount)
     public static bool IsHidden(char letter) => letter is not ('\n' or '\t')
         && char.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format;
 
-    public void AppendLiteral([System.Diagnostics.CodeAnalysis.ConstantExpected] string literal) => _markup.Append(literal);
+    public void AppendLiteral([System.Diagnostics.CodeAnalysis.ConstantExpected] string literal) =>
+        _markup.Append(literal);
 
     public void AppendFormatted(object? value, string? format = null) => _ = value switch
     {

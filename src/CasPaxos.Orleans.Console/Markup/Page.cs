@@ -21,7 +21,8 @@ internal sealed record Page(Visit Visit, string Title, Html Body, int Status = S
     {
         var links = Sections.Select(name => Parts.Tab(name, name.ToLowerInvariant(), name == Section));
         var user = Visit.Proof is null ? null : Parts.Form(Visit, "sign-out", H($"""
-            <span>{Visit.Caller.Name}{(Visit.IsAdmin ? "" : " (read-only)")}</span><button class="plain">Sign out</button>
+            <span>{Visit.Caller.Name}{(Visit.IsAdmin ? "" : " (read-only)")}</span>
+            <button class="plain">Sign out</button>
             """));
         var live = Refresh is not var (address, pause) ? null : H($"""
             <label class="check"><input type="checkbox" id="live" data-next="{address}" data-pause="{pause}" checked>
@@ -32,7 +33,8 @@ internal sealed record Page(Visit Visit, string Title, Html Body, int Status = S
             <meta name="viewport" content="width=device-width, initial-scale=1"><title>{Title} · CasPaxos</title>
             <link rel="icon" href="icon.svg"><link rel="stylesheet" href="console.css">
             <script type="module" src="console.js"></script></head><body>
-            <header><a class="skip" href="#main">Skip to the content</a><strong><img src="icon.svg" alt="">CasPaxos</strong>
+            <header><a class="skip" href="#main">Skip to the content</a>
+            <strong><img src="icon.svg" alt="">CasPaxos</strong>
             <nav aria-label="Pages">{links}</nav>{user}</header>
             <main id="main" tabindex="-1"><div class="title"><h1>{Title}</h1>{live}</div>
             <p id="offline" class="notice bad" role="alert"></p>{Body}</main></body></html>

@@ -7,7 +7,8 @@ internal static class Parts
 {
     /// <summary>Returns the address of a page. Empty parameters are left out.</summary>
     public static string Url(string page, params (string Name, object? Value)[] query) => (page + '?' + string.Join(
-        '&', from one in query where $"{one.Value}" is not "" select $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"))
+        '&',
+        from one in query where $"{one.Value}" is not "" select $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"))
         .TrimEnd('?');
 
     public static Html Link(object text, string url) => H($"""<a href="{url}">{text}</a>""");
@@ -25,12 +26,17 @@ internal static class Parts
     public static Html? Notice(string? text, bool isGood) =>
         text is null ? null : H($"""<p class="notice {Tone(isGood)}" role="status">{text}</p>""");
 
+    /// <summary>The message of an exception, without the name of a parameter, which users do not know.</summary>
+    public static string Sentence(Exception failure) => failure.Message.Replace(
+        $" (Parameter '{(failure as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal);
+
     public static string Tone(bool isGood) => isGood ? "good" : "bad";
 
     public static Html Input(string label, string name, object? value = null) =>
         H($"""<label>{label} <input name="{name}" value="{value}" spellcheck="false" autocapitalize="off"></label>""");
 
-    public static Html Hidden(string name, object? value) => H($"""<input type="hidden" name="{name}" value="{value}">""");
+    public static Html Hidden(string name, object? value) =>
+        H($"""<input type="hidden" name="{name}" value="{value}">""");
 
     /// <summary>A form that changes something. It is multipart, because escapes would triple a large value.</summary>
     public static Html Form(Visit visit, string url, Html content) => H($"""
@@ -39,13 +45,15 @@ internal static class Parts
         """);
 
     public static Html Facts(params (string Name, object? Value)[] facts) => H($"""
-        <dl>{from fact in facts where fact.Value is not null select H($"<div><dt>{fact.Name}</dt><dd>{fact.Value}</dd></div>")}</dl>
+        <dl>{from fact in facts where fact.Value is not null
+            select H($"<div><dt>{fact.Name}</dt><dd>{fact.Value}</dd></div>")}</dl>
         """);
 
     /// <summary>A table under a heading. On a narrow screen it scrolls, also with the keyboard.</summary>
     public static Html Table(string title, string[] columns, IEnumerable<object?[]> rows)
     {
-        var body = rows.Select(static row => H($"<tr>{row.Select(static cell => H($"<td>{cell ?? "–"}</td>"))}</tr>")).ToList();
+        var body = rows.Select(static row => H($"<tr>{row.Select(static cell => H($"<td>{cell ?? "–"}</td>"))}</tr>"))
+            .ToList();
         return body.Count == 0 ? H($"""<h2>{title}</h2><p class="hint">None.</p>""") : H($"""
             <h2>{title}</h2><div class="scroll" role="region" aria-label="{title}" tabindex="0"><table>
             <thead><tr>{columns.Select(static name => H($"""<th scope="col">{name}</th>"""))}</tr></thead>
@@ -59,7 +67,8 @@ internal static class Parts
         var others = visit.Context.Request.Query.Keys.Where(name => name != parameter && name.All(char.IsAsciiLetter))
             .Select(name => (name, (object?)visit.Query(name))).ToArray();
         return H($"""
-            {page.Unreadable.Select(static one => H($"""<p class="notice bad">{KeyLink(one.Key)}: {one.Problem}</p>"""))}
+            {page.Unreadable.Select(
+                static one => H($"""<p class="notice bad">{KeyLink(one.Key)}: {one.Problem}</p>"""))}
             <p class="row">{(visit.Query(parameter) is "" ? null : Link("First page", Url(visit.Page, others)))}
             {(page.Next is { } next ? Link("Next page", Url(visit.Page, [.. others, (parameter, next)])) : null)}</p>
             """);

@@ -28,11 +28,13 @@ internal static class Pictures
         var silos = cluster.Silos.Select(
             (silo, i) => Box(1, Middle(i, cluster.Silos.Count), silo.Name, silo.Health, silo.Ways is not null));
         var slots = cluster.Slots.Select((slot, i) => Box(
-            Width - BoxWidth - 1, Middle(i, cluster.Slots.Count), $"Slot {slot.Slot}", slot.Health, slot.Problem is null));
+            Width - BoxWidth - 1, Middle(i, cluster.Slots.Count), $"Slot {slot.Slot}", slot.Health,
+            slot.Problem is null));
         return H($"""
             <figure class="card"><svg class="topology" viewBox="0 0 {Width} {height}" role="img"
             aria-label="Silos and slots. The table of silos has the same facts.">{ways}{silos}{slots}</svg>
-            <figcaption class="hint">Thick: the silo runs the slot's acceptor. Dashed: it cannot use the slot.</figcaption>
+            <figcaption class="hint">Thick: the silo runs the slot's acceptor.
+            Dashed: it cannot use the slot.</figcaption>
             </figure>
             """);
 
@@ -49,7 +51,8 @@ internal static class Pictures
         var seconds = Math.Max(15, last is null ? 0 : last.Second - samples[0].Second);
         var lines = series.Select((one, i) => H($"""<path class="series{i}" d="{Trace(one.Of)}"/>"""));
         var legend = series.Select((one, i) => H($"""
-            <span class="series{i}">{one.Name} <b>{(object?)(last is null ? null : one.Of(last)) ?? "–":#,0.#}</b></span>
+            <span class="series{i}">{one.Name}
+            <b>{(object?)(last is null ? null : one.Of(last)) ?? "–":#,0.#}</b></span>
             """));
         return H($"""
             <figure class="card"><figcaption><strong>{title}</strong><span class="legend">{legend}</span></figcaption>
@@ -68,7 +71,8 @@ internal static class Pictures
     }
 
     private static Html Box(int x, int y, string name, string state, bool isGood) => H($"""
-        <g class="{Parts.Tone(isGood)}" transform="translate({x} {y})"><rect y="-22" width="{BoxWidth}" height="44" rx="8"/>
+        <g class="{Parts.Tone(isGood)}" transform="translate({x} {y})">
+        <rect y="-22" width="{BoxWidth}" height="44" rx="8"/>
         <text x="10" y="-3">{(name.Length > 13 ? $"…{name[^12..]}" : name)}</text><text x="10" y="14">{state}</text></g>
         """);
 }

@@ -24,11 +24,14 @@ internal static class SequenceDiagram
 
     private static Html Draw(Step step, List<string> lanes)
     {
-        var (from, to) = (lanes.IndexOf(step.From ?? ""), lanes.IndexOf(step.To ?? ""));
-        var (left, right) = (Math.Min(from, to), Math.Max(from, to));
-        var cells = lanes.Select((_, lane) => lane < left || lane > right ? H($"<td></td>") : H(
-            $"""<td class="{(lane == left ? "begin" : lane == right ? "end" : "pass")}{(lane == to ? " head" : "")}"></td>"""));
-        var spoken = from < 0 ? null : H($"""<span class="spoken">{step.From} to {step.To}: </span>""");
-        return H($"""<tr class="{step.Kind}"><td>{step.Milliseconds:0.000}</td>{cells}<td>{spoken}{step.Text}</td></tr>""");
+        var (start, to) = (lanes.IndexOf(step.From ?? ""), lanes.IndexOf(step.To ?? ""));
+        var (left, right) = (Math.Min(start, to), Math.Max(start, to));
+        var cells =
+            from lane in Enumerable.Range(0, lanes.Count)
+            let part = (lane == left ? "begin" : lane == right ? "end" : "pass") + (lane == to ? " head" : "")
+            select lane < left || lane > right ? H($"<td></td>") : H($"""<td class="{part}"></td>""");
+        var spoken = start < 0 ? null : H($"""<span class="spoken">{step.From} to {step.To}: </span>""");
+        return H(
+            $"""<tr class="{step.Kind}"><td>{step.Milliseconds:0.000}</td>{cells}<td>{spoken}{step.Text}</td></tr>""");
     }
 }

@@ -25,10 +25,11 @@ internal static class ValueView
     public static List<(string Name, Html Content)> Of(ReadOnlyMemory<byte> value, RegisterKey? grainState)
     {
         var isText = Utf8.IsValid(value.Span);
+        var isSmall = value.Length <= CharactersMax; // Indentation multiplies the size of a deep value.
         (string Name, Html? Content)[] views =
         [
             ("Grain state", grainState is { } key ? TryState(key, value) : null),
-            ("JSON", isText && TryIndent(value) is { } json ? Block(Cut(json)) : null),
+            ("JSON", isText && isSmall && TryIndent(value) is { } json ? Block(Cut(json)) : null),
             ("Text", isText ? Block(Cut(Encoding.UTF8.GetString(value.Span))) : null),
             ("Hex", Block(Hex(value.Span), "hex")),
         ];
@@ -39,7 +40,8 @@ internal static class ValueView
     public static Html Diff(string before, string after)
     {
         var head = before.AsSpan().CommonPrefixLength(after);
-        var tail = before[head..].Reverse().Zip(after[head..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
+        var tail =
+            before[head..].Reverse().Zip(after[head..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
         head -= before[..head].Reverse().Take(Context).TakeWhile(IsInWord).Count();
         tail -= before[^tail..].Take(Context).TakeWhile(IsInWord).Count();
         var leading = head > Context ? $"…{before[(head - Context)..head]}" : before[..head];
@@ -81,8 +83,7 @@ internal static class ValueView
     {
         try
         {
-            // Indentation multiplies the size of a deep value.
-            using var json = JsonDocument.Parse(value, new() { MaxDepth = value.Length > CharactersMax ? 16 : 64 });
+            using var json = JsonDocument.Parse(value);
             return JsonSerializer.Serialize(json, Indented);
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)

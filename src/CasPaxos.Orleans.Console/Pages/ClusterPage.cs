@@ -73,7 +73,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             : throw new InvalidOperationException("That change is no longer under way.");
 
     private static Html Charts(IReadOnlyList<Sample> samples) => H($"""
-        {Pictures.Chart("Operations a second", samples, ("applied", one => one.Applied), ("refused", one => one.Refused))}
+        {Pictures.Chart(
+            "Operations a second", samples, ("applied", one => one.Applied), ("refused", one => one.Refused))}
         {Pictures.Chart("Latency in ms", samples, ("median", one => one.Median), ("99 %", one => one.P99))}
         {Pictures.Chart(
             "Failures a second",
@@ -105,8 +106,10 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
 
     private static Html? Progress(Visit visit, MemberChangeProgress? change) => change is null ? null : H($"""
         <div class="card"><label>{Overview.Describe(change)}
-        <progress value="{change.Registers}" max="{Math.Max(change.Total ?? 0, change.Registers + 1)}"></progress></label>
-        {(visit.IsAdmin ? Form(visit, Url("abort", ("change", change.Id)), H($"<button>Abort the change</button>")) : null)}
+        <progress value="{change.Registers}" max="{Math.Max(change.Total ?? 0, change.Registers + 1)}"></progress>
+        </label>
+        {(!visit.IsAdmin ? null
+            : Form(visit, Url("abort", ("change", change.Id)), H($"<button>Abort the change</button>")))}
         </div>
         """);
 

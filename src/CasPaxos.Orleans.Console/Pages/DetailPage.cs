@@ -29,7 +29,8 @@ internal sealed class DetailPage(
         {
             var deadline = coordinator.Hub.Process.Now + FollowTime;
             await watches.CountAsync(
-                visit.Caller, isPrefix: false, () => coordinator.Hub.NextAsync(visit.Key, seen, deadline, visit.Aborted));
+                visit.Caller, isPrefix: false,
+                () => coordinator.Hub.NextAsync(visit.Key, seen, deadline, visit.Aborted));
         }
 
         return await ShowAsync(visit, notice: null);
@@ -58,7 +59,8 @@ internal sealed class DetailPage(
         registers.DemandRead(visit, visit.Key.Text);
         audit.BeganJob(visit.Caller, $"repair of {visit.Key}");
         var (configuration, copies) = await new CopyReader(registers.Client).ReadOneAsync(visit.Key, visit.Aborted);
-        var current = copies.MayRepair ? await RegisterRepair.RunAsync(registers.Client, configuration, copies) : default;
+        var current =
+            copies.MayRepair ? await RegisterRepair.RunAsync(registers.Client, configuration, copies) : default;
         var result = !copies.MayRepair ? "No copy is certainly the newest one. 'caspaxos inspect' says what to do."
             : current == default ? "The repair found no quorum, or lost against a writer. Try again."
             : $"{current.Count} of {configuration.Slots} slots now hold the current record.";
@@ -82,7 +84,8 @@ internal sealed class DetailPage(
                 """);
         }
 
-        var isState = GrainsPage.PrefixesOf(storages).Any(one => visit.Key.Text.StartsWith(one, StringComparison.Ordinal));
+        var isState =
+            GrainsPage.PrefixesOf(storages).Any(one => visit.Key.Text.StartsWith(one, StringComparison.Ordinal));
         var views = ValueView.Of(state.Payload, isState ? visit.Key : null);
         var shown = views.FirstOrDefault(view => view.Name == visit.Query("view"), views[0]);
         var tabs = views.Select(view => Tab(view.Name, Url("register", key, ("view", view.Name)), view == shown));
@@ -112,7 +115,8 @@ internal sealed class DetailPage(
             .Concat(found.Silent.Select(
                 static object?[] (slot) => [slot, Badge("no answer", isGood: false), .. new object?[4]]))
             .OrderBy(static row => row[0]))}
-        <div>{(found.AllAgree ? null : Form(visit, Url("repair", ("key", found.Key)), H($"<button>Repair</button>")))}</div>
+        <div>{(found.AllAgree ? null
+            : Form(visit, Url("repair", ("key", found.Key)), H($"<button>Repair</button>")))}</div>
         {Table("Recent operations", ["Version", "Operation id"], found.Operations.Take(OperationsMax)
             .Select(static object?[] (one) => [one.Version, Code(one.Id)]))}
         """);

@@ -7,42 +7,51 @@ using static CasPaxos.Orleans.Web.Parts;
 
 namespace CasPaxos.Orleans.Web.Pages;
 
-/// <summary>Edits and deletes a register. Each change is conditional on the state that the admin has reviewed.</summary>
+/// <summary>
+/// Edits and deletes a register. Each change is conditional on the state that the admin has reviewed.
+/// </summary>
 internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
 {
     private const string Changed =
-        "Somebody has changed the register, so nothing was saved. The differences are now those to the new value.";
+        "Somebody has changed the register, so nothing was saved. Below, your value is compared with theirs.";
 
     public async Task<IResult> ShowAsync(Visit visit)
     {
         registers.DemandWrite(visit, visit.Key);
         var state = await registers.ReadAsync(visit);
         var isText = IsText(state.Payload);
-
-        // Browsers drop the first line break of a text area.
-        return Frame(visit, "Edit", Form(visit, UrlOf("review", visit, state), H($"""
-            <label class="wide">Value <textarea name="value" rows="16" spellcheck="false">{'\n'}{
-                Format(state.Payload, isText)}</textarea></label>
-            <label class="check"><input type="checkbox" name="base64" {(isText ? "" : "checked")}> This is base64</label>
-            <button>Review</button>{KeyLink(visit.Key, "Cancel")}
-            """)));
+        return Edit(visit, state.ETag, Format(state.Payload, isText), isText, notice: null);
     }
 
     public async Task<IResult> ReviewAsync(Visit visit)
     {
         registers.DemandWrite(visit, visit.Key);
-        var (value, state) = (ReadValue(visit), await registers.ReadAsync(visit));
-        registers.Client.Catalog.Validate(new Change.Put(value));
-        return Review(visit, state, value);
+        try
+        {
+            var value = ReadValue(visit);
+            registers.Client.Catalog.Validate(new Change.Put(value));
+            return Review(visit, await registers.ReadAsync(visit), value);
+        }
+        catch (Exception failure) when (failure is ArgumentException or FormatException or RegisterException)
+        {
+            var notice = Notice(Sentence(failure), isGood: false);
+            return Edit(visit, Expected(visit), visit.Field("value"), visit.Field("base64") is "", notice);
+        }
     }
 
     public async Task<IResult> SaveAsync(Visit visit)
     {
-        var value = ReadValue(visit);
-        var outcome = await registers.ChangeAsync(visit, visit.Key, new Change.CompareAndSwap(Expected(visit), value));
-        return outcome is Outcome.Refused { Reason: RefusalReason.ETagMismatch } lost
-            ? Review(visit, lost.Current, value)
-            : await detail.ShowAsync(visit, Describe(outcome));
+        var (value, expected) = (ReadValue(visit), Expected(visit));
+        return await registers.ChangeAsync(visit, visit.Key, new Change.CompareAndSwap(expected, value)) switch
+        {
+            Outcome.Applied applied => await detail.ShowAsync(visit, Describe(applied)),
+
+            // The form may have been sent twice.
+            Outcome.Refused { Current: { Exists: true } state } when state.Payload.Span.SequenceEqual(value) =>
+                await detail.ShowAsync(visit, Notice("The register already has this value.", isGood: true)),
+            Outcome.Refused { Reason: RefusalReason.ETagMismatch } lost => Review(visit, lost.Current, value),
+            var failure => Edit(visit, expected, Format(value, IsText(value)), IsText(value), Describe(failure)),
+        };
     }
 
     public async Task<IResult> ConfirmDeleteAsync(Visit visit)
@@ -50,8 +59,9 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
         registers.DemandWrite(visit, visit.Key);
         var state = await registers.ReadAsync(visit);
         var buttons = H($"<button>Delete version {state.ETag.Version}</button>{KeyLink(visit.Key, "Cancel")}");
-        return !state.Exists ? await detail.ShowAsync(visit, notice: null) : Frame(visit, "Delete", H(
-            $"{ValueView.Of(state.Payload, null)[0].Content}{Form(visit, UrlOf("delete", visit, state), buttons)}"));
+        var form = Form(visit, UrlOf("delete", visit, state.ETag), buttons);
+        return !state.Exists ? await detail.ShowAsync(visit, notice: null)
+            : Frame(visit, "Delete", H($"{ValueView.Of(state.Payload, null)[0].Content}{form}"));
     }
 
     public async Task<IResult> DeleteAsync(Visit visit) => await detail.ShowAsync(
@@ -71,14 +81,27 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
         },
         isGood: outcome is Outcome.Applied)!;
 
+    /// <summary>The text begins with a line break of its own, because browsers drop the first one.</summary>
+    private static Page Edit(
+        Visit visit, ETag seen, string value, bool isText, Html? notice) => Frame(visit, "Edit", H($"""
+        {notice}{Form(visit, UrlOf("review", visit, seen), H($"""
+            <label class="wide">Value <textarea name="value" rows="16" spellcheck="false">
+            {value}</textarea></label>
+            <label class="check"><input type="checkbox" name="base64" {(isText ? "" : "checked")}>
+            This is base64</label><button>Review</button>{KeyLink(visit.Key, "Cancel")}
+            """))}
+        """));
+
     private static Page Review(Visit visit, Snapshot state, byte[] value)
     {
         var isText = IsText(state.Payload) && IsText(value);
         return Frame(visit, "Review", H($"""
             {Notice(state.ETag == Expected(visit) ? null : Changed, isGood: false)}
-            {Facts(("Expected ETag", Code(state.ETag)), ("Size", $"{state.Payload.Length:N0} → {value.Length:N0} bytes"))}
+            {Facts(
+                ("Expected ETag", Code(state.ETag)),
+                ("Size", $"{state.Payload.Length:N0} → {value.Length:N0} bytes"))}
             {ValueView.Diff(Format(state.Payload, isText), Format(value, isText))}
-            {Form(visit, UrlOf("save", visit, state), H($"""
+            {Form(visit, UrlOf("save", visit, state.ETag), H($"""
                 {Hidden("value", Convert.ToBase64String(value))}{Hidden("base64", "on")}
                 <button>Save</button>{KeyLink(visit.Key, "Cancel")}
                 """))}
@@ -99,8 +122,7 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
         ? Encoding.UTF8.GetBytes(visit.Field("value"))
         : Convert.FromBase64String(visit.Field("value"));
 
-    private static string UrlOf(string page, Visit visit, Snapshot seen) =>
-        Url(page, ("key", visit.Key), ("etag", seen.ETag));
+    private static string UrlOf(string page, Visit visit, ETag seen) => Url(page, ("key", visit.Key), ("etag", seen));
 
     private static ETag Expected(Visit visit) => ETag.TryParse(visit.Query("etag"), out var etag) ? etag
         : throw new ArgumentException($"'{visit.Query("etag")}' is not an ETag. Open the register again.");

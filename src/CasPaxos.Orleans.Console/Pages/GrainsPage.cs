@@ -50,7 +50,8 @@ internal sealed class GrainsPage(
         var prefixes = id is "" ? [keys.Prefix]
             : from name in SpellType(type) from key in SpellId(id) select keys.PrefixOf(GrainId.Create(name, key));
         var page = await ListAsync(visit, prefixes, withValues: true);
-        var table = Table("Stored reminders", ["Grain", "Name", "First due", "Period"], page.Registers.Select(Describe));
+        var table =
+            Table("Stored reminders", ["Grain", "Name", "First due", "Period"], page.Registers.Select(Describe));
         return Frame(visit, "Reminders", H($"{Search(visit)}{table}{Pager(visit, page)}"));
     }
 
@@ -159,7 +160,8 @@ internal sealed class GrainsPage(
     private static Page Frame(Visit visit, string title, Html content)
     {
         var tabs = Tabs.Select(name => Tab(name is "Grains" ? "States" : name, name.ToLowerInvariant(), name == title));
-        return new(visit, title, H($"""<nav aria-label="Data of Orleans">{tabs}</nav>{content}""")) { Section = "Grains" };
+        var body = H($"""<nav aria-label="Data of Orleans">{tabs}</nav>{content}""");
+        return new(visit, title, body) { Section = "Grains" };
     }
 
     private sealed record Reminder(string Grain, string Name, DateTime StartAt, TimeSpan Period);

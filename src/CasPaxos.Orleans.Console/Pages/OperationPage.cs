@@ -14,11 +14,20 @@ internal sealed class OperationPage(VisitorRegisters registers)
 {
     private const string Caller = "You";
     private const string Proposer = "Proposer";
+    private const int FormsMax = 1000;
+
+    /// <summary>
+    /// Each trace has its own proposer, which no admission limits, and which can outbid real writers.
+    /// </summary>
+    private const int TracesMax = 2;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long the page waits for slots that the operation did not need.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(2);
+
+    private readonly List<Guid> _sentForms = [];
+    private int _running;
 
     public async Task<IResult> ReadAsync(Visit visit)
     {
@@ -35,6 +44,15 @@ internal sealed class OperationPage(VisitorRegisters registers)
 
     public async Task<IResult> PutAsync(Visit visit)
     {
+        var form = Guid.Parse(visit.Field("form"));
+        lock (_sentForms)
+        {
+            // A reload of the result would otherwise write the old value again.
+            _sentForms.Add(!_sentForms.Contains(form) ? form : throw new InvalidOperationException(
+                "This form was already sent, so the put was not repeated. Open the page Operation again."));
+            _sentForms.RemoveRange(0, Math.Max(0, _sentForms.Count - FormsMax));
+        }
+
         var (key, steps) = (new RegisterKey(visit.Field("key")), new ConcurrentQueue<Step>());
         var put = new Change.Put(Encoding.UTF8.GetBytes(visit.Field("value")));
         var outcome = await registers.ChangeAsync(visit, key, put, operation => TraceAsync(key, operation, steps));
@@ -43,10 +61,13 @@ internal sealed class OperationPage(VisitorRegisters registers)
 
     private static Page Show(Visit visit, RegisterKey? key, Html? result)
     {
-        var put = H($"{Input("Key to overwrite", "key")}{Input("New value", "value")}<button>Put</button>");
+        var put = H($"""
+            {Hidden("form", Guid.NewGuid())}{Input("Key to overwrite", "key")}{Input("New value", "value")}
+            <button>Put</button>
+            """);
         return new(visit, "Operation", H($"""
-            <p class="hint">The operation is real, and has a new proposer. So a put needs a prepare, which the silo's own
-            proposer leaves out for the next changes of a register.</p><div class="cards">
+            <p class="hint">The operation is real, and has a new proposer. So a put needs two rounds here.
+            An application's further changes of a register need only the second.</p><div class="cards">
             <form action="operation" class="card">{Input("Key to read", "key", key)}<button>Read</button></form>
             {(visit.IsAdmin ? H($"""<div class="card">{Form(visit, "operation", put)}</div>""") : null)}</div>{result}
             """));
@@ -61,12 +82,26 @@ internal sealed class OperationPage(VisitorRegisters registers)
 
     private async Task<Outcome> TraceAsync(RegisterKey key, Operation operation, ConcurrentQueue<Step> steps)
     {
+        try
+        {
+            return Interlocked.Increment(ref _running) <= TracesMax ? await RunAsync(key, operation, steps)
+                : new Outcome.Unavailable($"This silo already traces {TracesMax} operations. Try again.");
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _running);
+        }
+    }
+
+    private async Task<Outcome> RunAsync(RegisterKey key, Operation operation, ConcurrentQueue<Step> steps)
+    {
         var (sole, clock) = (registers.Client.NewSoleOperation(key), Stopwatch.StartNew());
         var sent = new ConcurrentDictionary<(int Slot, long Attempt), (TimeSpan At, TaskCompletionSource Answered)>();
         sole.MaySend = send =>
         {
             Add("request", Describe(send.Request), Proposer, $"Slot {send.Slot}");
-            return sent.TryAdd((send.Slot, send.Attempt), (clock.Elapsed, new(TaskCreationOptions.RunContinuationsAsynchronously)));
+            return sent.TryAdd(
+                (send.Slot, send.Attempt), (clock.Elapsed, new(TaskCreationOptions.RunContinuationsAsynchronously)));
         };
         sole.Replied = (slot, attempt, reply) =>
         {
@@ -103,5 +138,6 @@ internal sealed class OperationPage(VisitorRegisters registers)
         _ => ("fault", "has another configuration"),
     };
 
-    private static string Holds(Ballot accepted) => accepted.IsZero ? "holds nothing" : $"holds the value of {accepted}";
+    private static string Holds(Ballot accepted) =>
+        accepted.IsZero ? "holds nothing" : $"holds the value of {accepted}";
 }

@@ -70,7 +70,8 @@ internal sealed class AcceptorGrainProxy(
         async Task<ItemPage<Notice>?> SendAsync() => findLocal?.Invoke() is { } local
             ? await local.Notices.PollAsync(cursor, filter, waits)
             : (await AnswerAsync(nonce => grain.PollAsync(
-                nonce, new(incarnation, cursor.Series, cursor.Number, filter.Buckets, filter.Prefixes, waits))))?.ToPage();
+                nonce,
+                new(incarnation, cursor.Series, cursor.Number, filter.Buckets, filter.Prefixes, waits))))?.ToPage();
     }
 
     public Task<AcceptorDescription> DescribeAsync(CancellationToken cancellationToken) =>

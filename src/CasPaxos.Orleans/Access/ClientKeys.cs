@@ -50,9 +50,12 @@ internal sealed class ClientKeys(IOptions<CasPaxosOptions> options, IEnumerable<
 
     public bool IsOpen(string key) => Find(key) is null;
 
-    /// <summary>True if the console may show a key to a caller. As in an export, admins see reserved ones too.</summary>
+    /// <summary>
+    /// True if the console may show a key to a caller. As in an export, admins see reserved ones too.
+    /// </summary>
     public bool MayShow(Caller caller, string key) =>
-        caller.May(AccessRights.Read, key) && !SystemKeys.Contains(key) && (IsOpen(key) || caller.May(AccessRights.Admin));
+        caller.May(AccessRights.Read, key) && !SystemKeys.Contains(key)
+            && (IsOpen(key) || caller.May(AccessRights.Admin));
 
     private string? Find(string key) =>
         Array.Find(_reserved, prefix => key.StartsWith(prefix, StringComparison.Ordinal));

@@ -54,7 +54,7 @@ internal sealed class ActivationLocks(
         {
             Deactivate(context);
             throw new GrainStateUnavailableException(
-                $"This activation of grain {context.GrainId} has lost its lock, and did not execute the call. Try again.");
+                $"This activation of {context.GrainId} has lost its lock, and did not execute the call. Try again.");
         }
     }
 

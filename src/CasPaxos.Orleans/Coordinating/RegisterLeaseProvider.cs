@@ -24,10 +24,10 @@ internal sealed class RegisterLeaseProvider(
         })));
 
     public Task<AcquireLeaseResult[]> Renew(string category, AcquiredLease[] aquiredLeases) => Task.WhenAll(
-        aquiredLeases.Select(one => AnswerAsync(new(one.ResourceKey, one.Duration), ResponseCode.InvalidToken, async () =>
-            one.Token is [_, ..] id && await coordinator.Leases.RenewAsync(NameOf(category, one.ResourceKey), id, default)
-                ? id
-                : null)));
+        from one in aquiredLeases
+        let name = NameOf(category, one.ResourceKey)
+        select AnswerAsync(new(one.ResourceKey, one.Duration), ResponseCode.InvalidToken, async () =>
+            one.Token is [_, ..] id && await coordinator.Leases.RenewAsync(name, id, default) ? id : null));
 
     public Task Release(string category, AcquiredLease[] aquiredLeases) => Task.WhenAll(aquiredLeases
         .Where(static one => !string.IsNullOrEmpty(one.Token))

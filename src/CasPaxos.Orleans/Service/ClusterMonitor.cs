@@ -2,7 +2,6 @@ using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Overviews;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
@@ -28,8 +27,9 @@ internal sealed class ClusterMonitor(
     IClusterMembershipService membership,
     ILocalSiloDetails self)
 {
-    /// <summary>Up to so many rows, the lag is measured for the page. Above, the background verification has it.</summary>
+    // For admins, the lag of a small cluster is measured anew. Otherwise it is that of the background verification.
     private const int SmallRows = 5000;
+    private const int SmallBytes = 8 * 1024 * 1024;
 
     private static readonly TimeSpan SlotTimeout = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromMilliseconds(850);
@@ -39,9 +39,9 @@ internal sealed class ClusterMonitor(
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly LoadHistory _load = new();
+    private readonly Dictionary<bool, TimeSpan> _lagDue = [];
     private Task<Overview>? _overview;
     private TimeSpan _overviewDue;
-    private TimeSpan _lagDue;
     private volatile VerificationReport? _lag;
 
     /// <summary>Returns the cluster, as far as a caller may see it.</summary>
@@ -59,6 +59,9 @@ internal sealed class ClusterMonitor(
         }
 
         var all = await shared.WaitAsync(cancellationToken);
+        var (rows, bytes) = (all.Slots.Max(static slot => slot.Rows), all.Slots.Max(static slot => slot.Bytes));
+        var isSmall = rows is null ? bytes <= SmallBytes : rows <= SmallRows;
+        OperationSender.Forget(UpdateLagAsync(measures: isSmall && all.IsHealthy && caller.May(AccessRights.Admin)));
         return (caller.May(AccessRights.Admin) ? all : all.WithoutPlaces()) with
         {
             Busiest = [.. all.Busiest.Where(register => keys.MayShow(caller, register.Key))],
@@ -83,14 +86,14 @@ internal sealed class ClusterMonitor(
             : call.Exception?.InnerException?.Message ?? $"It did not answer within {SlotTimeout.TotalSeconds} s.")
             .OfType<string>().FirstOrDefault();
         var isHere = Array.Exists(found, store => store?.Silo == $"{self.SiloAddress}");
-        return new(new(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere), problem, found[0]);
+        return new(
+            new(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere), problem, found[0]);
     }
 
     private async Task<Overview> TakeAsync()
     {
         var (configuration, second) = (registers.Configuration, _clock.Elapsed.TotalSeconds);
-        var record = configuration.Halves.Length == 1 ? null
-            : TryAsync(new MembershipChanges(registers.Client, new()).ReadAsync(default), SiloTimeout);
+        var record = TryAsync(new MembershipChanges(registers.Client, new()).ReadAsync(default), SiloTimeout);
         var silos = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
             .Where(member => member.Status != SiloStatus.Dead && versions.HasService(member.SiloAddress))
             .OrderBy(static member => member.Name, StringComparer.Ordinal)
@@ -105,7 +108,6 @@ internal sealed class ClusterMonitor(
             .Select(member => Describe(member, configuration.Incarnations[member.Slot], checks[member.Slot])).ToList();
         var serving = slots.Where(static slot => slot.Problem is null)
             .Aggregate(default(SlotSet), static (all, slot) => all.With(slot.Slot));
-        OperationSender.Forget(MeasureLagAsync(isSmall: slots.Max(static slot => slot.Rows) <= SmallRows));
         return new Overview(
             configuration.Epoch,
             configuration.IsReadQuorum(serving),
@@ -113,7 +115,7 @@ internal sealed class ClusterMonitor(
             slots,
             _load.Samples,
             _load.Busiest,
-            record is not null && await record is ConfigurationRecord read ? ClusterMembers.Of(read).Change : null,
+            await record is { } read ? ClusterMembers.Of(read).Change : null,
             _lag?.Ended);
     }
 
@@ -123,30 +125,38 @@ internal sealed class ClusterMonitor(
         versions.Find(silo.SiloAddress),
         report?.Slots.Select(static check => check.Way).ToList());
 
-    private SlotView Describe(Registers.Membership.ClusterMember member, Guid incarnation, IEnumerable<SlotCheck> checks)
+    private SlotView Describe(
+        Registers.Membership.ClusterMember member, Guid incarnation, IEnumerable<SlotCheck> checks)
     {
         var best = checks.MinBy(static check => (check.Problem is not null, check.Store is null));
-        var (store, lag) = (best?.Store, _lag?.Slots.Find(slot => slot.Incarnation == incarnation));
+        var (store, lag) = (best?.Store, _lag?.Slots.Find(slot => slot.Incarnation == incarnation && slot.Complete));
         return new SlotView(
             member.Slot,
             member.State,
             member.Address,
             best is null ? "No silo has checked it yet." : best.Problem,
             store?.Epoch,
-            store?.RowsEstimate,
-            lag is { Complete: true } ? lag.Behind : null,
-            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag is { Complete: true } ? lag.Bytes : null);
+            store?.RowsEstimate ?? lag?.Rows,
+            lag?.Behind,
+            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag?.Bytes);
     }
 
-    private async Task MeasureLagAsync(bool isSmall)
+    private async Task UpdateLagAsync(bool measures)
     {
-        if (_clock.Elapsed >= _lagDue)
+        lock (_gate)
         {
-            _lagDue = _clock.Elapsed + LagInterval;
-            _lag = isSmall
-                ? (await reporter.SurveyAsync(default)).Verification
-                : (await VerificationRecord.ReadAsync(registers.Client, default)).Last;
+            if (_clock.Elapsed < _lagDue.GetValueOrDefault(measures))
+            {
+                return;
+            }
+
+            _lagDue[measures] = _clock.Elapsed + LagInterval;
         }
+
+        var found = measures
+            ? (await reporter.SurveyAsync(default)).Verification
+            : (await VerificationRecord.ReadAsync(registers.Client, default)).Last;
+        _lag = found is null || found.Ended < _lag?.Ended ? _lag : found;
     }
 
     private static async Task<T?> TryAsync<T>(Task<T> call, TimeSpan timeout)

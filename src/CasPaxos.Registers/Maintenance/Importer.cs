@@ -247,7 +247,8 @@ internal sealed class Importer
         }
 
         var outcome = await _registers.GetAsync(key, cancellationToken);
-        return (outcome as Outcome.Applied ?? throw _registers.ToException(key, outcome)).Position?.Version >= fence.Number
+        var read = outcome as Outcome.Applied ?? throw _registers.ToException(key, outcome);
+        return read.Position?.Version >= fence.Number
             || await _erasures.GetOrAdd(key, _ => new(() => _registers.EraseAsync(key, cancellationToken))).Value
                 == ErasureResult.Erased;
     }
@@ -255,7 +256,8 @@ internal sealed class Importer
     /// <param name="current">The state in the cluster.</param>
     /// <param name="wanted">The value in the file; null if it has only a fence. An import deletes nothing.</param>
     /// <param name="raisesFence">True if the file has a greater fence.</param>
-    private (ImportResult Result, Change? Change) Plan(Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence) =>
+    private (ImportResult Result, Change? Change) Plan(
+        Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence) =>
         wanted is not { } value || (current.Exists && current.Payload.Span.SequenceEqual(value.Span))
             ? (ImportResult.Unchanged, raisesFence ? new Change.Fence() : null)
             : !current.Exists ? (ImportResult.Created, new Change.Create(value))

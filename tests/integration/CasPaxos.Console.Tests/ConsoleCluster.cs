@@ -65,6 +65,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
         {
             SettingsOf = static silo => new Dictionary<string, string>(silo == 0 ? Rules : [])
             {
+                ["CasPaxos:VerifyRepairs"] = "false", // A test repairs a copy itself.
                 ["Silo:Console"] = $"{silo < 2}",
                 ["Silo:Prometheus"] = $"{silo < 2}",
             },
@@ -78,7 +79,8 @@ public sealed class ConsoleCluster : IAsyncLifetime
             .AddCasPaxos(builder.Configuration.GetSection("CasPaxos"))
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .Configure<SiloOptions>(options => options.SiloName = "web-0")
-            .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = SiloProcessCluster.ClusterId));
+            .Configure<ClusterOptions>(
+                cluster => cluster.ClusterId = cluster.ServiceId = SiloProcessCluster.ClusterId));
         Application = builder.Build();
         Application.MapCasPaxosConsole("/ops/console");
         await Application.StartAsync();

@@ -17,7 +17,8 @@ public sealed class DeployTests
         KubernetesYaml.LoadAllFromString(File.ReadAllText(Checkout.PathOf("deploy", "kubernetes.yaml")), strict: true);
 
     private readonly ILookup<string, string> _image =
-        Regex.Matches(File.ReadAllText(Checkout.PathOf("deploy", "Dockerfile")).Replace("\\\n", ""), "(?m)^([A-Z]+) (.*)")
+        Regex.Matches(
+            File.ReadAllText(Checkout.PathOf("deploy", "Dockerfile")).Replace("\\\n", ""), "(?m)^([A-Z]+) (.*)")
             .ToLookup(line => line.Groups[1].Value, line => line.Groups[2].Value);
 
     private V1StatefulSet Set => _manifests.OfType<V1StatefulSet>().Single();
@@ -48,8 +49,9 @@ public sealed class DeployTests
         Assert.Equal((3, "Parallel"), (Set.Spec.Replicas, Set.Spec.PodManagementPolicy));
         Assert.Equal(("1", "kubernetes.io/hostname"), (budget.MaxUnavailable.Value, apart.TopologyKey));
         Assert.Equal(("None", true), (peers.ClusterIP, peers.PublishNotReadyAddresses));
+        Assert.Equal(labels, peers.Selector);
         Assert.All(
-            [Set.Spec.Selector.MatchLabels, budget.Selector.MatchLabels, apart.LabelSelector.MatchLabels, peers.Selector],
+            [Set.Spec.Selector.MatchLabels, budget.Selector.MatchLabels, apart.LabelSelector.MatchLabels],
             selector => Assert.Equal(labels, selector));
     }
 
@@ -66,9 +68,11 @@ public sealed class DeployTests
         Assert.All(silo.Services.GetServices<IConfigurationValidator>(), check => check.ValidateConfiguration());
         var (host, node) = (silo.Services.GetRequiredService<SiloHostOptions>(),
             silo.Services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value);
-        var volume = container.VolumeMounts.Single(mount => mount.Name == Set.Spec.VolumeClaimTemplates.Single().Name());
+        var volume =
+            container.VolumeMounts.Single(mount => mount.Name == Set.Spec.VolumeClaimTemplates.Single().Name());
         Assert.StartsWith(volume.MountPath, node.DataDirectory);
-        Assert.Equal(Enumerable.Range(0, 3).Select(i => $"http://{Set.Name()}-{i}.{Set.Spec.ServiceName}:7070"), node.Nodes);
+        Assert.Equal(
+            Enumerable.Range(0, 3).Select(i => $"http://{Set.Name()}-{i}.{Set.Spec.ServiceName}:7070"), node.Nodes);
         Assert.Equal([7070, 8080, host.SiloPort, host.GatewayPort], container.Ports.Select(port => port.ContainerPort));
         Assert.True(Pod.TerminationGracePeriodSeconds > (host.DrainTime + host.ShutdownTimeout).TotalSeconds);
     }

@@ -79,6 +79,9 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.PressAsync("Edit", "This is base64");
         await admin.CheckAsync("edit");
         await admin.FillAsync("Value", """{"items":["apples","plums"],"paid":false}""");
+        await admin.Page.GetByLabel("base64").CheckAsync();
+        await admin.PressAsync("Review", "not a valid Base-64");
+        await admin.Page.GetByLabel("base64").UncheckAsync();
         await admin.PressAsync("Review", "Expected ETag");
         await Expect(admin.Page.Locator("del, ins")).ToHaveTextAsync(["pears", "plums"]);
         await cluster.PutAsync("basket/ada", """{"items":["apples","figs"],"paid":false}""");
@@ -86,6 +89,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Page.Locator("del, ins")).ToHaveTextAsync(["figs", "plums"]);
         await admin.CheckAsync("review");
         await admin.PressAsync("Save", "at version 4");
+        await admin.Page.ReloadAsync();
+        await admin.SeesAsync("already has this value");
 
         await admin.PressAsync("Delete", "Delete version 4");
         await cluster.PutAsync("basket/ada", "rival");
@@ -122,7 +127,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await using var admin = await cluster.OpenAsync("registers");
         var many = new ParallelOptions { MaxDegreeOfParallelism = 512 };
         await Parallel.ForAsync(0, 100_000, many, async (i, _) => await cluster.PutAsync($"order/{i:00000}", ""));
-        await Task.WhenAll(Enumerable.Range(50, 200).Select(i => cluster.Registers.DeleteAsync(new($"order/{i:00000}"))));
+        await Task.WhenAll(
+            Enumerable.Range(50, 200).Select(i => cluster.Registers.DeleteAsync(new($"order/{i:00000}"))));
 
         await admin.FillAsync("Prefix", "order/");
         await admin.PressAsync("Browse", "order/00049");
@@ -189,6 +195,10 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
             new Regex(@"to Slot 2: prepare (\d+\.\w{8}).*promised.*accept \1.*accepted.*Proposer to You: applied"));
         Assert.Equal("hello", Encoding.UTF8.GetString(await cluster.ReadAsync("greeting")));
         await admin.CheckAsync("operation");
+        await admin.Page.ReloadAsync();
+        await admin.SeesAsync("not repeated");
+        await admin.PressAsync("Operation", "Key to read");
+        await admin.FillAsync("Key to read", "greeting");
         await admin.PressAsync("Read", "Proposer to Slot 0: read");
     }
 
@@ -230,7 +240,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
             for (; !looking.IsCompleted; await Task.Delay(20))
             {
                 await Task.WhenAll(Enumerable.Range(0, 16).Select(
-                    i => cluster.Registers.IncrementAsync(new(i < 8 ? "visits/today" : $"visits/{Random.Shared.Next(999)}"))));
+                    i => cluster.Registers.IncrementAsync(
+                        new(i < 8 ? "visits/today" : $"visits/{Random.Shared.Next(999)}"))));
             }
         });
         await looking;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Playwright;
 
@@ -19,7 +20,8 @@ public sealed class SignInTests(ConsoleCluster cluster)
         await admin.Page.GetByLabel("Token").FillAsync(ConsoleCluster.Admin);
         await admin.PressAsync("Sign in", "slots serve");
         var cookie = (await admin.Page.Context.CookiesAsync()).Single();
-        Assert.Equal((true, SameSiteAttribute.Strict, "/ops/console/"), (cookie.HttpOnly, cookie.SameSite, cookie.Path));
+        Assert.Equal(
+            (true, SameSiteAttribute.Strict, "/ops/console/"), (cookie.HttpOnly, cookie.SameSite, cookie.Path));
         var stolen = ("Cookie", $"{cookie.Name}={cookie.Value}");
         Assert.Equal(HttpStatusCode.OK, await GetAsync($"{cluster.Url}cluster", stolen));
 
@@ -68,7 +70,8 @@ public sealed class SignInTests(ConsoleCluster cluster)
     {
         await using var visitor = await cluster.OpenAsync("operation", token);
 
-        foreach (var page in $"register download edit delete operation grains reminders coordination {further}".Split(' '))
+        var pages = $"register download edit delete operation grains reminders coordination {further}";
+        foreach (var page in pages.Split(' '))
         {
             Assert.Equal((page, 403), (page, (await visitor.Page.APIRequest.GetAsync($"{page}?key=other")).Status));
         }
@@ -105,6 +108,22 @@ public sealed class SignInTests(ConsoleCluster cluster)
         Assert.Equal(HttpStatusCode.Forbidden, await GetAsync($"{open}/grains"));
         Assert.Equal(HttpStatusCode.Forbidden, await GetAsync($"{open}/edit?key=a"));
         Assert.Equal(HttpStatusCode.NotFound, await GetAsync($"{cluster.Silos.HttpUrls[2]}console"));
+    }
+
+    [Theory]
+    [InlineData("application/x-www-form-urlencoded", HttpStatusCode.Redirect)]
+    [InlineData("multipart/form-data; boundary=x", HttpStatusCode.BadRequest)]
+    [InlineData("application/x-www-form-urlencoded; charset=utf-7", HttpStatusCode.BadRequest)]
+    public async Task Behind_a_proxy_with_TLS_a_valid_form_gets_a_secure_cookie(string type, HttpStatusCode status)
+    {
+        using var http = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false });
+        http.DefaultRequestHeaders.Add("Origin", $"https://{cluster.Silos.HttpUrls[0].Authority}");
+        using var form = new StringContent($"token={ConsoleCluster.Admin}", MediaTypeHeaderValue.Parse(type));
+
+        using var answer = await http.PostAsync($"{cluster.Silos.HttpUrls[0]}console/sign-in", form);
+
+        Assert.Equal(status, answer.StatusCode);
+        Assert.Equal(status == HttpStatusCode.Redirect, $"{answer.Headers}".Contains("; secure"));
     }
 
     private static async Task<HttpStatusCode> GetAsync(string url, params (string Name, string Value)[] headers)

@@ -21,7 +21,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         http.DefaultRequestHeaders.Authorization = new("Bearer", ConsoleCluster.Tenant);
         await http.PutAsync("registers/shop/measured", null);
         var scraped = await Eventually.ReachedAsync(
-            () => http.GetStringAsync("metrics"), text => text.Contains("kind=\"put\",outcome=\"applied\",le=\"0.001\""));
+            () => http.GetStringAsync("metrics"),
+            text => text.Contains("kind=\"put\",outcome=\"applied\",le=\"0.001\""));
         var dashboard = JsonNode.Parse(File.ReadAllText(Checkout.PathOf("deploy", "grafana-dashboard.json")))!;
         var alerts = k8s.KubernetesYaml.Deserialize<RuleFile>(
             File.ReadAllText(Checkout.PathOf("deploy", "prometheus-alerts.yaml")));
@@ -48,7 +49,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         await RunOnTerminalAsync($"{top} | cat", @"slots serve[^\e]+web-0[^\e]+median in ms");
         await RunOnTerminalAsync(top, @"(?s)web-0.+\e\[\d+A.+web-0");
         await RunOnTerminalAsync(
-            $"verify --prefix slow/ --rate 5 --allow-shared-server --direct {cluster.Silos.Nodes[0]}", "█░* .* verified");
+            $"verify --prefix slow/ --rate 5 --allow-shared-server --direct {cluster.Silos.Nodes[0]}",
+            "█░* .* verified");
     }
 
     /// <summary>Runs the command line until it has printed something.</summary>
@@ -66,14 +68,16 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
                 ["CASPAXOS_SECRET"] = SiloProcessCluster.ClusterSecret,
             });
         terminal.Start();
-        await Eventually.HoldsAsync(() => Task.FromResult(terminal.Id is null || Regex.IsMatch(terminal.ReadLog(), pattern)));
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(terminal.Id is null || Regex.IsMatch(terminal.ReadLog(), pattern)));
         Assert.True(Regex.IsMatch(terminal.ReadLog(), pattern), terminal.ReadLog());
         File.Delete(terminal.Log);
     }
 
     private static List<string> Find(string text, string pattern)
     {
-        var found = Regex.Matches(text, pattern).SelectMany(match => match.Groups[1].Captures, (_, one) => one.Value).ToList();
+        var found =
+            Regex.Matches(text, pattern).SelectMany(match => match.Groups[1].Captures, (_, one) => one.Value).ToList();
         Assert.NotEmpty(found);
         return found;
     }
@@ -81,7 +85,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
     private static List<Instrument> Instruments()
     {
         new[] { typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator) }
-            .SelectMany(type => type.Assembly.GetTypes()).Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
+            .SelectMany(type => type.Assembly.GetTypes())
+                .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
             .ToList().ForEach(type => RuntimeHelpers.RunClassConstructor(type.TypeHandle));
         var all = new List<Instrument>();
         using var listener = new MeterListener { InstrumentPublished = (instrument, _) => all.Add(instrument) };
@@ -91,7 +96,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
 
     private static string[] NamesOf(Instrument instrument)
     {
-        var name = instrument.Name.Replace('.', '_') + instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
+        var name =
+            instrument.Name.Replace('.', '_') + instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
         return instrument.GetType().Name switch
         {
             "Counter`1" => [$"{name}_total"],

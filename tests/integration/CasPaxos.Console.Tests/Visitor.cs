@@ -5,8 +5,8 @@ using Microsoft.Playwright;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>
-/// A person with a browser. At the end, the test fails if a page had a script error, broke its security policy, or asked
-/// for a file from elsewhere.
+/// A person with a browser. At the end, the test fails if a page had a script error, broke its security policy, or
+/// asked for a file from elsewhere.
 /// </summary>
 internal sealed class Visitor : IAsyncDisposable
 {
@@ -34,7 +34,8 @@ internal sealed class Visitor : IAsyncDisposable
 
     public ILocator Row(string text) => Page.GetByRole(AriaRole.Row).Filter(new() { HasText = text });
 
-    public Task FillAsync(string label, string text) => Page.GetByRole(AriaRole.Textbox, new() { Name = label }).FillAsync(text);
+    public Task FillAsync(string label, string text) =>
+        Page.GetByRole(AriaRole.Textbox, new() { Name = label }).FillAsync(text);
 
     /// <summary>Uses a control with the keyboard, and waits for a text on the next page.</summary>
     public async Task PressAsync(string control, string expected)
@@ -52,13 +53,15 @@ internal sealed class Visitor : IAsyncDisposable
     public async Task CheckAsync(string name)
     {
         await Page.WaitForLoadStateAsync();
-        foreach (var (scheme, width, suffix) in new[] { (ColorScheme.Dark, 360, "-phone"), (ColorScheme.Light, 1280, "") })
+        (ColorScheme, int, string)[] windows = [(ColorScheme.Dark, 360, "-phone"), (ColorScheme.Light, 1280, "")];
+        foreach (var (scheme, width, suffix) in windows)
         {
             await Page.EmulateMediaAsync(new() { ColorScheme = scheme });
             await Page.SetViewportSizeAsync(width, 720);
             if (Environment.GetEnvironmentVariable("CASPAXOS_SCREENSHOTS") is { } folder)
             {
-                await Page.ScreenshotAsync(new() { Path = Path.Combine(folder, $"{name}{suffix}.png"), FullPage = true });
+                await Page.ScreenshotAsync(
+                    new() { Path = Path.Combine(folder, $"{name}{suffix}.png"), FullPage = true });
             }
 
             var violations = (await Page.RunAxe()).Violations;

@@ -67,7 +67,8 @@ public sealed class ServiceTests(Silos silos)
             Assert.Equal($"remark={i}", await watcher.NextAsync());
         }
 
-        await Assert.ThrowsAsync<UnauthorizedAccessException>(new Watcher(client.WatchAsync(new("grains/a"))).NextAsync);
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(
+            new Watcher(client.WatchAsync(new("grains/a"))).NextAsync);
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.AcquireAsync("orleans/grains/a"));
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.EndSessionAsync("orleans/a"));
     }
@@ -94,7 +95,8 @@ public sealed class ServiceTests(Silos silos)
         var locks = silos.Get<Coordinator>(0);
         var terms = Sessions.SessionRecord.Of("dead", TimeSpan.FromSeconds(1));
 
-        Assert.NotNull(await locks.Leases.TryAcquireAsync("abandoned", terms, new(), Timeout.InfiniteTimeSpan, default));
+        Assert.NotNull(
+            await locks.Leases.TryAcquireAsync("abandoned", terms, new(), Timeout.InfiniteTimeSpan, default));
 
         await Eventually.HoldsAsync(async () => await locks.ReadLockAsync("abandoned") is []);
     }

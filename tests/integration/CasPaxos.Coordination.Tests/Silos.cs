@@ -23,7 +23,8 @@ public sealed class Silos : ServiceCluster
         where T : notnull
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        return (silo < 0 ? Cluster.Client.ServiceProvider : Cluster.Silos[silo].ServiceProvider).GetRequiredService<T>();
+        return (silo < 0 ? Cluster.Client.ServiceProvider : Cluster.Silos[silo].ServiceProvider)
+            .GetRequiredService<T>();
     }
 
     /// <summary>Starts a silo of the same service that knows nothing of the others, as after a split.</summary>

@@ -99,13 +99,41 @@ public sealed class WatchTests : MemoryCluster
         var (board, all) = (new NoticeBoard(TimeProvider.System), new NoticeFilter(new byte[1024], [""]));
         var first = await board.PollAsync(default, all, waits: false);
         var call = new AcceptorCall(
-            Key, new AcceptorRequest.Accept(1, default, Records.RecordCodec.Encode(Records.RegisterRecord.None).Bytes, default));
+            Key, new AcceptorRequest.Accept(
+                1, default, Records.RecordCodec.Encode(Records.RegisterRecord.None).Bytes, default));
 
-        board.Post([.. Enumerable.Repeat(call, 50_000)], [.. Enumerable.Repeat(new AcceptorReply.Accepted(default), 50_000)]);
+        board.Post(
+            [.. Enumerable.Repeat(call, 50_000)], [.. Enumerable.Repeat(new AcceptorReply.Accepted(default), 50_000)]);
 
         Assert.True(first.IsGap && (await board.PollAsync(first.Next, all, waits: false)).IsGap);
     }
 
+    [Fact]
+    public async Task A_new_epoch_gets_new_subscriptions_and_all_end_with_the_last_watch()
+    {
+        await using var watching = new Coordinator(Registers, Quiet);
+        using var until = new CancellationTokenSource();
+        var (configuration, open) = (Registers.Configuration, new int[3]);
+        new Subscriptions(watching.Hub.Process, () => configuration, (of, _) => [(_, _, _, end) => HangAsync(of, end)])
+            .Add(new("key", IsPrefix: false), watching.Hub, until.Token);
+        await Eventually.HoldsAsync(() => Task.FromResult(open is [_, 3, 0]));
+
+        configuration = Configuration.Majority(configuration.ClusterId, 2, [Guid.NewGuid()]);
+        await Eventually.HoldsAsync(() => Task.FromResult(open is [_, 0, 1]));
+        await until.CancelAsync();
+
+        await Eventually.HoldsAsync(() => Task.FromResult(open is [_, 0, 0]));
+
+        async Task<ItemPage<Notice>?> HangAsync(Configuration of, CancellationToken end)
+        {
+            Interlocked.Increment(ref open[of.Epoch]);
+            await watching.Hub.Process.PauseAsync(TimeSpan.FromDays(1), end);
+            Interlocked.Decrement(ref open[of.Epoch]);
+            return null;
+        }
+    }
+
     private void Notify(Coordinator watching, long version, params int[] slots) => Array.ForEach(
-        slots, slot => watching.Hub.TakeNotices(Registers.Configuration, slot, new([new(Key, version)], default, false)));
+        slots,
+        slot => watching.Hub.TakeNotices(Registers.Configuration, slot, new([new(Key, version)], default, false)));
 }

@@ -19,6 +19,18 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
     public Task DisposeAsync() => _service.DisposeAsync();
 
     [SkippableFact]
+    public async Task No_fence_is_written_while_a_silo_cannot_read_it()
+    {
+        _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();
+        await StartWithLagAsync(repairs: false);
+
+        var outcome = await _service.OneSilo.GetRequiredService<IRegisterClient>()
+            .WithToken(new FencingToken("lock", 1)).IncrementAsync(new RegisterKey("fenced"));
+
+        Assert.Contains("Finish the upgrade", Assert.IsType<Outcome.Unavailable>(outcome).Reason);
+    }
+
+    [SkippableFact]
     public async Task A_silo_repairs_cold_registers_and_stores_its_results()
     {
         await StartWithLagAsync(repairs: true);

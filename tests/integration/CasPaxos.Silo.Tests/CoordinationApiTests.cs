@@ -28,7 +28,8 @@ public sealed class CoordinationApiTests(SiloFixture silo)
         await SendAsync("DELETE locks/jobs/a?force=true", 200);
         await SendAsync($"PUT locks/jobs/a?lease={(await waiting)["lease"]}", 410);
         await Eventually.HoldsAsync(
-            () => Task.FromResult(silo.Silos.Silos[2].ReadLog().Contains("tests requested 'forced release of lock jobs/a'")));
+            () => Task.FromResult(
+                silo.Silos.Silos[2].ReadLog().Contains("tests requested 'forced release of lock jobs/a'")));
     }
 
     [SkippableTheory]
@@ -68,7 +69,8 @@ public sealed class CoordinationApiTests(SiloFixture silo)
         request.Headers.Add(after is null ? "Accept" : "Last-Event-ID", after ?? "text/event-stream");
         using var answer = await silo.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal("text/event-stream", answer.Content.Headers.ContentType?.MediaType);
-        await foreach (var item in SseParser.Create(await answer.Content.ReadAsStreamAsync()).EnumerateAsync(limit.Token))
+        await foreach (var item in SseParser.Create(await answer.Content.ReadAsStreamAsync())
+            .EnumerateAsync(limit.Token))
         {
             yield return item;
         }

@@ -21,7 +21,9 @@ internal static class LockWorker
     public static readonly RegisterKey Log = new("tokens");
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
 
-    /// <summary>Runs until it is killed. The sleeper ends after one turn, with 0 if it was refused and knows why.</summary>
+    /// <summary>
+    /// Runs until it is killed. The sleeper ends after one turn, with 0 if it was refused and knows why.
+    /// </summary>
     /// <param name="owner">Its name.</param>
     /// <param name="trigger">If this file exists, the worker deletes it, and stops itself between two writes.</param>
     /// <param name="gateways">The cluster.</param>
@@ -46,7 +48,8 @@ internal static class LockWorker
             {
                 await Task.Delay(Timeout.Infinite, handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 var late = await Eventually.ReachedAsync(
-                    () => WriteAsync(registers, handle.Token), outcome => outcome is Outcome.Applied or Outcome.Refused);
+                    () => WriteAsync(registers, handle.Token),
+                    outcome => outcome is Outcome.Applied or Outcome.Refused);
                 return late is Outcome.Refused && !await handle.ReleaseAsync() ? 0 : 1;
             }
 

@@ -14,7 +14,8 @@ internal static class HtmlReport
             .OrderBy(register => (register != culprit, register))
             .Select((register, i) => Draw(register, isOpen: i == 0, [.. from line in lines.Skip(1)
                 where line.Register == register || line.Register < 0
-                select new Step(TimeSpan.FromTicks(line.Time).TotalMilliseconds, line.Kind, line.Text, line.From, line.To)]));
+                select new Step(
+                    TimeSpan.FromTicks(line.Time).TotalMilliseconds, line.Kind, line.Text, line.From, line.To)]));
         var verdict = violation is null ? H($"""<p class="notice good">No violation.</p>""") : H($"""
             <p class="notice bad">Violation. {mutant?.Sentence} <a href="#violation">Go to its first mark.</a></p>
             <pre class="text" tabindex="0">{violation}</pre>
@@ -28,7 +29,8 @@ internal static class HtmlReport
         var marked = string.Join("""id="violation" class="violation">""", $"{body}".Split("""class="violation">""", 2));
         File.WriteAllText(file.FullName, $"""
             <!doctype html><html lang="en"><head><meta charset="utf-8">
-            <meta name="viewport" content="width=device-width, initial-scale=1"><style>{style.ReadToEnd()}</style>{marked}
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <style>{style.ReadToEnd()}</style>{marked}
             """);
         output.WriteLine($"seed {seed}: {(violation is null ? SeedRunner.NoViolation : "violation")}; see {file}");
         return violation is null ? 0 : 1;

@@ -45,7 +45,8 @@ internal sealed class CoordinationJudge
         Require(HasOperator || !believes, "a session was ended while its owner believed in it");
         if (key.Text.StartsWith(CoordinationKeys.Locks, StringComparison.Ordinal))
         {
-            TakeQueue(key.Text[CoordinationKeys.Locks.Length..], LockQueue.Read(before.View), LockQueue.Read(record.View));
+            TakeQueue(
+                key.Text[CoordinationKeys.Locks.Length..], LockQueue.Read(before.View), LockQueue.Read(record.View));
         }
     }
 
@@ -95,7 +96,8 @@ internal sealed class CoordinationJudge
         Require(next.State.ETag != reached?.View.ETag, "a watch repeated a state");
         var found = History(next.Key).Values.FirstOrDefault(record => !(record.Version <= reached?.Version)
             && (record.View.ETag == next.State.ETag || (!next.State.Exists && Hides(record, reached))));
-        Require(found is not null || IsInsideRound(next, reached), "a watch went back, or delivered what was not chosen");
+        Require(
+            found is not null || IsInsideRound(next, reached), "a watch went back, or delivered what was not chosen");
         return found?.View.ETag == next.State.ETag ? found : RegisterRecord.None with
         {
             Version = next.State.Exists ? next.State.ETag.Version : reached?.Version + 1 ?? 0,
@@ -105,7 +107,8 @@ internal sealed class CoordinationJudge
     }
 
     /// <summary>One round can combine a deletion, a read and a creation.</summary>
-    private static bool Hides(RegisterRecord record, RegisterRecord? reached) => record.CreationId != reached?.CreationId;
+    private static bool Hides(RegisterRecord record, RegisterRecord? reached) =>
+        record.CreationId != reached?.CreationId;
 
     private static bool HasEnded(RegisterRecord session) => session is { IsTombstone: true, Version: > 0 };
 
@@ -119,7 +122,8 @@ internal sealed class CoordinationJudge
         var stayed = before.Where(old => after.Any(entry => entry.Id == old.Id)).ToList();
         Require(
             stayed.Zip(after).All(static pair => pair.First.Id == pair.Second.Id)
-                && after.SkipWhile(static entry => entry.GrantedAt is not null).All(static one => one.GrantedAt is null),
+                && after.SkipWhile(static entry => entry.GrantedAt is not null)
+                    .All(static one => one.GrantedAt is null),
             "a waiter was passed");
         foreach (var (old, entry) in stayed.Zip(after))
         {

@@ -59,7 +59,8 @@ internal sealed class CoordinationRun
     private Member NewMember(int number)
     {
         var threads = new SimulatedProcess(_events, _random.Pick([0.91, 1, 1.09]));
-        var process = new ProcessContext(new SimulatedClient(_service, threads.Clock, _random), threads, _random.NextGuid);
+        var process =
+            new ProcessContext(new SimulatedClient(_service, threads.Clock, _random), threads, _random.NextGuid);
 
         // Periodic reads would hide a mistake in the handling of notices.
         var options = new CoordinationOptions
@@ -118,7 +119,8 @@ internal sealed class CoordinationRun
         {
             try
             {
-                await reaper.Observer.EvictAsync(CoordinationKeys.OfLock(Kept), await reaper.ReadLockAsync(Kept), default);
+                await reaper.Observer.EvictAsync(
+                    CoordinationKeys.OfLock(Kept), await reaper.ReadLockAsync(Kept), default);
             }
             catch (TimeoutException)
             {
@@ -151,7 +153,8 @@ internal sealed class CoordinationRun
             try
             {
                 var wait = _random.Pick([TimeSpan.Zero, Draw(1), Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan]);
-                await using var handle = await member.Coordinator.TryAcquireAsync(Contended, wait, options, patience.Token);
+                await using var handle =
+                    await member.Coordinator.TryAcquireAsync(Contended, wait, options, patience.Token);
                 await (handle is null ? Task.CompletedTask : HoldAsync(member, handle, options));
             }
             catch (Exception failure) when (failure is TimeoutException or OperationCanceledException)
@@ -173,7 +176,8 @@ internal sealed class CoordinationRun
         {
             await member.Process.PauseAsync(Draw(0.4), default);
             var change = _random.Pick<Change>([new Change.Put(default), new Change.Delete(null), new Change.Fence()]);
-            var write = new Operation(new(_random.NextGuid()), change) { Token = handle.IsExclusive ? handle.Token : null };
+            var write =
+                new Operation(new(_random.NextGuid()), change) { Token = handle.IsExclusive ? handle.Token : null };
             if (await member.Process.Registers.ExecuteAsync(Guarded, write, null) is Outcome.Applied applied)
             {
                 var retry = write.Retry(new Position(default, applied.ETag.Version - 1));
@@ -205,15 +209,18 @@ internal sealed class CoordinationRun
             // Some watches begin close to the last change, when a missed notice matters.
             var last = Calm - _random.NextInt64(spread);
             var begin = _random.Chance(0.5) ? 0 : last - Draw(0.1).Ticks;
-            _events.After(begin, () => Start(_members[^1], member => WatchAsync(member, key, null, NewView([key], null))));
+            _events.After(
+                begin, () => Start(_members[^1], member => WatchAsync(member, key, null, NewView([key], null))));
             for (var at = last; at > 0; at -= Draw(0.6).Ticks)
             {
-                _events.After(at, () => Write(key, _random.Chance(0.3) ? new Change.Delete(null) : new Change.Put(default)));
+                _events.After(
+                    at, () => Write(key, _random.Chance(0.3) ? new Change.Delete(null) : new Change.Put(default)));
             }
 
             if (_service.HasOneInformant)
             {
-                _events.After(2 * Calm, () => Write(key, new Change.Put(default))); // Slot 0 may have missed the others.
+                _events.After(2 * Calm, () =>
+                    Write(key, new Change.Put(default))); // Slot 0 may have missed the others.
             }
         }
 

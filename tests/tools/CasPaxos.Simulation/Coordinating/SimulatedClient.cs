@@ -57,7 +57,8 @@ internal sealed class SimulatedClient(SimulatedService service, TimeProvider tim
         var (answered, result) = (new Signal(time), default(T));
         if (!IsCutOff)
         {
-            service.Transmit(() => serve(answer => service.Transmit(() => Take(answer), Delay.Answers)), Delay.Requests);
+            service.Transmit(
+                () => serve(answer => service.Transmit(() => Take(answer), Delay.Answers)), Delay.Requests);
         }
 
         await answered.WaitAsync(seen: 0, timeout, stop);

@@ -1,5 +1,6 @@
 global using Drawing = (
-    string? Violation, int Culprit, (long Time, int Register, string Kind, string Text, string? From, string? To)[] Lines);
+    string? Violation, int Culprit,
+    (long Time, int Register, string Kind, string Text, string? From, string? To)[] Lines);
 
 namespace CasPaxos.Simulation;
 

@@ -56,6 +56,7 @@ internal sealed class Trace(EventQueue events, bool isOn)
             ? chosen.FirstOrDefault(one => one.Position.Version >= seen.Version).Time
             : !chosen.LastOrDefault(one => one.Time <= start).Exists ? start
             : chosen.FirstOrDefault(one => one.Time > start && !one.Exists).Time);
-        _lines.Insert(_lines.FindLastIndex(line => line.Time <= time) + 1, new(time, register, text) { Kind = "point" });
+        _lines.Insert(
+            _lines.FindLastIndex(line => line.Time <= time) + 1, new(time, register, text) { Kind = "point" });
     }
 }
