@@ -172,7 +172,7 @@ internal static class RecordMutants
         new(
             "erase-of-the-living",
             "A register that exists is erased like a deleted one (trap T-G5).",
-            new Patch(Erasing, "if (!record.IsTombstone ||", "if (record.Version < 0 ||"),
+            new Patch(Erasing, "if (!record.IsErasable ||", "if (record.Version < 0 ||"),
             new Patch(
                 "core/Acceptor.cs", " || !(row.Accepted.IsZero || RecordCodec.IsTombstone(row.Value.Span))", "")),
     ];
