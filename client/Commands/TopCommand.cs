@@ -29,8 +29,13 @@ internal static class TopCommand
         var cluster = await client.OverviewAsync(context.Token);
         if (context.Get(Once) || context.Printer.Json || Console.IsOutputRedirected)
         {
-            await Task.Delay(Interval, context.Token); // Rates need two looks.
-            cluster = await client.OverviewAsync(context.Token);
+            // Rates need two looks at one silo. The first looks may reach different ones.
+            for (var looks = 1; looks == 1 || (cluster.Samples.Count == 0 && looks <= cluster.Silos.Count); looks++)
+            {
+                await Task.Delay(Interval, context.Token);
+                cluster = await client.OverviewAsync(context.Token);
+            }
+
             using var text = new StringWriter();
             var plain = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(text) });
             (plain.Profile.Width, plain.Profile.Capabilities.Ansi) = (120, false);
