@@ -42,18 +42,15 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
         _workers.AddRange(Enumerable.Range(0, Workers).Select(i => $"{i}").Append(LockWorker.Sleeper)
             .Select(owner => NewWorker(owner, Path.GetTempFileName())));
         var sleeper = _workers[^1];
-        var asleep = StopAsHolderAsync(sleeper);
-        sleeper.Start();
-        await asleep;
-        var pause = Task.Delay(LongPause);
+        await StopAsHolderAsync(sleeper);
+        var pause = WakeAsync(sleeper);
         while (HandOvers < handOvers || !pause.IsCompleted)
         {
             await WaitForHandOversAsync(random.Next(1, Math.Clamp(handOvers / 6, 2, 120)));
             await (random.Next(12) == 0 && pause.IsCompleted ? HarmSiloAsync() : HarmWorkerAsync());
         }
 
-        sleeper.Resume();
-        var wasRefused = await sleeper.WaitForExitAsync() == 0;
+        var wasRefused = await pause;
         await WaitForHandOversAsync(1);
         var late = _tokens.Zip(_tokens.Skip(1)).Count(static pair => pair.Second < pair.First);
         var refused = _workers.Sum(static worker => worker.ReadLog().AsSpan().Count(LockWorker.FencedOut));
@@ -63,6 +60,26 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
             $"The holder that slept over 30 s past its lease {(wasRefused ? "was refused" : "HAS FAILED")}.");
         Console.Write(wasRefused ? "" : sleeper.ReadLog());
         return late == 0 && wasRefused;
+    }
+
+    /// <returns>True if it has slept all the time, and its next write was refused.</returns>
+    private async Task<bool> WakeAsync(LoggedProcess sleeper)
+    {
+        await Task.Delay(LongPause);
+        await Eventually.HoldsAsync(() => Task.FromResult(HandOvers > 0));
+        Console.Write(sleeper.Id is null ? "The sleeper has ended early. Something else has woken it.\n" : "");
+        return TryResume(sleeper) && await sleeper.WaitForExitAsync() == 0;
+    }
+
+    private static bool TryResume(LoggedProcess worker)
+    {
+        if (worker.Id is not { } id)
+        {
+            return false;
+        }
+
+        Processes.Signal(id, Processes.SigCont);
+        return true;
     }
 
     private async Task HarmWorkerAsync()
@@ -79,13 +96,21 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
         victim.Pause();
         await Task.Delay(LockWorker.Duration * (0.5 + (1.2 * random.NextDouble())));
-        victim.Resume();
+        TryResume(victim);
     }
 
     private static Task StopAsHolderAsync(LoggedProcess worker)
     {
         File.WriteAllText(TriggerOf(worker.Log), "");
-        return Eventually.HoldsAsync(() => Task.FromResult(!File.Exists(TriggerOf(worker.Log))));
+        return Eventually.HoldsAsync(() =>
+        {
+            if (worker.Id is null)
+            {
+                worker.Start(); // One that could not connect has ended.
+            }
+
+            return Task.FromResult(!File.Exists(TriggerOf(worker.Log)));
+        });
     }
 
     private static string TriggerOf(string log) => $"{log}.stop";
@@ -100,11 +125,11 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
     private Task WaitForHandOversAsync(int more)
     {
-        var wanted = HandOvers + more;
+        var wanted = Math.Max(HandOvers, 0) + more;
         return Eventually.HoldsAsync(async () =>
         {
             _workers[..Workers].FindAll(static worker => worker.Id is null).ForEach(static worker => worker.Start());
-            _workers[..Workers].ForEach(static worker => worker.Resume()); // One may have stopped itself late.
+            _workers[..Workers].ForEach(static worker => TryResume(worker)); // One may have stopped itself late.
             _tokens = await registers.GetAsync(LockWorker.Log) is Outcome.Applied { Current.Payload: var log }
                 ? Array.ConvertAll(Encoding.ASCII.GetString(log.Span).Split(' ')[..^1], long.Parse)
                 : _tokens;
