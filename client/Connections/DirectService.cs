@@ -137,8 +137,11 @@ internal sealed class DirectService : IRegisterService
             ? settings.Nodes is { Options: var options } && Uri.IsWellFormedUriString(text, UriKind.Absolute)
                 ? new GrpcSlotStore(new Uri(text), slot, options with { AllowSharedServer = shared })
                 : null
-            : new PostgresSlotStore(
-                new SlotDatabase(text), slot, new PostgresAcceptorOptions { AllowSharedServer = shared });
+            : new PostgresSlotStore(new SlotDatabase(text), slot, new PostgresAcceptorOptions
+            {
+                AllowSharedServer = shared,
+                ConnectTimeout = NodeAccess.Longer(new PostgresAcceptorOptions().ConnectTimeout, settings.Timeout / 4),
+            });
     }
 
     /// <summary>

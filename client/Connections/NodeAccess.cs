@@ -63,8 +63,8 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
         });
     }
 
-    private static TimeSpan Longer(TimeSpan usual, TimeSpan wanted) =>
-        TimeSpan.FromSeconds(Math.Clamp(wanted.TotalSeconds, usual.TotalSeconds, 60)); // Nodes allow at most 60 s.
+    public static TimeSpan Longer(TimeSpan usual, TimeSpan wanted) =>
+        TimeSpan.FromSeconds(Math.Clamp(wanted.TotalSeconds, usual.TotalSeconds, 60)); // Stores allow at most 60 s.
 
     /// <summary>
     /// Reads an address. The error does not quote the text, which may be a connection string with a password.

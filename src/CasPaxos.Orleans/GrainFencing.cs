@@ -7,8 +7,12 @@ public static class GrainFencing
     /// Uses a token for all later writes of this activation's states. The next read of each state raises its fence. A
     /// refused write throws <c>InconsistentStateException</c>.
     /// </summary>
-    public static void SetFencingToken(this IGrainContext context, FencingToken token) =>
-        context.SetComponent(new ActivationFence(token ?? throw new ArgumentNullException(nameof(token))));
+    public static void SetFencingToken(this IGrainContext context, FencingToken token)
+    {
+        ArgumentNullException.ThrowIfNull(token);
+        ActivationFence.IsUsed = true;
+        context.SetComponent(new ActivationFence(token));
+    }
 
     /// <summary>Returns the token, such as that of <see cref="SingleActivationAttribute"/>; null for none.</summary>
     public static FencingToken? GetFencingToken(this IGrainContext context) =>
@@ -18,6 +22,9 @@ public static class GrainFencing
 /// <summary>The token of an activation. Only the scheduler of the activation uses it.</summary>
 internal sealed record ActivationFence(FencingToken Token)
 {
+    /// <summary>False until an activation of this process has a token. Until then, storages look for none.</summary>
+    public static bool IsUsed { get; set; }
+
     /// <summary>The states whose fences it has already raised.</summary>
     public HashSet<RegisterKey> Raised { get; } = [];
 }

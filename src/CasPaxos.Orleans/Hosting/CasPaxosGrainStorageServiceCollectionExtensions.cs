@@ -79,7 +79,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
             services.GetRequiredService<IActivatorProvider>(),
             services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
             databases,
-            services.GetService<IGrainContextAccessor>());
+            new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging of the silo.
     }
 }
 

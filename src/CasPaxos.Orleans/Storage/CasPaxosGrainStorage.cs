@@ -37,7 +37,7 @@ internal sealed partial class CasPaxosGrainStorage(
     IActivatorProvider activators,
     ILogger<CasPaxosGrainStorage> logger,
     GrainStorageDatabases? databases = null,
-    IGrainContextAccessor? contexts = null) : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    Lazy<IGrainContextAccessor?>? contexts = null) : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>By state object: what this activation knows in addition to the object's ETag.</summary>
     private readonly ConditionalWeakTable<object, Progress> _progress = [];
@@ -277,7 +277,9 @@ internal sealed partial class CasPaxosGrainStorage(
             GrainStateKey.Of(options.KeyPrefix, serviceId, grain, stateName),
             grainState.ETag,
             verb,
-            contexts?.GrainContext is { } own && own.GrainId == grain ? own.GetComponent<ActivationFence>() : null,
+            ActivationFence.IsUsed && contexts?.Value?.GrainContext is { } own && own.GrainId == grain
+                ? own.GetComponent<ActivationFence>()
+                : null,
             cancellationToken);
     }
 

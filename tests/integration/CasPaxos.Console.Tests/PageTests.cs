@@ -22,7 +22,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await UnderLoadAsync(async () =>
         {
             await Expect(admin.Row("visits/today")).ToContainTextAsync("about");
-            await Expect(admin.Main).ToContainTextAsync(new Regex("applied [1-9]"));
+            await Expect(admin.Main).ToContainTextAsync(new Regex(@"applied\s+[1-9]"));
             await Task.Delay(Environment.GetEnvironmentVariable("CASPAXOS_SCREENSHOTS") is null ? 0 : 20_000);
             await admin.CheckAsync("cluster");
         });

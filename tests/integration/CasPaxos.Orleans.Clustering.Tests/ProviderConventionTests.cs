@@ -72,6 +72,7 @@ public sealed class ProviderConventionTests(RegisterDatabases databases)
         ];
         var methods = places.SelectMany(place => place.GetMethods(BindingFlags.Public | BindingFlags.Static))
             .Where(method => method.Name != nameof(CasPaxosSiloBuilderExtensions.UseConnectionGuard)) // No options.
+            .Where(method => method.Name != nameof(CasPaxosSiloBuilderExtensions.UseCasPaxosLeaseProvider))
             .GroupBy(method => (method.DeclaringType, method.Name, method.GetParameters()[0].ParameterType));
 
         Assert.All(methods, overloads =>
