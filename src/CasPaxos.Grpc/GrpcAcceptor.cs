@@ -139,7 +139,9 @@ public sealed class GrpcAcceptor : IAcceptor
         try
         {
             var described = await DescribeAsync(withStatus: false, cancellationToken);
-            if (_servers.FindTwin(_slot, described.Server.Length == 0 ? null : described.Server) is { } problem)
+            var server = described.Server.Length == 0 ? null : described.Server;
+            await _servers.RefreshTwinsAsync(_servers.Configuration, _slot, server, cancellationToken);
+            if (_servers.FindTwin(_slot, server) is { } problem)
             {
                 throw new AcceptorUnavailableException($"refuses to serve: {problem}", mayHaveTakenEffect: false);
             }

@@ -62,6 +62,7 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
         var incarnation = configuration.Incarnations[number];
         var acceptor = new GrpcAcceptor(_peer, options, number, incarnation, servers);
         servers.Add(incarnation, new GrpcWitness(_peer, options, incarnation));
+        servers.AddMovable(number, async stop => (await ProbeAsync(stop)).Server);
         return new OpenedSlot(acceptor, incarnation, CanList: true, acceptor.StatusAsync);
     }
 

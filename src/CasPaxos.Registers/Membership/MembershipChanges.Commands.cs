@@ -48,7 +48,11 @@ internal sealed partial class MembershipChanges
                 RegistersPerSecond = change.RegistersPerSecond,
             };
             var planned = now.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum);
-            joining?.CheckServer(planned.Configuration, member!.Value);
+            if (joining is not null)
+            {
+                await joining.CheckServerAsync(planned.Configuration, member!.Value, cancellationToken);
+            }
+
             CheckStaysChangeable(planned.Configuration);
             await CheckMembersAsync(planned.Configuration, change.AllowDegraded, cancellationToken);
             await CheckSilosAsync(joining, cancellationToken);

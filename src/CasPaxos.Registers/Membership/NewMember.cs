@@ -66,9 +66,11 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
 
     /// <summary>Checks that no other slot of a planned configuration is on the server of the store.</summary>
     /// <exception cref="ClusterException">Another slot is on the same server.</exception>
-    public void CheckServer(Configuration planned, Member member)
+    public async Task CheckServerAsync(Configuration planned, Member member, CancellationToken cancellationToken)
     {
-        if (servers.FindTwin(planned, planned.FindSlot(member.Incarnation)!.Value, _server) is { } twin)
+        var slot = planned.FindSlot(member.Incarnation)!.Value;
+        await servers.RefreshTwinsAsync(planned, slot, _server, cancellationToken);
+        if (servers.FindTwin(planned, slot, _server) is { } twin)
         {
             throw new ClusterException($"{store.Address} cannot join: {twin}");
         }

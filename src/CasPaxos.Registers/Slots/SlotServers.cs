@@ -12,6 +12,7 @@ internal sealed class SlotServers(bool sharingAllowed)
     private readonly Lock _gate = new();
     private readonly Dictionary<int, string> _servers = [];
     private readonly ConcurrentDictionary<Guid, ISlotWitness> _witnesses = new();
+    private readonly ConcurrentDictionary<int, Func<CancellationToken, Task<string?>>> _movable = new();
     private Configuration? _configuration;
 
     /// <summary>The slots that remember the marks of others.</summary>
@@ -29,6 +30,7 @@ internal sealed class SlotServers(bool sharingAllowed)
             foreach (var slot in _servers.Keys.Where(slot => !configuration.All.Contains(slot)))
             {
                 _servers.Remove(slot);
+                _movable.TryRemove(slot, out _);
             }
         }
 
@@ -82,10 +84,45 @@ internal sealed class SlotServers(bool sharingAllowed)
         }
     }
 
+    /// <summary>Records that a slot can move to another server and keep its address, as a pod does.</summary>
+    /// <param name="slot">The slot.</param>
+    /// <param name="locateAsync">Returns its present server; null if it does not answer.</param>
+    public void AddMovable(int slot, Func<CancellationToken, Task<string?>> locateAsync) =>
+        _movable[slot] = locateAsync;
+
+    /// <summary>If a slot would be refused because of others on its server, asks them where they are now.</summary>
+    public async Task RefreshTwinsAsync(
+        Configuration? planned, int slot, string? server, CancellationToken cancellationToken)
+    {
+        if (FindTwin(planned, slot, server) is null)
+        {
+            return;
+        }
+
+        foreach (var (other, locateAsync) in _movable)
+        {
+            if (other != slot && WasSeenOn(other, server) && await locateAsync(cancellationToken) is { } present)
+            {
+                lock (_gate)
+                {
+                    _servers[other] = present;
+                }
+            }
+        }
+    }
+
     /// <summary>Records the witness of a slot.</summary>
     /// <param name="incarnation">The incarnation of the slot.</param>
     /// <param name="witness">The witness to ask.</param>
     public void Add(Guid incarnation, ISlotWitness witness) => _witnesses[incarnation] = witness;
+
+    private bool WasSeenOn(int slot, string? server)
+    {
+        lock (_gate)
+        {
+            return _servers.TryGetValue(slot, out var seen) && seen == server;
+        }
+    }
 
     /// <summary>
     /// False for two slots of which one replaces the other. A store that was lost may be replaced on its own server.

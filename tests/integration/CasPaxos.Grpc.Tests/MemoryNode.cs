@@ -18,7 +18,7 @@ internal sealed class MemoryNode : ISlotWitness, IAcceptor
     public Func<IReadOnlyList<AcceptorCall>, Task>? Asked { get; set; }
 
     /// <summary>The name of the server that the node reports.</summary>
-    public string Server { get; } = Guid.NewGuid().ToString("N");
+    public string Server { get; set; } = Guid.NewGuid().ToString("N");
 
     public int Count => _registers.Count;
 

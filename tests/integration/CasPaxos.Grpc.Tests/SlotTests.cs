@@ -94,4 +94,19 @@ public sealed class SlotTests
         Assert.Equal(new SlotStatus(null, 1, Ballot.Zero, 0, 1), well);
         Assert.Contains("slot 0", gone.Problem, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task A_machine_is_free_for_another_slot_once_its_node_has_moved_away() // T-O5
+    {
+        await using var nodes = await TestCluster.StartAsync(2);
+        using var cluster = await nodes.OpenAsync();
+        nodes.Nodes[1].Server = nodes.Nodes[0].Server;
+        var refused = await Assert.ThrowsAsync<AcceptorUnavailableException>(
+            () => cluster.Acceptors[1].PrepareAsync("a", B(1)));
+
+        nodes.Nodes[0].Server = "another machine";
+
+        Assert.Contains("slot 0 is on the same server", refused.Message, StringComparison.Ordinal);
+        Assert.IsType<AcceptorReply.Promised>(await cluster.Acceptors[1].PrepareAsync("a", B(1)));
+    }
 }
