@@ -15,6 +15,18 @@ internal abstract class Follower(WatchHub hub, WatchTarget target) : IDisposable
 
     public WatchTarget Target => target;
 
+    /// <summary>When the last watcher left; <see cref="TimeSpan.MaxValue"/> while there are watchers.</summary>
+    public TimeSpan UnusedSince
+    {
+        get
+        {
+            lock (Gate)
+            {
+                return _watchers == 0 ? _usedAt : TimeSpan.MaxValue;
+            }
+        }
+    }
+
     protected WatchHub Hub => hub;
 
     protected Lock Gate { get; } = new();
@@ -46,11 +58,23 @@ internal abstract class Follower(WatchHub hub, WatchTarget target) : IDisposable
         }
     }
 
+    /// <summary>Ends the follower at once, unless it has watchers.</summary>
+    public bool TryEndUnused()
+    {
+        if (!TryEnd(TimeSpan.Zero))
+        {
+            return false;
+        }
+
+        hub.Process.Cancel(_end);
+        return true;
+    }
+
     /// <summary>Runs until nobody needs the follower.</summary>
     public async Task RunAsync()
     {
         _ = GuardAsync(WorkAsync);
-        while (!TryEnd())
+        while (!TryEnd(Linger))
         {
             await hub.Process.PauseAsync(Linger / 2, hub.Closed);
         }
@@ -82,11 +106,11 @@ internal abstract class Follower(WatchHub hub, WatchTarget target) : IDisposable
         return following;
     }
 
-    private bool TryEnd()
+    private bool TryEnd(TimeSpan linger)
     {
         lock (Gate)
         {
-            var isUnused = _watchers == 0 && hub.Process.Now - _usedAt >= Linger;
+            var isUnused = _watchers == 0 && hub.Process.Now - _usedAt >= linger;
             return _hasEnded |= isUnused || _failure is not null || hub.Closed.IsCancellationRequested;
         }
     }
@@ -102,7 +126,7 @@ internal abstract class Follower(WatchHub hub, WatchTarget target) : IDisposable
 #pragma warning restore CA1031
         {
             _failure ??= failure;
-            TryEnd();
+            TryEnd(Linger);
             WakeWatchers();
         }
     }

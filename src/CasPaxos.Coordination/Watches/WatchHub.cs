@@ -142,7 +142,7 @@ internal sealed class WatchHub : IDisposable
                 return follower;
             }
 
-            if (target.IsPrefix ? _prefixes.Length >= PrefixesMax : _followers.Count >= _watchesMax)
+            if (target.IsPrefix ? !TryMakeRoomForPrefix() : _followers.Count >= _watchesMax)
             {
                 return null;
             }
@@ -157,9 +157,26 @@ internal sealed class WatchHub : IDisposable
         }
     }
 
+    /// <summary>Watches that have ended must not use up the limit while their followers linger.</summary>
+    private bool TryMakeRoomForPrefix()
+    {
+        if (_prefixes.Length >= PrefixesMax
+            && _prefixes.MinBy(static prefix => prefix.UnusedSince) is { } oldest && oldest.TryEndUnused())
+        {
+            Remove(oldest);
+        }
+
+        return _prefixes.Length < PrefixesMax;
+    }
+
     private async Task RunAsync(Follower follower)
     {
         await follower.RunAsync();
+        Remove(follower);
+    }
+
+    private void Remove(Follower follower)
+    {
         lock (_gate)
         {
             _prefixes = follower is PrefixFollower ? Array.FindAll(_prefixes, other => other != follower) : _prefixes;

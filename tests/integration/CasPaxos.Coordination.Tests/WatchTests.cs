@@ -133,6 +133,20 @@ public sealed class WatchTests : MemoryCluster
         }
     }
 
+    [Fact]
+    public void Only_prefixes_that_are_still_watched_count_towards_the_limit()
+    {
+        var hub = Start().Locks.Hub;
+        var followers = Enumerable.Range(0, WatchHub.PrefixesMax).Select(i => hub.Follow($"{i}/")).ToList();
+        Assert.Throws<WatchLimitException>(() => hub.Follow("new/"));
+
+        followers[7].Dispose();
+
+        Assert.NotNull(hub.Follow("new/"));
+        Assert.Same(followers[0], hub.Follow("0/"));
+        Assert.Throws<WatchLimitException>(() => hub.Follow("7/"));
+    }
+
     private void Notify(Coordinator watching, long version, params int[] slots) => Array.ForEach(
         slots,
         slot => watching.Hub.TakeNotices(Registers.Configuration, slot, new([new(Key, version)], default, false)));
