@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Coordination;
 using CasPaxos.Coordination.Sessions;
@@ -25,6 +26,7 @@ internal sealed class CoordinationApi(
     /// <summary>Keeps proxies from closing a quiet watch.</summary>
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
 
+    private readonly ConcurrentDictionary<string, LeaseQuota> _quotas = new();
     private int _lasting;
 
     public static bool IsWatch(HttpRequest request) =>
@@ -60,7 +62,7 @@ internal sealed class CoordinationApi(
             "POST" => LastAsync(() => AcquireAsync(context, name, stop)),
             "PUT" => UseLeaseAsync(context, name, lease => coordinator.Leases.RenewAsync(name, lease, default)),
             "DELETE" when QueryReader.Flag(context.Request, "force") => ForceAsync(context, name),
-            "DELETE" => UseLeaseAsync(context, name, lease => coordinator.Leases.ReleaseAsync(name, lease, default)),
+            "DELETE" => UseLeaseAsync(context, name, lease => ReleaseAsync(context, name, lease)),
             _ => Answers.NotAllowedAsync(context, "GET, POST, PUT, DELETE"),
         };
     });
@@ -123,13 +125,45 @@ internal sealed class CoordinationApi(
             HoldersMax = (int)QueryReader.Number(request, "holders", absent: 1, min: 1, LockOptions.Shared.HoldersMax),
             Value = QueryReader.Text(request, "value"),
         };
-        Audit(context, $"lock {name}");
-        await (await coordinator.Leases.TryAcquireAsync(name, terms, options, wait, stop) is var (lease, token)
+        var quota = QuotaOf(caller);
+        if (!await quota.TryReserveAsync(stop))
+        {
+            await Answers.TooManyAsync(
+                context, $"You have {host.HttpLeasesMax} leases from this silo. Release some, or raise HttpLeasesMax.");
+            return;
+        }
+
+        (string Id, FencingToken? Token)? acquired = null;
+        try
+        {
+            Audit(context, $"lock {name}");
+            acquired = await coordinator.Leases.TryAcquireAsync(name, terms, options, wait, stop);
+        }
+        finally
+        {
+            quota.Settle(acquired?.Id);
+        }
+
+        await (acquired is var (lease, token)
             ? Answers.WriteAsync(
                 context, StatusCodes.Status201Created, new { lease, token = token?.ToString(), duration })
             : RefuseAsync(
                 context, StatusCodes.Status409Conflict, "held", $"Others hold lock '{name}', or wait for it."));
     }
+
+    private async Task<bool> ReleaseAsync(HttpContext context, string name, string lease)
+    {
+        var wasHeld = await coordinator.Leases.ReleaseAsync(name, lease, default);
+        if (wasHeld)
+        {
+            QuotaOf(HttpAccess.CallerOf(context)).Forget(lease);
+        }
+
+        return wasHeld;
+    }
+
+    private LeaseQuota QuotaOf(Caller caller) =>
+        _quotas.GetOrAdd(caller.Name ?? "", _ => new LeaseQuota(coordinator.Hub.Process, host.HttpLeasesMax));
 
     private async Task UseLeaseAsync(HttpContext context, string name, Func<string, Task<bool>> tryAsync)
     {

@@ -98,6 +98,12 @@ public sealed class SiloHostOptions
     public int HttpConnectionsMax { get; set; } = 1_000;
 
     /// <summary>
+    /// The most leases that one caller may have from the HTTP API of this silo. Further requests get status 429.
+    /// Callers without a name count as one. A restart resets the count. Default 10,000; 1 to 100,000.
+    /// </summary>
+    public int HttpLeasesMax { get; set; } = 10_000;
+
+    /// <summary>
     /// The most listings by the HTTP API at a time. Further ones are answered with status 429. Default 4; 1 to 1,000.
     /// </summary>
     public int HttpListingsMax { get; set; } = 4;

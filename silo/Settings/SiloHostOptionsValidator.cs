@@ -38,6 +38,7 @@ internal sealed class SiloHostOptionsValidator(bool hasAccessRules) : IValidateO
             options.ProbeTimeout, TimeSpan.FromSeconds(0.5), TimeSpan.FromMinutes(1), nameof(options.ProbeTimeout));
         errors.Within(options.MissedProbesMax, 1, 100, nameof(options.MissedProbesMax));
         errors.Within(options.HttpConnectionsMax, 1, 100_000, nameof(options.HttpConnectionsMax));
+        errors.Within(options.HttpLeasesMax, 1, 100_000, nameof(options.HttpLeasesMax));
         errors.Within(options.HttpListingsMax, 1, 1_000, nameof(options.HttpListingsMax));
         CheckHttp(options, errors);
         CheckTls(options.Tls, errors);

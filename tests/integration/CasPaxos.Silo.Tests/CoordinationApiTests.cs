@@ -32,6 +32,22 @@ public sealed class CoordinationApiTests(SiloFixture silo)
                 silo.Silos.Silos[2].ReadLog().Contains("tests requested 'forced release of lock jobs/a'")));
     }
 
+    [SkippableFact]
+    public async Task A_caller_has_a_limited_number_of_leases_and_a_release_at_any_silo_makes_room()
+    {
+        var first = await SendAsync("POST locks/quota/a?duration=3600", 201, at: 0);
+        await SendAsync("POST locks/quota/a", 409, at: 0);
+        var second = await SendAsync("POST locks/quota/b?duration=3600", 201, at: 0);
+
+        await SendAsync($"DELETE locks/quota/a?lease={first["lease"]}", 204, at: 1);
+        await SendAsync("POST locks/quota/c?duration=3600", 201, at: 0);
+        await SendAsync($"DELETE locks/quota/c?lease={second["lease"]}", 410, at: 0);
+        Assert.Contains("2 leases", $"{await SendAsync("POST locks/quota/d", 429, at: 0)}");
+
+        await SendAsync($"DELETE locks/quota/b?lease={second["lease"]}", 204, at: 0);
+        await SendAsync("POST locks/quota/d", 201, at: 0);
+    }
+
     [SkippableTheory]
     [InlineData("POST locks/a?duration=0", 400)]
     [InlineData("POST locks/", 400)]

@@ -43,7 +43,7 @@ public sealed class SiloFixture : IAsyncLifetime
                     ["CasPaxos:GatewayConnectionsMax"] = $"{GatewayConnectionsMax}",
                 },
                 2 => AccessTests.Rules,
-                _ => new Dictionary<string, string>(),
+                _ => new Dictionary<string, string> { ["Silo:HttpLeasesMax"] = "2" },
             },
         });
     }
