@@ -66,6 +66,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
             SettingsOf = static silo => new Dictionary<string, string>(silo == 0 ? Rules : [])
             {
                 ["CasPaxos:VerifyRepairs"] = "false", // A test repairs a copy itself.
+                ["AllowedHosts"] = "rebound.example", // The console itself must refuse this name.
                 ["Silo:Console"] = $"{silo < 2}",
                 ["Silo:Prometheus"] = $"{silo < 2}",
             },

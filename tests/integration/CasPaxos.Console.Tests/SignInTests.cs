@@ -105,6 +105,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
 
         Assert.Equal(HttpStatusCode.OK, await GetAsync(open));
         Assert.Equal(HttpStatusCode.Forbidden, await GetAsync(open, ("X-Forwarded-For", "10.0.0.1")));
+        Assert.Equal(HttpStatusCode.Forbidden, await GetAsync(open, ("Host", "rebound.example:8080")));
         Assert.Equal(HttpStatusCode.Forbidden, await GetAsync($"{open}/grains"));
         Assert.Equal(HttpStatusCode.Forbidden, await GetAsync($"{open}/edit?key=a"));
         Assert.Equal(HttpStatusCode.NotFound, await GetAsync($"{cluster.Silos.HttpUrls[2]}console"));
