@@ -70,6 +70,9 @@ case $? in
     *) fail "audit" ;;
 esac
 
+echo "== precompile"
+scripts/precompile.sh || echo "Some libraries were not precompiled. The suites only take longer."
+
 # Profiling costs the simulator a third of its time. The programs run too briefly to gain from it.
 export DOTNET_TieredPGO=0
 

@@ -28,7 +28,7 @@ internal static class CoordinationReport
     public static MutantResult Hunt(Mutant mutant, long first)
     {
         var clock = Stopwatch.StartNew();
-        var run = MutantCompiler.LoadBelowSimulator(mutant).GetType(typeof(CoordinationRun).FullName!)!
+        var run = MutantCompiler.Load(mutant).GetType(typeof(CoordinationRun).FullName!)!
             .GetMethod(nameof(CoordinationRun.Run))!.CreateDelegate<Func<long, Result>>();
         first = Math.Max(first, mutant.From);
         for (var seed = first; seed < first + SeedsMax; seed++)

@@ -63,10 +63,12 @@ internal static class MutantCompiler
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
     public static Assembly Load(Mutant mutant, bool forModel = false) =>
-        Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name));
+        forModel || mutant.Patches.Any(static patch => patch.File.StartsWith("engine/", StringComparison.Ordinal))
+            ? Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
+            : LoadBelowSimulator(mutant);
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>
-    public static Assembly LoadBelowSimulator(Mutant mutant)
+    private static Assembly LoadBelowSimulator(Mutant mutant)
     {
         var (context, simulator) = (new AssemblyLoadContext(mutant.Name), typeof(MutantCompiler).Assembly);
         Assembly[] layers =

@@ -35,7 +35,10 @@ internal static class SealMutants
         new(
             "seal-by-a-quorum",
             "A sealed read is answered when a read quorum has promised and agrees.",
-            new Patch(Attempts, AllAgree, "AllAgree => Configuration.IsReadQuorum(Promises.AgreeingOnHighest);")),
+            new Patch(Attempts, AllAgree, "AllAgree => Configuration.IsReadQuorum(Promises.AgreeingOnHighest);"))
+        {
+            From = 1_500,
+        },
         new(
             "seal-with-one-silent-slot",
             "A sealed read is answered when all slots but one have promised and agree.",
