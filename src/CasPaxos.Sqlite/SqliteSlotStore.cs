@@ -35,7 +35,7 @@ internal sealed class SqliteSlotStore : ISlotStore
         var facts = new SlotFacts(_slot, _place)
         {
             Server = MachineName.Value,
-            Store = path,
+            Store = FileLocation.Of(path),
             HowToClear = $"delete {path} and the files beside it whose names begin with its name",
         };
         if (!File.Exists(path))

@@ -51,7 +51,9 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     }
 
     /// <summary>Checks that this is the store of a slot, which has moved here with all its data.</summary>
-    /// <exception cref="MemberRefusedException">It cannot be reached, or is another one.</exception>
+    /// <exception cref="MemberRefusedException">
+    /// It cannot be reached, is another one, or is on the server of another slot.
+    /// </exception>
     public async Task CheckMovedAsync(int slot, Member member, CancellationToken cancellationToken)
     {
         var facts = (await store.ProbeAsync(cancellationToken)).In(slot);
@@ -61,6 +63,12 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
                 facts.Problem ?? $"{store.Address} does not hold the data of slot {slot}. If the data is lost, " +
                     "replace the slot.",
                 facts is { Problem: not null, ProblemMayPass: true });
+        }
+
+        await servers.RefreshTwinsAsync(servers.Configuration, slot, facts.Server, cancellationToken);
+        if (servers.FindTwin(servers.Configuration, slot, facts.Server) is { } twin)
+        {
+            throw new MemberRefusedException($"Slot {slot} cannot move to {store.Address}: {twin}");
         }
     }
 

@@ -184,11 +184,11 @@ internal static class ClusterDecisions
         var seen = new List<SlotFacts>();
         foreach (var slot in slots.Where(slot => slot.Server is not null))
         {
-            if (seen.Find(other => other.Store is not null && other.Store == slot.Store) is { } same)
+            if (seen.Find(slot.IsSameStoreAs) is { } same)
             {
                 throw new ClusterException(
                     $"Slots {same.Slot} and {slot.Slot} are the same database, which would be counted twice. Give " +
-                    "each slot a database of its own.");
+                    "each slot a database of its own, and each node a DataDirectory of its own.");
             }
 
             foreach (var twin in seen.Where(other => other.Server == slot.Server))

@@ -25,7 +25,10 @@ internal sealed record SlotFacts(int Slot, string Place)
     /// <summary>Identifies the server, for all kinds of stores; null if it is unknown.</summary>
     public string? Server { get; init; }
 
-    /// <summary>Identifies a store that can hold only one slot; null for a store that can hold several.</summary>
+    /// <summary>
+    /// Identifies a store that can hold only one slot, among the stores of its <see cref="Server"/>. Null for a store
+    /// that can hold several.
+    /// </summary>
     public string? Store { get; init; }
 
     /// <summary>The identity that the store contains; null if it holds no acceptor.</summary>
@@ -43,6 +46,15 @@ internal sealed record SlotFacts(int Slot, string Place)
         Place = Rename(Place, name),
         Problem = Problem is null ? null : Rename(Problem, name),
     };
+
+    /// <summary>True if both facts describe one store, which was reached in two ways.</summary>
+    /// <remarks>
+    /// Different incarnations prove different stores. Nodes of earlier versions identify a store only by its path,
+    /// which the containers of a machine may share.
+    /// </remarks>
+    public bool IsSameStoreAs(SlotFacts other) =>
+        Store is not null && Store == other.Store && Server == other.Server
+        && (Identity is null || other.Identity is null || Identity.Incarnation == other.Identity.Incarnation);
 
     /// <summary>Returns why the store is not a certain member of a cluster; null if it is.</summary>
     public string? FindProblem(Guid clusterId, Guid incarnation) => Problem is not null
