@@ -61,6 +61,9 @@ public sealed record SqliteAcceptorOptions
     /// <summary>A layer between the store and the operating system. Only for tests.</summary>
     internal FileLayer? Files { get; init; }
 
+    /// <summary>Adds the figures of the process to those of the store, in its status.</summary>
+    internal Func<Registers.Slots.StoreFigures, Registers.Slots.StoreFigures>? CompleteFigures { get; init; }
+
     /// <summary>Checks all settings.</summary>
     /// <exception cref="ArgumentException">Some settings are invalid. The message names all of them.</exception>
     internal void Validate()
