@@ -5,6 +5,8 @@ namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>A database fails under load. The clients of all silos must not notice this.</summary>
 [Collection(FaultCollection.Name)]
+[Trait("Category", "Slow")]
+[Trait("Category", "Timing")]
 public sealed class DatabaseFaultTests(FaultCluster cluster, ITestOutputHelper output)
 {
     /// <summary>The server of slot 0 also stores the membership of the silos.</summary>

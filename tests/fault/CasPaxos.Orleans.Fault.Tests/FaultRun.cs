@@ -1,5 +1,6 @@
 using CasPaxos.Checker;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Xunit.Abstractions;
 
@@ -114,14 +115,15 @@ internal sealed class FaultRun
     public Task ReadAllAsync() => _mixed.ReadAllAsync();
 
     /// <summary>
-    /// Checks that no operation failed, that no gap lasted a second, and that the history is linearizable.
+    /// Checks that no operation failed, and that the history is linearizable. The timing campaign also checks that no
+    /// gap lasted a second.
     /// </summary>
     public void AssertGood()
     {
         AssertNoFailure();
         var limit = (Limit * _pace) + _stalled;
-        Assert.True(_longest.Any < limit, $"{_longest.Any} without any success, of at most {limit}");
-        Assert.True(_longest.OfOneKey < limit, $"{_longest.Key}: {_longest.OfOneKey} without a success, of {limit}");
+        Timing.RequireBelow(_longest.Any, limit, "The longest gap without any success");
+        Timing.RequireBelow(_longest.OfOneKey, limit, $"The longest gap without a success on {_longest.Key}");
         AssertLinearizable();
     }
 

@@ -5,6 +5,8 @@ using Xunit.Abstractions;
 namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>A database is slow, or a silo is cut off from the other silos or from the databases.</summary>
+[Trait("Category", "Slow")]
+[Trait("Category", "Timing")]
 public sealed class IsolationTests(IsolatedCluster cluster, ITestOutputHelper output) : IClassFixture<IsolatedCluster>
 {
     private static readonly TimeSpan Slowness = TimeSpan.FromMilliseconds(300);
@@ -25,7 +27,7 @@ public sealed class IsolationTests(IsolatedCluster cluster, ITestOutputHelper ou
         });
 
         run.AssertGood();
-        Assert.True(during < Slowness.TotalMilliseconds, $"the median was {during} ms");
+        Timing.RequireBelow(TimeSpan.FromMilliseconds(during), Slowness, "The median operation");
     }
 
     [SkippableFact]

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>Lost stores are replaced by empty ones, while silos die and pause (rule 18).</summary>
+[Trait("Category", "Slow")]
 public sealed class MemberFaultTests(ITestOutputHelper output)
 {
     /// <summary>A silo without a slot. It sleeps through several changes.</summary>

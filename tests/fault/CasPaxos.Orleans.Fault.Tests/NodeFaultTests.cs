@@ -5,6 +5,8 @@ using Xunit.Abstractions;
 namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>Silos with their slots in their own files. The disk or the network of one of them fails.</summary>
+[Trait("Category", "Slow")]
+[Trait("Category", "Timing")]
 public sealed class NodeFaultTests(NodeFaultCluster cluster, ITestOutputHelper output)
     : IClassFixture<NodeFaultCluster>
 {

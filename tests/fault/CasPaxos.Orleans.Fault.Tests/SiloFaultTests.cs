@@ -9,9 +9,11 @@ namespace CasPaxos.Orleans.Fault.Tests;
 /// operation fails, and no second passes without a success, on old and new registers.
 /// </summary>
 [Collection(FaultCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper output)
 {
     [SkippableFact]
+    [Trait("Category", "Timing")]
     public async Task A_silo_is_killed_with_9_and_started_again()
     {
         await cluster.HealAsync();
@@ -45,6 +47,7 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
     }
 
     [SkippableFact]
+    [Trait("Category", "Timing")]
     public async Task A_silo_that_stands_still_until_it_is_declared_dead_does_no_harm_when_it_goes_on()
     {
         await cluster.HealAsync();

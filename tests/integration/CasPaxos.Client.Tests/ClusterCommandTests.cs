@@ -40,6 +40,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Members_are_added_replaced_and_removed_and_no_operation_fails()
     {
         var registers = _hosts[0].Services.GetRequiredService<IRegisterClient>();
@@ -116,6 +117,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
     // Rule M15
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_damaged_row_stops_the_replacement_of_a_lost_node_until_the_operator_accepts_the_loss()
     {
         var starting = Enumerable.Range(1, 3).Select(node => NewHost(node).StartAsync()).ToList();
@@ -153,6 +155,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task What_is_wrong_is_named_and_nothing_changes()
     {
         var dead = $"http://127.0.0.1:{FreePorts.Next()}";

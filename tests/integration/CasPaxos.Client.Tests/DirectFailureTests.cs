@@ -5,6 +5,7 @@ namespace CasPaxos.Client.Tests;
 
 /// <summary>The messages and exit codes when databases fail.</summary>
 [Collection(PostgresFixture.Collection)]
+[Trait("Category", "Slow")]
 public sealed class DirectFailureTests(PostgresFixture postgres)
 {
     [SkippableFact]

@@ -32,6 +32,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Bytes_pass_unchanged_through_standard_input_files_and_json()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -53,6 +54,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_create_is_refused_the_second_time()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -70,6 +72,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Compare_and_swap_and_delete_hold_to_the_ETag()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -93,6 +96,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Numbers_are_added_up_and_text_is_no_number()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -110,6 +114,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_retry_under_its_id_is_recognised_and_not_applied_twice()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -138,6 +143,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Registers_are_listed_in_order_by_prefix_and_page()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -163,6 +169,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_sealed_read_prints_the_value_or_that_there_is_none()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -189,6 +196,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_databases_come_from_the_environment_as_well()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -205,6 +213,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_status_shows_every_slot()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -222,6 +231,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("put")]
     [InlineData("get")]
     [InlineData("incr")]

@@ -61,6 +61,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task What_grains_have_written_since_is_reported_and_left_unless_it_is_to_be_overwritten()
     {
         Need();
@@ -93,6 +94,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Keys_that_the_table_has_not_kept_are_refused_and_so_are_those_of_another_kind()
     {
         Need();
@@ -113,6 +115,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_dry_run_says_what_it_would_do_and_writes_nothing()
     {
         Need();
@@ -133,6 +136,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task States_that_nobody_named_are_counted_and_a_failure_unless_they_are_to_be_skipped()
     {
         Need();
@@ -152,6 +156,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Every_page_is_read_and_rows_that_are_there_twice_are_refused()
     {
         Need();

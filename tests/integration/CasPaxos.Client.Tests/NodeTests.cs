@@ -54,6 +54,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_node_and_a_database_of_one_cluster_can_be_asked_directly()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

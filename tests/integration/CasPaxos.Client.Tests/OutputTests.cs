@@ -55,6 +55,7 @@ public sealed class OutputTests(PostgresFixture postgres)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("\"$@\" > /dev/full", 8)]
     [InlineData("\"$@\" --json > /dev/full", 8)]
     [InlineData(IntoClosedPipe, 141)]
@@ -73,6 +74,7 @@ public sealed class OutputTests(PostgresFixture postgres)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("")]
     [InlineData(" --json")]
     public async Task A_listing_ends_with_its_reader(string option)

@@ -36,6 +36,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     private TestSilo Silo => fixture.Silo;
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task What_is_not_open_to_clients_is_an_exit_code_of_its_own_and_open_to_who_asks_the_databases()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -53,6 +54,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Every_operation_works_through_a_silo_and_means_the_same()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -160,6 +162,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Without_a_majority_nothing_is_changed_and_the_wait_can_be_interrupted()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -195,6 +198,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_cluster_of_another_name_is_a_failure_that_names_the_options()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

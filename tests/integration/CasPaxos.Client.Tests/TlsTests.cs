@@ -8,6 +8,7 @@ namespace CasPaxos.Client.Tests;
 
 /// <summary>The commands through a silo that uses TLS and requires client certificates.</summary>
 [Collection(PostgresFixture.Collection)]
+[Trait("Category", "Slow")]
 public sealed class TlsTests(PostgresFixture postgres)
 {
     private const string Password = "geheim";

@@ -5,6 +5,7 @@ namespace CasPaxos.Client.Tests;
 
 /// <summary>The commands through a silo that has access rules.</summary>
 [Collection(PostgresFixture.Collection)]
+[Trait("Category", "Slow")]
 public sealed class TokenTests(PostgresFixture postgres) : IDisposable
 {
     private const string Writer = "writer-0123456789abcdef0123456789abcdef";

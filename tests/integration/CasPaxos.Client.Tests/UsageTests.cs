@@ -113,6 +113,7 @@ public sealed class UsageTests
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("put", "k", "--tls-pasword", "geheim")]
     [InlineData("get", "k", "--dirct", "Host=x;Password=geheim")]
     [InlineData("get", "k", "--direct", "Host=127.0.0.1;Port=1;Username=u;Password=geheim")]

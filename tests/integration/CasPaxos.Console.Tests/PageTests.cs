@@ -8,6 +8,7 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>Each page and each action, in a browser.</summary>
 [Collection(nameof(ConsoleCluster))]
+[Trait("Category", "Slow")]
 public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
 {
     private const string Hostile = "\"'></textarea></title><img src=x onerror=alert(1)><script>alert(1)</script>&amp;";

@@ -7,6 +7,7 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>Who may see and do what.</summary>
 [Collection(nameof(ConsoleCluster))]
+[Trait("Category", "Slow")]
 public sealed class SignInTests(ConsoleCluster cluster)
 {
     [SkippableFact]

@@ -40,6 +40,7 @@ public sealed class LockTests : MemoryCluster
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task One_heartbeat_renews_ten_thousand_locks()
     {
         var (owner, other) = (Start(), Start());
@@ -155,6 +156,7 @@ public sealed class LockTests : MemoryCluster
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Invalid_input_sends_nothing_and_a_full_or_foreign_register_is_an_error()
     {
         var process = Start();

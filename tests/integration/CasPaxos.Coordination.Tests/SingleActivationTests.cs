@@ -41,6 +41,7 @@ public sealed class SingleActivationTests(Silos silos)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_activation_that_has_lost_its_lock_ends()
     {
         var admin = Admin;
@@ -100,6 +101,7 @@ public sealed class SingleActivationTests(Silos silos)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_activation_that_cannot_end_gives_its_lock_up()
     {
         var (admin, hanging) = (Admin, new TaskCompletionSource());

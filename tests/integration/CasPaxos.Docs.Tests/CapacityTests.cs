@@ -13,6 +13,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>Reads the formulas of docs/capacity.md, and compares them with measurements.</summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
+[Trait("Category", "Slow")]
 public sealed class CapacityTests(ITestOutputHelper output)
 {
     private readonly Dictionary<string, double> _variables = new() { ["K"] = KeyBytes };

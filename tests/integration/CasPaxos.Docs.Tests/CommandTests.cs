@@ -62,6 +62,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         [.. CommandBlock.Pages.Where(page => CommandBlock.OfPage(page).Count > 0)];
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Pages))]
     public async Task Every_command_block_of_a_page_does_what_the_page_says(string page)
     {

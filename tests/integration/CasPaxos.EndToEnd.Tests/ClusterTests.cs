@@ -79,6 +79,8 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Timing")]
     public async Task With_a_majority_down_operations_end_as_unavailable_in_time_and_nothing_is_applied_later()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -87,7 +89,8 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         var options = new RegisterClientOptions { Timeout = timeout };
         await using var clients = await TestClients.OpenAsync(cluster, 1, options);
         var known = new RegisterKey("known");
-        await clients.Recorded[0].PutAsync(known, Bytes("before"));
+        await Eventually.HoldsAsync(
+            async () => await clients.Recorded[0].PutAsync(known, Bytes("before")) is Outcome.Applied);
         await Task.WhenAll(cluster.Servers[0].KillAsync(), cluster.Servers[1].KillAsync());
 
         await using var stalls = new MachineStalls();
@@ -101,7 +104,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         await using var later = await TestClients.OpenAsync(cluster, 1, history: clients.History);
 
         Assert.All(outcomes, outcome => Assert.IsType<Outcome.Unavailable>(outcome));
-        Assert.InRange(elapsed, TimeSpan.Zero, timeout + TimeSpan.FromSeconds(1) + stalls.Excess);
+        Timing.RequireBelow(elapsed, timeout + TimeSpan.FromSeconds(1) + stalls.Excess, "Giving up");
         Assert.IsType<Outcome.Unavailable>(read);
         for (var i = 0; i < 20; i++)
         {
@@ -143,6 +146,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     }
 
     [SkippableFact]
+    [Trait("Category", "Timing")]
     public async Task A_slow_server_slows_nobody()
     {
         await using var proxied = await ProxiedCluster.OpenAsync(fixture.Cluster);
@@ -160,12 +164,13 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         }
 
         // 60 round trips, which would take 24 seconds if they waited for the slow server.
-        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(12) + stalls.Excess);
+        Timing.RequireBelow(clock.Elapsed, TimeSpan.FromSeconds(12) + stalls.Excess, "Writing and reading");
         var verdict = history.Check();
         Assert.True(verdict is CheckResult.Linearizable, verdict.ToString());
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_wiped_server_does_not_answer_for_the_one_it_was()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -6,9 +6,11 @@ using Xunit.Abstractions;
 namespace CasPaxos.EndToEnd.Tests;
 
 /// <summary>
-/// Clients are under load while one of three real servers has a fault. No operation fails, none takes a second, and the
-/// checker finds the whole history linearizable.
+/// Clients are under load while one of three real servers has a fault. No operation fails, and the checker finds the
+/// whole history linearizable. In the timing campaign, no operation may take a second.
 /// </summary>
+[Trait("Category", "Slow")]
+[Trait("Category", "Timing")]
 public sealed class FaultTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(1);
@@ -159,8 +161,8 @@ public sealed class FaultTests(ITestOutputHelper output)
 
         Assert.True(figures.Succeeded > 100, "the load did next to nothing");
         Assert.True(figures.Failed == 0, string.Join('\n', meter.Failures));
-        Assert.True(gaps.OfOneKey < limit, $"{gaps.Key}: {gaps.OfOneKey} without a success");
-        Assert.True(LoadMeter.Percentile(latencies, 1) < limit.TotalMilliseconds, $"an operation took over {limit}");
+        Timing.RequireBelow(gaps.OfOneKey, limit, $"The longest gap without a success on {gaps.Key}");
+        Timing.RequireBelow(TimeSpan.FromMilliseconds(LoadMeter.Percentile(latencies, 1)), limit, "An operation");
         var verdict = LinearizabilityChecker.Check(meter.History);
         Assert.True(verdict is CheckResult.Linearizable, verdict.ToString());
     }

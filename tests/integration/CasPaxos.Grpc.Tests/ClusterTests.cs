@@ -67,6 +67,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Category", "Timing")]
     [InlineData("killed")]
     [InlineData("hanging")]
     [InlineData("cut off")]
@@ -105,7 +106,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var value = await client.GetAsync(key);
 
         // If operations waited for the silent node, most of them would take the whole answer timeout.
-        Assert.True(
+        Timing.Require(
             waits.Order().ElementAt(waits.Count / 2) < Options.AnswerTimeout / 2,
             string.Join(' ', waits.Select(wait => $"{wait.TotalMilliseconds:F0}")));
         Assert.Equal("101", Encoding.ASCII.GetString(Assert.IsType<Outcome.Applied>(value).Current.Payload.Span));

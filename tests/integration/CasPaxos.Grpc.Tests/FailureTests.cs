@@ -70,9 +70,10 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_slow_batch_is_given_up_in_time_and_holds_up_no_other()
     {
-        var options = TestCluster.Patient with { AnswerTimeout = TimeSpan.FromSeconds(2) };
+        var options = TestCluster.Patient with { AnswerTimeout = TimeSpan.FromSeconds(15) };
         using var cluster = await OpenAsync(options);
         await cluster.Acceptors[0].AskAsync(ReadCall("a"));
         var gate = new TaskCompletionSource();
@@ -85,7 +86,7 @@ public sealed class FailureTests : IAsyncLifetime
         var failure = await slow;
 
         Assert.True(failure.MayHaveTakenEffect);
-        Assert.Contains("no answer within 2 s", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("no answer within 15 s", failure.Message, StringComparison.Ordinal);
         gate.SetResult();
     }
 

@@ -5,6 +5,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.Grpc.Tests;
 
 /// <summary>Secrets and certificates are replaced while the cluster is in use, and no operation fails.</summary>
+[Trait("Category", "Slow")]
 public sealed class RotationTests
 {
     // The default is ten minutes, which is too long for a test.

@@ -162,6 +162,7 @@ public sealed class StrangerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Who_does_not_say_who_it_is_is_sent_away()
     {
         using var client = new PlainClient(Node);

@@ -39,6 +39,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Concurrent_changes_are_each_one_version_while_a_database_dies()
     {
         RegisterDatabases.Need();
@@ -61,6 +62,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_change_whose_answers_are_lost_for_a_while_is_made_once_and_told_as_made()
     {
         RegisterDatabases.Need();

@@ -54,6 +54,7 @@ public sealed class MembershipSenseTests
 
     /// <summary>A kilobyte that unpacks to a gigabyte. Unpacking stops at the greatest size of a table.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_packed_bomb_is_refused_before_it_is_unpacked()
     {
         var bomb = Bomb();
@@ -137,6 +138,7 @@ public sealed class MembershipSenseTests
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Silos_outlive_tables_that_make_no_sense_and_go_on_with_the_next_one_that_does()
     {
         RegisterDatabases.Need();

@@ -16,6 +16,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
     private PostgresTestCluster Postgres => databases.Postgres;
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_table_of_500_silos_stays_far_below_the_limit_of_a_value()
     {
         RegisterDatabases.Need();

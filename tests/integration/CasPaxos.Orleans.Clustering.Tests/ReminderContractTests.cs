@@ -232,6 +232,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
 
     // Silos load their reminders in this way, and load them again whenever the cluster changes.
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Ranges_are_scanned_and_not_read_row_by_row_however_many_are_asked_for_at_once()
     {
         RegisterDatabases.Need();

@@ -44,6 +44,7 @@ public sealed class RemindedGrain : Grain, IRemindedGrain, IRemindable
 
 /// <summary>Reminders of a real silo, in its own register service and directly in databases.</summary>
 [Collection(DatabasesCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class ReminderSiloTests(RegisterDatabases databases)
 {
     [SkippableTheory]

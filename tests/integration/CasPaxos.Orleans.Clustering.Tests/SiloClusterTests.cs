@@ -10,6 +10,7 @@ using Orleans.Configuration;
 namespace CasPaxos.Orleans.Clustering.Tests;
 
 /// <summary>Silos in separate processes, with their membership in registers.</summary>
+[Trait("Category", "Slow")]
 public sealed class SiloClusterTests
 {
     private static readonly RegisterKey Key = new("written/by/clients");

@@ -9,6 +9,7 @@ namespace CasPaxos.Orleans.GrainDirectory.Tests;
 public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
 {
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task One_database_of_three_is_not_missed_and_without_two_nothing_is_lost(bool passive)

@@ -6,6 +6,7 @@ namespace CasPaxos.Orleans.GrainDirectory.Tests;
 
 /// <summary>Silos in separate processes, one of which is killed.</summary>
 [Collection(DatabasesCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class KilledSiloTests(DirectoryDatabasesFixture databases, ITestOutputHelper output) : IAsyncLifetime
 {
     private const int GrainsOfEach = 40;

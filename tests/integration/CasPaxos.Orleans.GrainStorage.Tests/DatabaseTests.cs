@@ -29,6 +29,7 @@ public sealed class PostgresConformanceTests(SharedDatabases databases) : Confor
 
 /// <summary>The model test with real databases. Its sequences are one operation shorter.</summary>
 [Collection(SharedDatabasesTests.Name)]
+[Trait("Category", "Slow")]
 public sealed class PostgresModelTests(SharedDatabases databases)
 {
     [SkippableTheory]
@@ -49,6 +50,7 @@ public sealed class PostgresModelTests(SharedDatabases databases)
 
 /// <summary>Two clusters share only a service id and the databases.</summary>
 [Collection(SharedDatabasesTests.Name)]
+[Trait("Category", "Slow")]
 public sealed class TwoClusterTests(SharedDatabases databases)
 {
     [SkippableFact]
@@ -112,6 +114,7 @@ public sealed class TwoClusterTests(SharedDatabases databases)
 public sealed class DatabaseFaultTests
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Grains_go_on_without_a_minority_and_keep_their_state_without_a_majority()
     {
         Need();

@@ -42,6 +42,7 @@ public sealed class KeyTests
         KeyOf("s", "t", new string('k', 1100), "n"));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Different_states_have_different_registers() =>
         Prop.ForAll(Names.Two().ToArbitrary(), pair =>
             Same(pair.Left, pair.Right) == (Of(pair.Left) == Of(pair.Right)))

@@ -4,6 +4,7 @@ using static CasPaxos.Orleans.GrainStorage.Tests.Storages;
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 /// <summary>Every sequence of four operations on two states gives the same results as a very simple model.</summary>
+[Trait("Category", "Slow")]
 public sealed class ModelTests
 {
     private const int Keys = 2;

@@ -10,6 +10,7 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>Orleans clusters that store their own state. Each silo has its own process.</summary>
 [Collection(Collection)]
+[Trait("Category", "Slow")]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     /// <summary>These tests run one after the other, because each needs the whole machine.</summary>
@@ -41,6 +42,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Timing")]
     public async Task Nodes_that_are_killed_stopped_or_gone_for_good_are_not_missed()
     {
         await using var cluster = await NodeCluster.StartAsync();
@@ -66,7 +68,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         cluster.Start(1, 0);
         await cluster.WaitUntilReadyAsync(0, 1);
         output.WriteLine($"two of three ready {clock.Elapsed} after a kill of all");
-        Assert.True(clock.Elapsed < StaleByDefault + stalls.Excess);
+        Timing.RequireBelow(clock.Elapsed, StaleByDefault + stalls.Excess, "The start after a kill of all");
         await run.ReadAllAsync();
         run.AssertNoFailure();
         run.AssertLinearizable();

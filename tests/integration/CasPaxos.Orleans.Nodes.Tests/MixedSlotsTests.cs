@@ -65,6 +65,7 @@ public sealed class MixedSlotsTests
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData(0)]
     [InlineData(1)]
     public async Task A_node_a_database_and_a_grain_storage_hold_the_membership_too_and_either_server_may_be_down(

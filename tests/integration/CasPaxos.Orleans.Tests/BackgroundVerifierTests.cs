@@ -19,6 +19,7 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
     public Task DisposeAsync() => _service.DisposeAsync();
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task No_fence_is_written_while_a_silo_cannot_read_it()
     {
         _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();
@@ -40,6 +41,7 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Beside_an_older_silo_the_lag_is_a_metric_but_is_not_stored()
     {
         _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();

@@ -11,6 +11,8 @@ using Xunit.Abstractions;
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>Silos that compete for one register all make progress (trap T-P13).</summary>
+[Trait("Category", "Slow")]
+[Trait("Category", "Timing")]
 public sealed class ContentionTests(ServiceCluster service, ITestOutputHelper output) : IClassFixture<ServiceCluster>
 {
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(2);
@@ -64,7 +66,7 @@ public sealed class ContentionTests(ServiceCluster service, ITestOutputHelper ou
         Assert.InRange(total, acknowledged, acknowledged + unknown);
         // On a busy machine, every operation takes longer.
         var limit = Longest * Math.Max(1, lasted * longest.Length / acknowledged / Ordinary);
-        Assert.True(slowest < limit + stalls.Excess, $"an operation took {slowest}, of at most {limit}");
-        Assert.True(unknown <= acknowledged / 20, $"{unknown} of {acknowledged} unknown");
+        Timing.RequireBelow(slowest, limit + stalls.Excess, "An operation");
+        Timing.Require(unknown <= acknowledged / 20, $"{unknown} of {acknowledged} unknown");
     }
 }

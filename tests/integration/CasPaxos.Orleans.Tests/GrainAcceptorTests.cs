@@ -3,6 +3,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -14,6 +15,7 @@ public sealed class GrainAcceptorTests
     private static readonly AcceptorCall[] Batch = [new(new RegisterKey("lost"), new AcceptorRequest.Prepare(1, Five))];
 
     [Fact]
+    [Trait("Category", "Timing")]
     public async Task A_message_that_is_lost_is_sent_again_long_before_the_deadline()
     {
         var grain = new ScriptedAcceptor(ask => ask == 0 ? Silence() : Promise());
@@ -22,7 +24,7 @@ public sealed class GrainAcceptorTests
         var replies = await Over(grain).AskAsync(Batch, CancellationToken.None);
 
         Assert.IsType<AcceptorReply.Promised>(Assert.Single(replies));
-        Assert.True(clock.Elapsed < Deadline / 2, $"took {clock.Elapsed}");
+        Timing.RequireBelow(clock.Elapsed, Deadline / 2, "The call");
         Assert.Equal(2, grain.Asked);
     }
 
@@ -136,6 +138,7 @@ public sealed class GrainAcceptorTests
     }
 
     [Fact]
+    [Trait("Category", "Timing")]
     public async Task A_silo_that_is_gone_costs_no_deadline_and_the_message_may_have_arrived()
     {
         var grain = new ScriptedAcceptor(ask => ask == 0
@@ -147,7 +150,7 @@ public sealed class GrainAcceptorTests
             () => Over(grain).AskAsync(Batch, CancellationToken.None));
 
         Assert.True(thrown.MayHaveTakenEffect);
-        Assert.True(clock.Elapsed < Deadline / 2, $"took {clock.Elapsed}");
+        Timing.RequireBelow(clock.Elapsed, Deadline / 2, "The call");
     }
 
     private static AcceptorGrainProxy Over(ScriptedAcceptor grain) =>

@@ -81,6 +81,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task What_is_not_possible_is_refused_and_changes_nothing()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -103,6 +104,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_store_cannot_join_while_one_silo_has_no_login_there()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -16,6 +16,7 @@ namespace CasPaxos.Orleans.Tests;
 /// Silos with two kinds of slots: 0 and 2 are PostgreSQL databases, and 1 is Orleans' ADO.NET grain storage on its own
 /// server. The checker checks all operations of the clients.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class MixedClusterTests() : StorageSlotServers(1)
 {
     private readonly Guid _incarnation = Guid.NewGuid();

@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Wire;
+using CasPaxos.Testing;
 using static CasPaxos.Orleans.Tests.ScriptedRoutes;
 
 namespace CasPaxos.Orleans.Tests;
@@ -52,13 +53,15 @@ public sealed class OperationSenderTests
 
     // Otherwise, if the service is slower than the timeout, the client would ask forever and ignore every answer.
     [Fact]
+    [Trait("Category", "Timing")]
     public async Task A_late_answer_to_that_question_is_as_good_as_one_in_time()
     {
         var routes = new ScriptedRoutes(_ => Answer(Applied)) { Position = Known, LocateDelay = 3 * ResendAfter };
 
         Assert.IsType<Outcome.Applied>(await routes.DeliverAsync(new Change.Increment(1), position: null));
 
-        Assert.InRange(routes.Located, 2, 3);
+        Assert.True(routes.Located >= 2);
+        Timing.Require(routes.Located <= 3, $"The client asked {routes.Located} times, but the limit is 3.");
     }
 
     // Orleans throws at once if a client is not connected.

@@ -52,6 +52,7 @@ public sealed class PlacementTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_acceptor_whose_silo_is_stopped_moves_and_returns_with_it()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -85,6 +86,7 @@ public sealed class PlacementTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task With_strict_placement_a_slot_without_a_silo_is_down_and_the_others_go_on()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -112,6 +114,8 @@ public sealed class PlacementTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Timing")]
     public async Task With_a_majority_of_databases_down_operations_end_in_time_and_nothing_is_applied_later()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -132,7 +136,7 @@ public sealed class PlacementTests(ITestOutputHelper output)
             await service.Postgres.Servers[0].RestartAsync();
             await service.Postgres.Servers[1].RestartAsync();
 
-            Assert.True(took < TimeSpan.FromSeconds(20), $"took {took}");
+            Timing.RequireBelow(took, TimeSpan.FromSeconds(20), "Giving up");
             Assert.IsType<RegisterGrainUnavailableException>(thrown);
             var later = await ReadWhenBackAsync(service, new RegisterKey("majority/new"));
             output.WriteLine($"{outcome} -> {later}");
@@ -151,6 +155,7 @@ public sealed class PlacementTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Deleted_registers_are_erased_from_every_database_in_the_background()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -8,6 +8,7 @@ namespace CasPaxos.Orleans.Tests;
 /// <summary>
 /// After any failure, a client without the right Admin sees no host, port, database, user or incarnation.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class PublicProblemTests
 {
     [SkippableTheory]

@@ -173,6 +173,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
 
     // When a silo stops, it deactivates as many grains at once.
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Ten_thousand_at_once_are_all_done_where_their_time_allows_it()
     {
         Need();

@@ -33,6 +33,7 @@ public sealed class MariaDbCollection : ICollectionFixture<MariaDbFixture>;
 
 /// <summary>The suite with slots in Orleans' ADO.NET storage on MariaDB.</summary>
 [Collection(MariaDbFixture.Collection)]
+[Trait("Category", "Slow")]
 public sealed class StorageMariaDbSuiteTests(MariaDbFixture shared) : StorageAdoNetSuite(MariaDbFixture.Invariant)
 {
     protected override Task<string> NewDatabaseAsync() => shared.NewDatabaseAsync();
@@ -40,6 +41,7 @@ public sealed class StorageMariaDbSuiteTests(MariaDbFixture shared) : StorageAdo
 
 /// <summary>The checks of a MariaDB database, before it may hold a slot.</summary>
 [Collection(MariaDbFixture.Collection)]
+[Trait("Category", "Slow")]
 public sealed class StorageMariaDbTests(MariaDbFixture shared) : IDisposable
 {
     private const string WithoutKey = "ALTER TABLE OrleansStorage DROP PRIMARY KEY";

@@ -7,6 +7,7 @@ using CasPaxos.Testing.Load;
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>Silos with three slots in Orleans' own ADO.NET grain storages, on three PostgreSQL servers.</summary>
+[Trait("Category", "Slow")]
 public sealed class StorageSlotClusterTests() : StorageSlotServers(0, 1, 2)
 {
     private static readonly Guid[] Incarnations = [.. Enumerable.Range(0, 3).Select(_ => Guid.NewGuid())];
@@ -14,6 +15,7 @@ public sealed class StorageSlotClusterTests() : StorageSlotServers(0, 1, 2)
     private IRegisterClient Registers => Cluster.Client.GetRegisterClient();
 
     [SkippableFact]
+    [Trait("Category", "Timing")]
     public async Task Registers_work_and_go_on_when_a_server_is_killed_and_a_silo_even_starts_without_it()
     {
         StorageServer.Need();
@@ -41,8 +43,7 @@ public sealed class StorageSlotClusterTests() : StorageSlotServers(0, 1, 2)
 
         Assert.Equal("2", Text(kept));
         Assert.Equal("3", Text(later));
-        Assert.True(
-            slowest < TimeSpan.FromSeconds(5) + stalls.Excess, $"The slowest round of operations took {slowest}.");
+        Timing.RequireBelow(slowest, TimeSpan.FromSeconds(5) + stalls.Excess, "The slowest round of operations");
     }
 
     protected override void Configure(ISiloBuilder silo, int number)

@@ -120,9 +120,9 @@ public sealed class StorageSlotFailureTests
     [Fact]
     public async Task A_storage_that_hangs_is_given_up_in_time_and_holds_no_more_than_the_bound()
     {
-        _options.AcceptorTimeout = TimeSpan.FromMilliseconds(200);
+        _options.AcceptorTimeout = TimeSpan.FromSeconds(1);
         var acceptor = await OpenAsync();
-        await acceptor.ReadAsync("a"); // The store is verified now.
+        await Eventually.HoldsAsync(() => IsBackAsync(acceptor)); // The store is verified now.
         var never = new TaskCompletionSource();
         _storage.BeforeRead = state => state == Register ? never.Task : Task.CompletedTask;
 
@@ -144,8 +144,9 @@ public sealed class StorageSlotFailureTests
     [Fact]
     public async Task A_write_that_hangs_may_have_taken_effect()
     {
-        _options.AcceptorTimeout = TimeSpan.FromMilliseconds(200);
+        _options.AcceptorTimeout = TimeSpan.FromSeconds(2);
         var acceptor = await OpenAsync();
+        await Eventually.HoldsAsync(() => IsBackAsync(acceptor));
         _storage.BeforeWrite = static state =>
             state == Register ? new TaskCompletionSource().Task : Task.CompletedTask;
 

@@ -4,6 +4,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Packages.Tests;
 
 /// <summary>The results of <c>scripts/audit.sh</c> for an application, with advisories that the test serves.</summary>
+[Trait("Category", "Slow")]
 public sealed class AuditTests : IDisposable
 {
     private const int Clean = 0;

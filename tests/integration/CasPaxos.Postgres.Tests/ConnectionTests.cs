@@ -102,6 +102,7 @@ public sealed class ConnectionTests(SharedServer shared)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_server_that_is_160_ms_away_is_reached_with_the_default_limits()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -115,6 +116,7 @@ public sealed class ConnectionTests(SharedServer shared)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("session", "")]
     [InlineData("session", "ignore_startup_parameters = options,extra_float_digits")]
     [InlineData("transaction", "")]

@@ -5,6 +5,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Postgres.Tests;
 
+[Trait("Category", "Slow")]
 public sealed class DiskFullTests
 {
     [SkippableFact]

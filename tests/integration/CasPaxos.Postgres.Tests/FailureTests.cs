@@ -12,6 +12,7 @@ namespace CasPaxos.Postgres.Tests;
 /// The server fails. Every call ends in time, and tells truthfully whether it may have taken effect. Afterwards, calls
 /// work again (rules 3 and 11).
 /// </summary>
+[Trait("Category", "Timing")]
 public sealed class FailureTests : IAsyncLifetime
 {
     private static readonly PostgresAcceptorOptions Brisk = new()
@@ -122,6 +123,7 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_paused_server_costs_a_bounded_wait_and_leaves_the_outcome_open()
     {
         SkipWithoutPostgres();
@@ -202,6 +204,7 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData(ProxyMode.BlackHole, true)]
     [InlineData(ProxyMode.LoseReplies, true)]
     [InlineData(ProxyMode.Refuse, false)]
@@ -285,7 +288,7 @@ public sealed class FailureTests : IAsyncLifetime
     {
         var watch = Stopwatch.StartNew();
         var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => call);
-        Assert.True(watch.Elapsed < Bound, $"{watch.Elapsed} for {failure.Message}");
+        Timing.RequireBelow(watch.Elapsed, Bound, $"The failure '{failure.Message}'");
         return failure;
     }
 

@@ -5,6 +5,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.Postgres.Tests;
 
 /// <summary>The test servers work as the tests of failures need them.</summary>
+[Trait("Category", "Slow")]
 public sealed class HarnessTests
 {
     [SkippableFact]

@@ -120,6 +120,7 @@ public sealed class IdentityTests(SharedServer shared)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_replica_refuses_and_refuses_still_when_it_is_promoted()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

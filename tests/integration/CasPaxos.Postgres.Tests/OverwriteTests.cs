@@ -7,6 +7,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.Postgres.Tests;
 
 /// <summary>Values of all sizes are overwritten again and again. The options of the table must keep it small.</summary>
+[Trait("Category", "Slow")]
 public sealed class OverwriteTests
 {
     [SkippableTheory]

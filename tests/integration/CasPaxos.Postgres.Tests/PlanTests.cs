@@ -12,6 +12,7 @@ public sealed class PlanTests(SharedServer shared)
     private static readonly string Proposer = $"'{P1.Value}'::uuid";
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("write", "above the floor")]
     [InlineData("write", "below the floor")]
     [InlineData("write", "refused")]

@@ -59,6 +59,7 @@ public sealed class PutBackTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_backup_that_was_let_in_by_a_slot_that_knew_nothing_is_ended_when_another_slot_returns()
     {
         SkipWithoutPostgres();
@@ -88,6 +89,7 @@ public sealed class PutBackTests : IAsyncLifetime
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData(false, 0)]
     [InlineData(true, 0)]
     [InlineData(false, 0, 1, 2)]

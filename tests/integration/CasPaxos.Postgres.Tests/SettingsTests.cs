@@ -10,6 +10,7 @@ namespace CasPaxos.Postgres.Tests;
 public sealed class SettingsTests
 {
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("fsync")]
     [InlineData("full_page_writes")]
     public async Task A_server_that_does_not_flush_is_refused_by_init_and_by_acceptors(string setting)

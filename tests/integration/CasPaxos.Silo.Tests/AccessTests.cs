@@ -117,6 +117,7 @@ public sealed class AccessTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Without_a_quorum_no_answer_of_the_HTTP_API_says_where_databases_and_silos_are()
     {
         SiloFixture.Need();

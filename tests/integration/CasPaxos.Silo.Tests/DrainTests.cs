@@ -7,6 +7,7 @@ namespace CasPaxos.Silo.Tests;
 
 /// <summary>How a silo stops.</summary>
 [Collection(SiloCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class DrainTests(SiloFixture silo)
 {
     [SkippableFact]

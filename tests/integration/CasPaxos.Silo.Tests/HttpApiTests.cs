@@ -337,6 +337,7 @@ public sealed class HttpApiTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Without_a_quorum_it_is_unavailable_or_unknown_and_a_retry_later_tells_the_truth()
     {
         SiloFixture.Need();

@@ -7,6 +7,7 @@ namespace CasPaxos.Silo.Tests;
 /// <summary>
 /// The development cluster of <c>local --store postgres</c>. CasPaxos.Docs.Tests tests the one with embedded stores.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed partial class LocalPostgresTests
 {
     [SkippableFact]

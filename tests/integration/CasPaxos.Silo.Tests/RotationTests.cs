@@ -12,6 +12,7 @@ namespace CasPaxos.Silo.Tests;
 
 /// <summary>Tokens and certificates are replaced while the silo runs and has clients.</summary>
 [Collection(SiloCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class RotationTests(SiloFixture silo)
 {
     private const string Old = "old-0123456789abcdef0123456789abcdef";

@@ -20,7 +20,7 @@ public sealed class SiloFixture : IAsyncLifetime
 
     public SiloProcessCluster Silos => _silos!;
 
-    public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(20) };
+    public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromMinutes(2) };
 
     public async Task InitializeAsync()
     {

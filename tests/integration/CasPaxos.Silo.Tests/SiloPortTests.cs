@@ -8,6 +8,7 @@ namespace CasPaxos.Silo.Tests;
 
 /// <summary>Access to the port for silos is not enough to be accepted as a silo (rule 25).</summary>
 [Collection(SiloCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class SiloPortTests(SiloFixture silo)
 {
     private const string Secret = "CasPaxos:ClusterSecrets:";

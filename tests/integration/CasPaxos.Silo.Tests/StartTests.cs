@@ -42,6 +42,7 @@ public sealed class StartTests(SiloFixture silo)
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("run", "CasPaxos:Slots", "there are 0 slots")]
     [InlineData("init", "CasPaxos:Slots", "there are 0 slots")]
     [InlineData("innit", "'innit'", "neither a command")]
@@ -96,6 +97,7 @@ public sealed class StartTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_wrong_password_ends_the_start_and_is_in_no_output()
     {
         SiloFixture.Need();
@@ -129,6 +131,7 @@ public sealed class StartTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_running_silo_with_a_slot_that_refuses_it_never_tells_the_password()
     {
         SiloFixture.Need();

@@ -4,6 +4,7 @@ namespace CasPaxos.Silo.Tests;
 
 /// <summary>A silo stops on request, even if it cannot change the membership.</summary>
 [Collection(SiloCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class StopWithoutQuorumTests(SiloFixture silo)
 {
     [SkippableFact]

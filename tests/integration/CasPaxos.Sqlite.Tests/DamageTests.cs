@@ -189,6 +189,7 @@ public sealed class DamageTests
 
     /// <summary>The command <c>flips</c> of this project flips any number of bytes.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_flipped_byte_anywhere_in_the_file_its_log_or_its_note_gives_no_wrong_answer_500_times()
     {
         var result = await Flips.RunAsync(500, seed: 1);

@@ -57,6 +57,7 @@ public sealed class LogTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Large_values_after_many_small_ones_do_not_fill_the_file()
     {
         await using var stores = await TestStores.CreateAsync(

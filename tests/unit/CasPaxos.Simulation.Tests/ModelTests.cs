@@ -4,6 +4,7 @@ namespace CasPaxos.Simulation.Tests;
 public sealed class ModelTests
 {
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("seal-by-a-quorum")]
     [InlineData("erase-at-a-quorum")]
     [InlineData("prepare-by-the-new-half")]

@@ -38,6 +38,7 @@ public sealed class MutantTests
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("accept-quorum-one-short")]
     [InlineData("silence-is-harmless")]
     public void A_mutant_is_caught_by_the_checker_and_replayed(string name)
@@ -54,6 +55,7 @@ public sealed class MutantTests
 
     /// <summary>A patch that only selects valid quorums causes no violation. The broken rule beside it does.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_mutant_that_breaks_nothing_survives()
     {
         var broken = MutantCatalog.Find("listed-by-a-prepare-quorum")!;

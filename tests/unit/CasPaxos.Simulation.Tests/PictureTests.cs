@@ -15,6 +15,7 @@ public sealed class PictureTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_violation_is_explained_and_marked_in_the_diagram_that_is_open()
     {
         const string Name = "accept-quorum-one-short";
