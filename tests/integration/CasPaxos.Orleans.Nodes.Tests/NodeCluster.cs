@@ -20,11 +20,13 @@ internal sealed class NodeCluster : IAsyncDisposable
     /// <summary>Makes the settings of a cluster, and starts nothing.</summary>
     /// <param name="silos">How many silos.</param>
     /// <param name="nodes">How many of them have a slot.</param>
-    public NodeCluster(int silos = 3, int nodes = 3)
+    /// <param name="more">Returns more settings for all silos, from the addresses of the nodes.</param>
+    public NodeCluster(int silos = 3, int nodes = 3, Func<IReadOnlyList<Uri>, Dictionary<string, string>>? more = null)
     {
         _gateways = [.. Enumerable.Range(0, silos).Select(_ => FreePorts.Next())];
         Nodes = [.. Enumerable.Range(0, nodes).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
-        Silos = [.. Enumerable.Range(0, silos).Select(MakeSilo)];
+        var settings = more?.Invoke(Nodes) ?? [];
+        Silos = [.. Enumerable.Range(0, silos).Select(number => MakeSilo(number, settings))];
     }
 
     /// <summary>The addresses of the nodes.</summary>
@@ -141,10 +143,10 @@ internal sealed class NodeCluster : IAsyncDisposable
         _folder.Delete(recursive: true);
     }
 
-    private LoggedProcess MakeSilo(int number)
+    private LoggedProcess MakeSilo(int number, Dictionary<string, string> more)
     {
         const string section = "CasPaxos__Cluster__";
-        var settings = new Dictionary<string, string>
+        var settings = new Dictionary<string, string>(more)
         {
             ["Name"] = $"silo-{number}",
             ["SiloPort"] = FreePorts.Next().ToString(CultureInfo.InvariantCulture),

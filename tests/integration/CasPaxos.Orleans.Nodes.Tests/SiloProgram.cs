@@ -8,12 +8,18 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>
 /// A silo in a separate process, like that of an application that stores its state in nodes. It reads its settings from
-/// the environment: the section <c>CasPaxos:Cluster</c>, and the ports.
+/// the environment: the section <c>CasPaxos</c>, the ports, and the database of an ADO.NET slot.
 /// </summary>
 internal static class SiloProgram
 {
     public const string ClusterId = "nodes";
     public const string Ready = "The silo is ready.";
+
+    /// <summary>The name of the grain storage of an ADO.NET slot, and of the setting with its database.</summary>
+    public const string Storage = "Storage";
+
+    /// <summary>The setting that makes a node initialise the cluster at its first start.</summary>
+    public const string Initializes = "Initializes";
 
     public static async Task Main(string[] arguments)
     {
@@ -23,15 +29,28 @@ internal static class SiloProgram
             console.SingleLine = true;
             console.TimestampFormat = "HH:mm:ss.fff ";
         });
+        var initializes = builder.Configuration[Initializes] is not null
+            && !Directory.Exists(builder.Configuration["CasPaxos:Cluster:DataDirectory"]);
         builder.UseOrleans(silo =>
         {
             silo.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"));
+            if (builder.Configuration[Storage] is { } storage)
+            {
+                silo.AddCasPaxos(builder.Configuration.GetSection("CasPaxos")).AddCasPaxosAdoNetSlot(
+                    Storage, options => (options.Invariant, options.ConnectionString) = ("Npgsql", storage));
+            }
+
             silo.ConfigureEndpoints(IPAddress.Loopback, Port("SiloPort"), Port("GatewayPort"));
             silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = ClusterId);
             silo.Configure<SiloOptions>(options => options.SiloName = builder.Configuration["Name"]!);
             silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
         });
         using var host = builder.Build();
+        if (initializes)
+        {
+            await host.Services.InitializeCasPaxosAsync();
+        }
+
         await host.StartAsync();
         Console.WriteLine(Ready);
         await host.WaitForShutdownAsync();
