@@ -1,137 +1,205 @@
 #!/usr/bin/env bash
-# Restores and builds the solution, audits the packages, and runs all suites, the simulator, its mutants and the model.
-# Warnings are errors. The last line is: N passed, N failed, N skipped. The exit status is 0 only if nothing failed.
-#
-#   SEEDS=1000000 ./test.sh      runs more seeds in the simulator (default 10000)
+# Builds the solution and tests it. Warnings are errors. The exit status is 0 only if nothing failed.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
-seeds=${SEEDS:-10000}
+usage() {
+    cat <<'END'
+Usage: ./test.sh [--all | --slow | --timing] [--no-build] [SUITE...]
+
+  (no option)  all tests that are not marked as slow, and a sample of seeds and mutants
+  --all        also the slow tests, all mutants, the model and 10,000 seeds
+  --slow       only what --all adds
+  --timing     the tests with limits on elapsed time, one after the other; needs an idle machine
+  --no-build   uses the last build
+  SUITE        runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
+
+  SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
+  JOBS         how many suites run at the same time (default: one more than the cores)
+  TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 3600; 0: no limit)
+
+The last line is: N passed, N failed, N skipped.
+END
+}
+
+refuse() {
+    echo "$1 See ./test.sh --help." >&2
+    exit 2
+}
+
+mode=default
+build=true
+chosen=()
+for argument; do
+    case $argument in
+        --all | --slow | --timing)
+            [[ $mode == default || $mode == "${argument#--}" ]] || refuse "Choose either --$mode or $argument."
+            mode=${argument#--}
+            ;;
+        --no-build) build=false ;;
+        -h | --help) usage && exit ;;
+        -*) refuse "There is no option $argument. There are --all, --slow, --timing and --no-build." ;;
+        *) chosen+=("$(basename "$argument")") ;;
+    esac
+done
+
+seeds=10000 limit=3600 jobs=$(($(nproc) + 1)) filter=
+unset CASPAXOS_TIMING
+case $mode in
+    default) filter='Category!=Slow' seeds=500 limit=900 ;;
+    slow) filter='Category=Slow' ;;
+    timing) filter='Category=Timing' && export CASPAXOS_TIMING=1 ;;
+esac
+[[ ${SEEDS:=$seeds} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "SEEDS is '$SEEDS', but must be a whole number above 0."
+[[ ${JOBS:=$jobs} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "JOBS is '$JOBS', but must be a whole number above 0."
+limit=${TIME_LIMIT:-$((limit + SEEDS / 50))}
+[[ $limit =~ ^[0-9]{1,9}$ ]] || refuse "TIME_LIMIT is '$limit', but must be a whole number of seconds."
+[ "$mode" != timing ] || JOBS=1
+
 solution=CasPaxos.Orleans.sln
+built=bin/Release/net10.0
 results=$(mktemp -d)
-simulator=
-trap '[ -z "$simulator" ] || kill "$simulator" 2>/dev/null; rm -rf "$results"' EXIT
+source scripts/test-jobs.sh
+trap 'end_jobs; rm -rf "$results"' EXIT
 
-passed=0
-failed=0
-skipped=0
-failures=$results/failures
+# The suites of the solution. The short ones run last, so that no core is idle at the end.
+short='unit/CasPaxos\.(Tests|Tidy|Checker|Registers)|Coordination|GrainDirectory|EndToEnd|Grpc|Sqlite'
+[ "$mode" != default ] || short+='|fault/'
+projects=$(tr "\\\\" / <"$solution" | grep -oE '[^"]*\.Tests\.csproj' | LC_ALL=C sort)
+declare -A suite_files
+suites=()
+for project in $(grep -vE "$short" <<<"$projects") $(grep -E "$short" <<<"$projects"); do
+    name=$(basename "$project" .csproj)
+    suites+=("$name")
+    suite_files[$name]=$(dirname "$project")/$built/$name.dll
+done
 
-fail() {
-    failed=$((failed + 1))
-    echo "$1" >>"$failures"
-}
-
-# Repeats the failures at the end, because readers of a long log look there first.
-finish() {
-    if [ -s "$failures" ]; then
-        echo "== failures"
-        cat "$failures"
-    fi
-    echo "$passed passed, $failed failed, $skipped skipped"
-    [ "$failed" -eq 0 ]
-    exit $?
-}
-
-if ! command -v dotnet >/dev/null; then
-    echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download"
-    failed=1
-    finish
-fi
-
-# The suites start real PostgreSQL servers. If the server programs are installed, the suites find them.
-if ! scripts/postgres-available.sh; then
-    if [ -n "${CI:-}" ]; then
-        failed=1
-        finish
-    fi
-    echo "The suites that need PostgreSQL will be skipped."
-fi
-
-# Some tests start MariaDB. Another one connects through PgBouncer, to see that it is refused. Without the programs,
-# these tests are skipped. The tests of the console need Chromium.
-if [ -n "${CI:-}" ] && [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null &&
-    ! { [ -x /usr/sbin/pgbouncer ] && [ -x /usr/sbin/mariadbd ] && [ -x /usr/bin/chromium ]; }; then
-    { apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        pgbouncer mariadb-server chromium fonts-liberation; } >/dev/null 2>&1 || true
-fi
-
-echo "== restore and build"
-if ! scripts/restore.sh "$solution" || ! dotnet build "$solution" -c Release --no-restore; then
-    failed=1
-    finish
-fi
-
-echo "== audit"
-scripts/audit.sh
-case $? in
-    0) passed=$((passed + 1)) ;;
-    3) ;; # No package source offers advisories. The script has printed this.
-    *) fail "audit" ;;
+# Programs that count as one test each. The simulations have a virtual clock, so they run with the lowest priority.
+simulator="nice -n 19 dotnet tests/tools/CasPaxos.Simulation/$built/CasPaxos.Simulation.dll"
+declare -A commands=(
+    [audit]="scripts/audit.sh"
+    [bank]="dotnet samples/Bank.Check/$built/CasPaxos.Samples.Bank.Check.dll 12"
+    [locks]="dotnet tests/tools/CasPaxos.Orleans.Chaos/$built/CasPaxos.Orleans.Chaos.dll locks --hand-overs 200"
+    [seeds]="$simulator --seeds $SEEDS"
+    [coordination]="$simulator --coordination --seeds $((SEEDS / 20 + 1))"
+    [mutants]="$simulator --mutants"
+    [model]="$simulator --model"
+)
+case $mode in
+    default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
+    all) programs=(locks bank audit) simulations=(mutants seeds model coordination) ;;
+    slow) programs=(locks) simulations=(mutants seeds model coordination) ;;
+    timing) programs=() simulations=() ;;
 esac
 
-echo "== precompile"
-scripts/precompile.sh || echo "Some libraries were not precompiled. The suites only take longer."
-
-# Profiling costs the simulator a third of its time. The programs run too briefly to gain from it.
-export DOTNET_TieredPGO=0
-
-# Many short-lived processes share the cores. They must not spend them on waiting and on compiling twice.
-export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
-
-# The simulator runs at the same time as the suites, with the lowest priority. It has a virtual clock, so it does not
-# matter how slowly it runs.
-simulations=("--seeds $seeds" "--mutants" "--model" "--coordination --seeds $((seeds / 20 + 1))")
-for i in "${!simulations[@]}"; do
-    # shellcheck disable=SC2086 # The shell must split the options from their values.
-    nice -n 19 dotnet run -c Release --no-build --project tests/tools/CasPaxos.Simulation -- ${simulations[i]} \
-        >"$results/simulation-$i" 2>&1 </dev/null || touch "$results/simulation-$i-failed"
-done &
-simulator=$!
-
-echo "== suites"
-# Two suites run at the same time, because each waits often: for servers to start, and for timeouts.
-# In the order of their folders, the longest suite starts first, and the short ones fill the end.
-dotnet sln "$solution" list | grep '\.Tests\.csproj$' | LC_ALL=C sort | xargs -P 2 -I PROJECT \
-    dotnet test PROJECT -c Release --no-build "-p:TestResults=$results" -- RunConfiguration.MaxCpuCount=1
-suites=$?
-
-# Each suite has written a result file with the numbers of its tests.
-for file in "$results"/*.trx; do
-    [ -e "$file" ] || continue
-    counters=$(grep -o '<Counters [^>]*' "$file")
-    count() { grep -o " $1=\"[0-9]*\"" <<<"$counters" | grep -o '[0-9]*'; }
-    passed=$((passed + $(count passed)))
-    failed=$((failed + $(count failed) + $(count error) + $(count timeout) + $(count aborted)))
-    skipped=$((skipped + $(count total) - $(count executed)))
-    scripts/failed-tests.sh "$file" >>"$failures"
-done
-if [ "$suites" -ne 0 ] && [ "$failed" -eq 0 ]; then
-    echo "A suite ended before all its tests had run."
-    failed=1
-fi
-
-wait "$simulator"
-for i in "${!simulations[@]}"; do
-    echo "== simulation ${simulations[i]}"
-    cat "$results/simulation-$i"
-    if [ -e "$results/simulation-$i-failed" ]; then
-        fail "simulation ${simulations[i]}"
-    else
-        passed=$((passed + 1))
-    fi
+known="${suites[*]} ${programs[*]} ${simulations[*]}"
+for name in "${chosen[@]}"; do
+    [[ " $known " == *" $name "* ]] || refuse "This run has no suite $name. It has: $known."
 done
 
-run() {
-    echo "== $1"
-    if dotnet run -c Release --no-build --project "$2" -- "${@:3}"; then
-        passed=$((passed + 1))
-    else
-        fail "$1"
-    fi
+# Prints those of these names that the run includes.
+included() {
+    local name
+    for name; do
+        [[ ${#chosen[@]} -gt 0 && " ${chosen[*]} " != *" $name "* ]] || echo "$name"
+    done
 }
 
-run sample samples/Bank.Check 12
-run locks tests/tools/CasPaxos.Orleans.Chaos locks --hand-overs 200
+# Runs a step that the tests depend on.
+prepare() {
+    local began=$SECONDS
+    echo "== $1"
+    "${@:2}" </dev/null || { fail "$1" && finish; }
+    printf '%5d s  %s\n' $((SECONDS - began)) "$1" | tee -a "$results/times"
+}
 
+# shellcheck disable=SC2317 # Called by prepare, like the next two.
+install_programs() {
+    local missing=false
+    if ! command -v dotnet >/dev/null; then
+        echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download"
+        return 1
+    fi
+    scripts/postgres-available.sh || missing=true
+    if [[ $mode == all || $mode == slow ]]; then
+        scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server \
+            "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
+    fi
+    if [ "$mode" != default ]; then
+        scripts/install.sh ip=iproute2 /sbin/mkfs.ext4=e2fsprogs || missing=true
+    fi
+    $missing || return 0
+    [ -z "${CI:-}" ] && echo "The tests that need these programs will be skipped."
+}
+
+# shellcheck disable=SC2317
+build_solution() {
+    scripts/restore.sh "$solution" &&
+        dotnet build "$solution" -c Release --no-restore -p:SatelliteResourceLanguages=en
+}
+
+# shellcheck disable=SC2317
+precompile() {
+    scripts/precompile.sh || echo "Some libraries were not precompiled. The suites only take longer."
+}
+
+run_suite() {
+    local settings=(xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=300) # Names a test that hangs.
+    [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
+    run "$1" dotnet test "${suite_files[$1]}" ${filter:+--filter "$filter"} --results-directory "$results" \
+        --logger "trx;LogFileName=$1.trx" -- "${settings[@]}"
+}
+
+run_program() {
+    # shellcheck disable=SC2086 # The shell must split the command into words.
+    run "$1" ${commands[$1]}
+}
+
+# Lists the slow tests. Only the test runner knows how many cases a theory has, and which tests a class inherits.
+list_slow_tests() {
+    local name files=()
+    for name in $(included "${suites[@]}"); do
+        ! grep -rqF --include='*.cs' '"Slow"' "${suite_files[$name]%/bin/*}" || files+=("${suite_files[$name]}")
+    done
+    [ ${#files[@]} -eq 0 ] ||
+        nice -n 19 dotnet test "${files[@]}" --list-tests --filter Category=Slow >"$results/slow" 2>&1 </dev/null
+}
+
+# Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
+export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
+
+prepare "install" install_programs
+if $build; then
+    prepare "restore and build" build_solution
+    prepare "precompile" precompile
+fi
+
+echo "== suites"
+{
+    for name in $(included "${simulations[@]}"); do
+        run_program "$name"
+    done
+    [ "$mode" != default ] || list_slow_tests
+} &
+
+# Suites wait often, for servers to start and for timeouts. So more of them run than there are cores.
+for name in $(included "${suites[@]}"); do
+    start run_suite "$name"
+done
+for name in $(included "${programs[@]}"); do
+    start run_program "$name"
+done
+wait
+
+for name in $(included "${suites[@]}"); do
+    count_suite "$name"
+done
+for name in $(included "${programs[@]}" "${simulations[@]}"); do
+    count_program "$name"
+done
+if [ "$mode" = default ]; then
+    left_out="$(cat "$results/slow" 2>/dev/null | grep -c '^    CasPaxos\.') slow tests were left out, and so were the"
+    left_out+=" model, the lock campaign, and most seeds and mutants. ./test.sh --all runs them."
+fi
 finish

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Prints the failed tests of a result file (trx): name, duration, message and stack trace.
 #
-#   scripts/failed-tests.sh FILE.trx
+#   scripts/failed-tests.sh FILE.trx [OUTCOME]      with NotExecuted: the skipped tests, and their reasons
 set -euo pipefail
 
-awk '
+awk -v outcomes="${2:-Failed|Error|Timeout|Aborted}" '
     /<UnitTestResult / {
-        failed = /outcome="(Failed|Error|Timeout|Aborted)"/
+        failed = $0 ~ "outcome=\"(" outcomes ")\""
         if (failed) {
             name = $0
             sub(/.* testName="/, "", name)
@@ -23,4 +23,5 @@ awk '
         print "    " line
     }
     /<\/(Message|StackTrace)>/ { inside = 0 }
+    /<\/Results>/ { failed = 0 }
 ' "$1" | sed -e 's/&lt;/</g' -e 's/&gt;/>/g' -e 's/&quot;/"/g' -e "s/&apos;/'/g" -e 's/&#xD;//g' -e 's/&amp;/\&/g'

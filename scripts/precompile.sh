@@ -22,30 +22,43 @@ cat >"$work/compiler.csproj" <<'END'
 </Project>
 END
 dotnet restore "$work" >/dev/null
-property() { dotnet msbuild "$work" "-getProperty:$1"; }
+properties=$(dotnet msbuild "$work" \
+    -getProperty:BundledNETCoreAppPackageVersion,NuGetPackageRoot,NETCoreSdkPortableRuntimeIdentifier,NetCoreRoot)
+property() { sed -n "s/^ *\"$1\": \"\(.*\)\",\?$/\1/p" <<<"$properties"; }
 version=$(property BundledNETCoreAppPackageVersion)
 package=$(property NuGetPackageRoot)/microsoft.netcore.app.crossgen2.$(property NETCoreSdkPortableRuntimeIdentifier)
 shared=$(property NetCoreRoot)/shared
-export version package shared
+
+# Most libraries are the same in the next run. Copies that no run has used for two days are removed.
+cache=obj/precompiled/$version
+mkdir -p "$cache"
+find obj/precompiled -type f -mtime +1 -delete
+export version package shared cache
 
 # Takes a list of files with the same content. A file that cannot be compiled stays as it is.
 compile() {
-    local file
+    local file compiled
     read -r file <"$1"
-    "$package/$version/tools/crossgen2" "$file" -O -o "$1.dll" -r "$(dirname "$file")/*.dll" \
-        -r "$shared/Microsoft.NETCore.App/$version/*.dll" \
-        -r "$shared/Microsoft.AspNetCore.App/$version/*.dll" >/dev/null 2>&1 || return 1
+    compiled=$cache/$(basename "$1" .list)
+    if [ ! -e "$compiled" ]; then
+        "$package/$version/tools/crossgen2" "$file" -O -o "$1.dll" -r "$(dirname "$file")/*.dll" \
+            -r "$shared/Microsoft.NETCore.App/$version/*.dll" \
+            -r "$shared/Microsoft.AspNetCore.App/$version/*.dll" >/dev/null 2>&1 || return 1
+        cp "$1.dll" "$compiled.part" && mv "$compiled.part" "$compiled" || return 1
+    fi
+    touch "$compiled"
     while read -r file; do
-        rm "$file" && cp "$1.dll" "$file"
+        cp --remove-destination "$compiled" "$file"
     done <"$1"
 }
 export -f compile
 
+# Libraries that only one or two processes load gain less than it costs to compile them.
 find {silo,client,samples/*,tests/{fault,integration}/*,tests/tools/*.Chaos}/bin/Release/net10.0 -maxdepth 1 |
     grep -iE '/(CasPaxos|Orleans|Npgsql|Grpc|Google|Microsoft\.(Data|Extensions)|System\.CommandLine)[^/]*\.dll$' |
-    grep -v 'Tests\.dll$' | xargs cksum |
+    grep -vE '(Tests|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' | xargs cksum |
     while read -r sum size file; do
         echo "$file" >>"$work/$sum-$size-${file##*/}.list"
     done
 # shellcheck disable=SC2016 # The inner shell expands the argument.
-printf '%s\0' "$work"/*.list | xargs -0 -n 1 -P 2 bash -c 'compile "$1"' compile
+printf '%s\0' "$work"/*.list | xargs -0 -n 1 -P "$(nproc)" bash -c 'compile "$1"' compile

@@ -36,6 +36,11 @@ internal static class SimulationCommand
         Description = "With --mutants: run only the mutants that few seeds catch. This may take an hour.",
     };
 
+    private static readonly Option<bool> Sample = new("--sample")
+    {
+        Description = "With --mutants: run only one mutant of each kind.",
+    };
+
     private static readonly Option<string?> Mutant = new("--mutant")
     {
         Description = "Run one mutant by name: with --seed this seed, otherwise seeds until one catches it.",
@@ -68,7 +73,7 @@ internal static class SimulationCommand
             + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
             + "the seed.")
         {
-            Seeds, First, Seed, Trace, Html, Mutants, Rare, Mutant, Model, Deep, Export, Coordination,
+            Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination,
         };
         command.Validators.Add(static result =>
         {
@@ -80,6 +85,12 @@ internal static class SimulationCommand
             if (result.GetResult(Html) is not null && (result.GetResult(Seed) is null || result.GetValue(Coordination)))
             {
                 result.AddError("--html draws one seed of the protocol. Use it with --seed, without --coordination.");
+            }
+
+            if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
+                || result.GetValue(Model) || result.GetValue(Coordination)))
+            {
+                result.AddError("Use --sample with --mutants, and without --rare, --model and --coordination.");
             }
 
             if (result.GetValue(Mutant) is { } name && MutantCatalog.Find(name) is null)
@@ -109,6 +120,11 @@ internal static class SimulationCommand
             return result.GetValue(Mutants) || mutant is not null
                 ? ModelReport.RunMutants(mutant, output)
                 : ModelReport.Run(result.GetValue(Deep), output);
+        }
+
+        if (result.GetValue(Sample))
+        {
+            return MutantReport.Run(MutantCatalog.Sample, first, output);
         }
 
         if (result.GetValue(Mutants))
