@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Changes;
+using CasPaxos.Postgres;
 using Npgsql;
 
 namespace CasPaxos.Client;
@@ -150,7 +151,7 @@ internal static class ImportCommand
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
         CommandFailedException known => (known.ExitCode, $"{known.Message} Run it again to continue."),
-        NpgsqlException => (ExitCodes.Failed, $"The states cannot be read: {CommandRunner.Sentence(failure)}"),
+        NpgsqlException => (ExitCodes.Failed, $"The states cannot be read: {PostgresFailures.Causes(failure)}."),
         _ => CommandRunner.Explain(failure, interrupted),
     };
 

@@ -37,7 +37,7 @@ internal static class ClusteringTables
         {
             var reason = failure is PostgresException answer
                 ? $"{answer.MessageText} (SQLSTATE {answer.SqlState})"
-                : failure.Message;
+                : ConsoleText.Describe(failure).TrimEnd('.');
             throw new ClusteringException($"The membership tables in {place} cannot be created: {reason}.", failure);
         }
     }

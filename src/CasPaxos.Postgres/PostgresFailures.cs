@@ -81,8 +81,36 @@ internal static class PostgresFailures
             || failure.InnerException is TimeoutException;
         var what = timedOut
             ? sent ? "no answer in time" : "no connection in time"
-            : sent ? $"the connection was lost ({failure.Message})" : $"no connection ({failure.Message})";
+            : sent ? $"the connection was lost ({Causes(failure)})" : $"no connection ({Causes(failure)})";
         return $"{what}.";
+    }
+
+    /// <summary>
+    /// The messages of a failure and of its causes, each once. Npgsql's own message says only that it could not
+    /// connect, and neither it nor the causes quote a password.
+    /// </summary>
+    public static string Causes(Exception failure)
+    {
+        List<string> messages = [];
+        for (var each = failure; each is not null; each = each.InnerException)
+        {
+            var message = each.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ');
+            if (each is not AggregateException
+                && !messages.Exists(known => known.Contains(message, StringComparison.Ordinal)))
+            {
+                messages.Add(message);
+            }
+        }
+
+        return string.Join(": ", messages) + failure.GetBaseException() switch
+        {
+            SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData }
+                => "; the host is unknown",
+            AuthenticationException refusal when refusal.Message.Contains("Callback", StringComparison.Ordinal) =>
+                "; the server's certificate has expired, is not from the authority in 'Root Certificate', or lacks " +
+                "the name in 'Host'",
+            _ => "",
+        };
     }
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>

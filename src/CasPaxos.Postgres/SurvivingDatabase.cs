@@ -48,7 +48,7 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
         }
         catch (NpgsqlException failure)
         {
-            problem = failure.Message;
+            problem = $"{PostgresFailures.Causes(failure)}.";
         }
 
         await connection.DisposeAsync();
@@ -74,7 +74,7 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
         catch (NpgsqlException failure)
         {
             throw new ClusterException(
-                $"The table caspaxos.register cannot be read: {failure.Message}. " +
+                $"The table caspaxos.register cannot be read: {PostgresFailures.Causes(failure)}. " +
                 "A salvage needs the login of its owner.");
         }
     }
