@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Grpc.Wire;
+using CasPaxos.Registers;
 using Google.Protobuf;
 
 namespace CasPaxos.Grpc.Sessions;
@@ -33,9 +34,14 @@ internal sealed class FrameSeals
 
     private readonly AesGcm[] _keys;
     private readonly byte[] _nonce = new byte[NonceBytes];
+    private readonly int _sealing;
+    private int _matched;
     private ulong _next;
 
-    private FrameSeals(IEnumerable<byte[]> keys) => _keys = [.. keys.Select(key => new AesGcm(key, SealBytes))];
+    /// <param name="keys">The keys of all seals that are accepted.</param>
+    /// <param name="sealing">How many of the first keys make seals.</param>
+    private FrameSeals(IEnumerable<byte[]> keys, int sealing) =>
+        (_keys, _sealing) = ([.. keys.Select(key => new AesGcm(key, SealBytes))], sealing);
 
     /// <summary>Derives the keys of a session.</summary>
     /// <param name="secrets">The secrets of the cluster that this side knows.</param>
@@ -48,20 +54,22 @@ internal sealed class FrameSeals
     {
         byte[] salt = [.. hello.Span, .. welcome.Span];
         var info = Encoding.ASCII.GetBytes(service);
+        var proved = SecretForms.ToProve(secrets).ToList();
         byte[][] keys =
         [
-            .. secrets.Select(secret => HKDF.DeriveKey(
+            .. proved.Union(SecretForms.ToAccept(secrets)).Select(secret => HKDF.DeriveKey(
                 HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 2 * KeyBytes, salt, info)),
         ];
         return (
-            new FrameSeals(keys.Select(key => key[..KeyBytes])), new FrameSeals(keys.Select(key => key[KeyBytes..])));
+            new FrameSeals(keys.Select(key => key[..KeyBytes]), proved.Count),
+            new FrameSeals(keys.Select(key => key[KeyBytes..]), proved.Count));
     }
 
     /// <summary>Adds a seal for each secret to the next frame.</summary>
     public void Seal(Frame frame)
     {
         CountOn();
-        foreach (var key in _keys)
+        foreach (var key in _keys.AsSpan(0, _sealing))
         {
             var seal = new byte[SealBytes];
             key.Encrypt(_nonce, plaintext: [], ciphertext: [], seal, frame.Body.Span);
@@ -79,17 +87,22 @@ internal sealed class FrameSeals
         }
 
         Span<byte> expected = stackalloc byte[SealBytes];
-        var known = false;
-        foreach (var key in _keys)
+        for (var tried = 0; tried < _keys.Length; tried++)
         {
-            key.Encrypt(_nonce, plaintext: [], ciphertext: [], expected, frame.Body.Span);
+            // Begin with the key of the last frame, so that a frame is usually read only once.
+            var key = (_matched + tried) % _keys.Length;
+            _keys[key].Encrypt(_nonce, plaintext: [], ciphertext: [], expected, frame.Body.Span);
             foreach (var seal in frame.Seals)
             {
-                known |= CryptographicOperations.FixedTimeEquals(seal.Span, expected);
+                if (CryptographicOperations.FixedTimeEquals(seal.Span, expected))
+                {
+                    _matched = key;
+                    return true;
+                }
             }
         }
 
-        return known;
+        return false;
     }
 
     private void CountOn() => BinaryPrimitives.WriteUInt64BigEndian(_nonce.AsSpan(NonceBytes - sizeof(ulong)), _next++);

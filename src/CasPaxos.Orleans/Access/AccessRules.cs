@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using CasPaxos.Registers;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Access;
@@ -25,7 +26,7 @@ internal sealed class AccessRules
     {
         // The time of this search must reveal nothing about the tokens. So it compares digests, which have the same
         // length, in constant time, and it always goes through all rules.
-        var digest = SHA256.HashData(Encoding.UTF8.GetBytes(token));
+        var digest = Digest(token);
         return Find(entry => entry.Token is { } known && CryptographicOperations.FixedTimeEquals(digest, known));
     }
 
@@ -58,6 +59,9 @@ internal sealed class AccessRules
                 setting);
         }
     }
+
+    /// <summary>A token from a file often ends in a line break, which HTTP cannot carry.</summary>
+    private static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(SecretForms.Bare(token)));
 
     private (string? Name, AccessGrant[] Grants) Find(Predicate<Entry> fits)
     {
@@ -94,7 +98,7 @@ internal sealed class AccessRules
                 setting);
         }
 
-        if (rule.Token is { } token
+        if (rule.Token is { } saved && SecretForms.Bare(saved) is var token
             && (token.Length < CasPaxosAccessRule.TokenLengthMin || token.Any(letter => letter is < '!' or > '~')))
         {
             errors.AddError(
@@ -103,7 +107,7 @@ internal sealed class AccessRules
                 $"{setting}:{nameof(rule.Token)}");
         }
 
-        if (rule.TokenSha256 is { } digest && Entry.ParseDigest(digest) is null)
+        if (rule.TokenSha256 is { } digest && Entry.ParseDigest(digest.Trim()) is null)
         {
             errors.AddError("is not 64 hexadecimal digits.", $"{setting}:{nameof(rule.TokenSha256)}");
         }
@@ -141,7 +145,7 @@ internal sealed class AccessRules
 
         public static Entry Of(CasPaxosAccessRule rule) => new(
             rule.Name,
-            rule.Token is { } token ? SHA256.HashData(Encoding.UTF8.GetBytes(token)) : ParseDigest(rule.TokenSha256),
+            rule.Token is { } token ? Digest(token) : ParseDigest(rule.TokenSha256?.Trim()),
             rule.Certificate,
             ParseDigest(rule.Certificate?.Replace(":", "", StringComparison.Ordinal)),
             new AccessGrant(

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using CasPaxos.Registers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -32,7 +33,11 @@ internal sealed partial class SiloHandshake(
     /// </summary>
     private static readonly byte[] Greeting = "CPX1"u8.ToArray();
 
-    private readonly byte[][] _secrets = [.. options.Value.ClusterSecrets.Select(Encoding.UTF8.GetBytes)];
+    private readonly byte[][] _secrets =
+        [.. SecretForms.ToProve(options.Value.ClusterSecrets).Select(Encoding.UTF8.GetBytes)];
+
+    private readonly byte[][] _accepted =
+        [.. SecretForms.ToAccept(options.Value.ClusterSecrets).Select(Encoding.UTF8.GetBytes)];
 
     /// <summary>Runs on the connecting silo.</summary>
     public Task ConnectAsync(ConnectionContext connection, ConnectionDelegate next) => RunAsync(
@@ -45,8 +50,8 @@ internal sealed partial class SiloHandshake(
             await transport.Output.WriteAsync((byte[])[.. Greeting, .. nonces.AsSpan(0, NonceBytes)], deadline);
             (await ReadNonceAsync(transport.Input, deadline)).CopyTo(nonces, NonceBytes);
             var address = Normalize(connection.RemoteEndPoint);
-            await transport.Output.WriteAsync(Prove("connects", nonces, address), deadline);
-            await CheckAsync(transport.Input, Prove("listens", nonces, address), deadline);
+            await transport.Output.WriteAsync(Prove(_secrets, "connects", nonces, address), deadline);
+            await CheckAsync(transport.Input, Prove(_accepted, "listens", nonces, address), deadline);
         });
 
     /// <summary>Runs on the listening silo.</summary>
@@ -60,8 +65,8 @@ internal sealed partial class SiloHandshake(
             RandomNumberGenerator.Fill(nonces.AsSpan(NonceBytes));
             await transport.Output.WriteAsync((byte[])[.. Greeting, .. nonces.AsSpan(NonceBytes)], deadline);
             var address = Normalize(silo.SiloAddress.Endpoint);
-            await CheckAsync(transport.Input, Prove("connects", nonces, address), deadline);
-            await transport.Output.WriteAsync(Prove("listens", nonces, address), deadline);
+            await CheckAsync(transport.Input, Prove(_accepted, "connects", nonces, address), deadline);
+            await transport.Output.WriteAsync(Prove(_secrets, "listens", nonces, address), deadline);
         });
 
     private async Task RunAsync(
@@ -91,10 +96,10 @@ internal sealed partial class SiloHandshake(
     /// Returns a count and a proof for each secret. While secrets are being replaced, two silos have at least one in
     /// common.
     /// </summary>
-    private byte[] Prove(string role, byte[] nonces, string address)
+    private static byte[] Prove(byte[][] secrets, string role, byte[] nonces, string address)
     {
         byte[] said = [.. Encoding.UTF8.GetBytes(role), 0, .. nonces, .. Encoding.UTF8.GetBytes(address)];
-        return [(byte)_secrets.Length, .. _secrets.SelectMany(secret => HMACSHA256.HashData(secret, said))];
+        return [(byte)secrets.Length, .. secrets.SelectMany(secret => HMACSHA256.HashData(secret, said))];
     }
 
     /// <summary>Reads the proofs of the other silo. At least one must be among the expected ones.</summary>
