@@ -8,10 +8,13 @@ namespace CasPaxos.Silo;
 /// </summary>
 internal static class ListenCheck
 {
+    /// <summary>All addresses of this machine. Listeners on the IPv6 one accept IPv4 too.</summary>
+    public static IPAddress AnyAddress => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+
     /// <exception cref="StartException">A port or an address cannot be used; the message names the setting.</exception>
     public static void Run(SiloHostOptions options)
     {
-        var advertised = options.ListenOnAnyAddress ? IPAddress.Any : IPAddress.Parse(options.AdvertisedIPAddress);
+        var advertised = options.ListenOnAnyAddress ? AnyAddress : IPAddress.Parse(options.AdvertisedIPAddress);
         Try(nameof(options.SiloPort), new IPEndPoint(advertised, options.SiloPort));
         if (options.GatewayPort != 0)
         {
@@ -26,9 +29,14 @@ internal static class ListenCheck
 
     private static void Try(string setting, IPEndPoint endpoint)
     {
-        using var listener = new TcpListener(endpoint);
         try
         {
+            using var listener = new TcpListener(endpoint);
+            if (endpoint.Address.Equals(IPAddress.IPv6Any))
+            {
+                listener.Server.DualMode = true;
+            }
+
             listener.Start();
         }
         catch (SocketException failure)

@@ -1,9 +1,10 @@
 using System.Net;
+using System.Net.Sockets;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Health;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Configuration.Json;
 using Microsoft.Extensions.FileProviders;
 using Microsoft.Extensions.Options;
@@ -49,6 +50,11 @@ internal static class SiloApplication
             services.AddHostedService<OtlpExport>();
         }
 
+        if (tls is not null)
+        {
+            services.AddSingleton<ICertificateSource>(tls);
+        }
+
         services.Configure<HostOptions>(host => host.ShutdownTimeout = options.DrainTime + options.ShutdownTimeout);
         AddHttp(builder, options, tls);
         builder.UseOrleans(silo =>
@@ -57,6 +63,7 @@ internal static class SiloApplication
             configure?.Invoke(silo);
         });
         var application = builder.Build();
+        tls?.LogTo(application.Services.GetRequiredService<ILoggerFactory>());
         Endpoints.Map(application);
         return application;
     }
@@ -119,16 +126,7 @@ internal static class SiloApplication
             kestrel.Limits.MaxRequestBodySize = (2L * Math.Max(0, registers.Value.ValueBytesMax)) + 65_536;
             kestrel.Limits.MaxRequestLineSize = RequestLineBytesMax;
             kestrel.Limits.MaxConcurrentConnections = options.HttpConnectionsMax;
-            kestrel.ConfigureHttpsDefaults(https =>
-            {
-                https.ServerCertificate = tls?.Certificate;
-                if (tls is not null)
-                {
-                    // Callers may use one instead of a token.
-                    https.ClientCertificateMode = ClientCertificateMode.AllowCertificate;
-                    https.ClientCertificateValidation = tls.Validate;
-                }
-            });
+            kestrel.ConfigureHttpsDefaults(https => tls?.Protect(https));
         });
     }
 
@@ -142,11 +140,17 @@ internal static class SiloApplication
             membership.NumMissedProbesLimit = options.MissedProbesMax;
         });
         AddClustering(silo, options, tls, configuration);
-        silo.ConfigureEndpoints(
-            IPAddress.Parse(options.AdvertisedIPAddress),
-            options.SiloPort,
-            options.GatewayPort,
-            options.ListenOnAnyAddress);
+        silo.ConfigureEndpoints(IPAddress.Parse(options.AdvertisedIPAddress), options.SiloPort, options.GatewayPort);
+        if (options.ListenOnAnyAddress)
+        {
+            // Orleans' own switch for this listens only on IPv4.
+            silo.Configure<EndpointOptions>(endpoints =>
+            {
+                endpoints.SiloListeningEndpoint = new IPEndPoint(ListenCheck.AnyAddress, options.SiloPort);
+                endpoints.GatewayListeningEndpoint = new IPEndPoint(ListenCheck.AnyAddress, options.GatewayPort);
+            });
+        }
+
         tls?.Protect(silo);
 
         silo.Services.Configure<ConnectionGuardOptions>(static guard => guard.OnlyRegisters = true);
@@ -191,11 +195,7 @@ internal static class SiloApplication
                 break;
             default:
                 silo.UseLocalhostClustering(
-                    options.SiloPort,
-                    options.GatewayPort,
-                    options.PrimarySiloPort is { } port ? new IPEndPoint(IPAddress.Loopback, port) : null,
-                    options.ServiceId,
-                    options.ClusterId);
+                    options.SiloPort, options.GatewayPort, PrimarySilo(options), options.ServiceId, options.ClusterId);
                 break;
         }
 
@@ -204,5 +204,14 @@ internal static class SiloApplication
             cluster.ClusterId = options.ClusterId;
             cluster.ServiceId = options.ServiceId;
         });
+    }
+
+    /// <summary>The silo on this machine that stores the membership. Orleans would assume 127.0.0.1.</summary>
+    private static IPEndPoint PrimarySilo(SiloHostOptions options)
+    {
+        var own = IPAddress.Parse(options.AdvertisedIPAddress);
+        return options.PrimarySiloPort is not { } port
+            ? new IPEndPoint(own, options.SiloPort)
+            : new IPEndPoint(own.AddressFamily == AddressFamily.InterNetworkV6 ? own : IPAddress.Loopback, port);
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using CasPaxos.Grpc;
 
 namespace CasPaxos.Client;
 
@@ -76,9 +77,13 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             : Choose(parsed, environment) ?? Default(clusterId is not null || serviceId is not null, environment);
         var context = (origin as ConnectionOrigin.Context)?.Cluster;
         var tls = TlsSettings.Read(
-            Text(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
-            Text(GlobalOptions.TlsPassword, "CASPAXOS_TLS_PASSWORD"),
-            Text(GlobalOptions.TlsAuthority, "CASPAXOS_TLS_CA"),
+            new TlsFileOptions
+            {
+                CertificatePath = Text(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
+                CertificateKeyPath = Text(GlobalOptions.TlsKey, "CASPAXOS_TLS_KEY"),
+                CertificatePassword = Text(GlobalOptions.TlsPassword, "CASPAXOS_TLS_PASSWORD"),
+                AuthorityPath = Text(GlobalOptions.TlsAuthority, "CASPAXOS_TLS_CA"),
+            },
             parsed.GetValue(GlobalOptions.TlsInsecure) || environment("CASPAXOS_TLS_INSECURE") is "1" or "true",
             Text(GlobalOptions.TlsHost, "CASPAXOS_TLS_HOST"));
         string[] addresses = kind == "--nodes" ? values

@@ -68,16 +68,19 @@ internal static class GatewayProbe
         var colon = address.LastIndexOf(':');
         var host = colon < 0 ? "" : address[..colon].TrimStart('[').TrimEnd(']');
         return host.Length > 0
+            && (!host.Contains(':', StringComparison.Ordinal) || IPAddress.TryParse(host, out _))
             && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             && port is > 0 and <= IPEndPoint.MaxPort
                 ? (host, port)
-                : throw CommandFailedException.Usage($"'{address}' is not a gateway address. It must be HOST:PORT.");
+                : throw CommandFailedException.Usage(
+                    $"'{address}' is not a gateway address. It must be HOST:PORT, such as silo0:30000 or [::1]:30000.");
     }
 
     /// <summary>Returns every address of the host that listens. If there is none, explains why.</summary>
     private static async Task<(IReadOnlyList<Gateway> Gateways, string Failure)> TryAsync(
         string host, int port, CancellationToken cancellationToken)
     {
+        var place = host.Contains(':', StringComparison.Ordinal) ? $"[{host.Trim('[', ']')}]:{port}" : $"{host}:{port}";
         try
         {
             var addresses = IPAddress.TryParse(host, out var literal)
@@ -88,23 +91,24 @@ internal static class GatewayProbe
             return (
                 [.. addresses.Zip(tries).Where(one => one.Second is null)
                     .Select(one => new Gateway(host, new IPEndPoint(one.First, port)))],
-                $"{host}:{port}: {tries.FirstOrDefault(problem => problem is not null) ?? "no address"}");
+                $"{place}: {tries.FirstOrDefault(problem => problem is not null) ?? "no address"}");
         }
         catch (SocketException failure)
         {
-            return ([], $"{host}:{port}: {failure.Message}");
+            return ([], $"{place}: the host is unknown ({failure.Message})");
         }
         catch (OperationCanceledException)
         {
-            return ([], $"{host}:{port}: its name was not resolved in time");
+            return ([], $"{place}: its name was not resolved in time");
         }
     }
 
     private static async Task<string?> TryAsync(IPEndPoint endPoint, CancellationToken cancellationToken)
     {
-        using var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            // Even this fails on a machine without IPv6, and must not hide the other addresses of the host.
+            using var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(endPoint, cancellationToken);
             return null;
         }

@@ -93,14 +93,22 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> TlsCertificate = new("--tls-certificate")
     {
-        Description = "Uses TLS with this client certificate and its key, PFX or PEM. CASPAXOS_TLS_CERTIFICATE.",
+        Description = "Uses TLS with this client certificate, its chain and its key, PFX or PEM. " +
+            "CASPAXOS_TLS_CERTIFICATE.",
+        HelpName = "FILE",
+        Recursive = true,
+    };
+
+    public static readonly Option<string?> TlsKey = new("--tls-key")
+    {
+        Description = "The PEM file with the key, if it is not in the certificate's file. CASPAXOS_TLS_KEY.",
         HelpName = "FILE",
         Recursive = true,
     };
 
     public static readonly Option<string?> TlsPassword = new("--tls-password")
     {
-        Description = "The password of that file. Others can see command lines, so prefer CASPAXOS_TLS_PASSWORD.",
+        Description = "The password of the key. Others can see command lines, so prefer CASPAXOS_TLS_PASSWORD.",
         HelpName = "PASSWORD",
         Recursive = true,
     };
@@ -150,6 +158,7 @@ internal static class GlobalOptions
     public static IEnumerable<Option> All =>
     [
         Gateway, Nodes, ClusterId, ServiceId, Clustering, ClusteringDatabase, TokenFile, SecretFile, TlsCertificate,
-        TlsPassword, TlsAuthority, TlsInsecure, TlsHost, Direct, ExpectCluster, SharedServer, Timeout, Json, Verbose,
+        TlsKey, TlsPassword, TlsAuthority, TlsInsecure, TlsHost, Direct, ExpectCluster, SharedServer, Timeout, Json,
+        Verbose,
     ];
 }

@@ -36,7 +36,7 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
                 "CASPAXOS_TLS_HOST.");
         }
 
-        if (secret is null && !(encrypted && tls?.Certificate is not null))
+        if (secret is null && !(encrypted && tls?.Files.Certificate is not null))
         {
             throw CommandFailedException.Usage(
                 "Nodes require a secret: name its file with --secret-file or CASPAXOS_SECRET_FILE, or put the secret " +
@@ -74,14 +74,14 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
         && address is { PathAndQuery: "/", UserInfo: "", Fragment: "" }
             ? address
             : throw CommandFailedException.Usage(
-                $"Node {number} is not an address such as http://node0:7070.");
+                $"Node {number} is not an address such as http://node0:7070 or http://[fd00::5]:7070.");
 
     private static NodeTls ToNodeTls(TlsSettings tls) => new(tls.Host!)
     {
-        Certificate = tls.Certificate is { } certificate ? () => certificate : null,
+        Files = tls.Files,
 
         // The library itself checks the name. This checks only the authority.
-        IsTrusted = (certificate, _, errors) => tls.Trusts(
-            certificate, errors & ~System.Net.Security.SslPolicyErrors.RemoteCertificateNameMismatch),
+        IsTrusted = (certificate, chain, errors) => tls.FindProblem(
+            certificate, chain, errors & ~System.Net.Security.SslPolicyErrors.RemoteCertificateNameMismatch) is null,
     };
 }

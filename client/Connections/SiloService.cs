@@ -1,3 +1,4 @@
+using System.Net.Security;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
@@ -73,7 +74,7 @@ internal sealed class SiloService : IRegisterService
                 : "";
             throw new CommandFailedException(
                 ExitCodes.Failed,
-                $"Cannot connect to {tried} ({settings.Origin.Why}): {reason}\n" +
+                $"Cannot connect to {tried} ({settings.Origin.Why}): {reason}{failures.Certificate}\n" +
                 $"Check that --cluster-id '{settings.ClusterId}', --service-id '{settings.ServiceId}' and the TLS " +
                 $"options are the same as those of the silos. --verbose shows more.{start}");
         }
@@ -166,7 +167,7 @@ internal sealed class SiloService : IRegisterService
             AddClustering(client, settings, gateways);
             if (settings.Tls is { } tls)
             {
-                AddTls(client, tls, gateways);
+                AddTls(client, tls, gateways, failures);
             }
         });
         // This program handles Ctrl-C itself, because it may have to report an outcome.
@@ -223,13 +224,24 @@ internal sealed class SiloService : IRegisterService
         }
     }
 
-    private static void AddTls(IClientBuilder client, TlsSettings tls, IReadOnlyList<Gateway> gateways) =>
+    private static void AddTls(
+        IClientBuilder client, TlsSettings tls, IReadOnlyList<Gateway> gateways, ConnectFailures failures) =>
         client.UseTls(options =>
         {
-            options.LocalCertificate = tls.Certificate;
-            options.RemoteCertificateValidation = (certificate, _, errors) => tls.Trusts(certificate, errors);
+            options.RemoteCertificateValidation = (certificate, chain, errors) =>
+            {
+                // Orleans reports only that the connection was closed, and a gateway does not say why it refuses.
+                var problem = tls.FindProblem(certificate, chain, errors);
+                failures.Certificate = problem is not null ? $" The gateway's certificate is refused: {problem}."
+                    : tls.Files.Certificate is null ? " The gateway may require --tls-certificate."
+                    : tls.Files.Current.FindKnownProblem() is { } own
+                        ? $" The gateway probably refuses the certificate of this client: {own}."
+                        : null;
+                return problem is null;
+            };
             options.OnAuthenticateAsClient = (connection, authentication) =>
             {
+                tls.Files.ApplyTo((SslClientAuthenticationOptions)authentication.SslClientAuthenticationOptions);
                 var endPoint = connection.RemoteEndPoint as System.Net.IPEndPoint;
                 authentication.TargetHost = tls.Host
                     ?? gateways.FirstOrDefault(gateway => gateway.EndPoint.Equals(endPoint))?.Host
@@ -248,6 +260,9 @@ internal sealed class SiloService : IRegisterService
         private int _tries;
 
         public string? Last { get; private set; }
+
+        /// <summary>A sentence about a certificate that may be the cause; null if there is none.</summary>
+        public string? Certificate { get; set; }
 
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {

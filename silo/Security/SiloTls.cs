@@ -3,25 +3,28 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using CasPaxos.Grpc;
+using CasPaxos.Grpc.Serving;
+using CasPaxos.Orleans.Health;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 
 namespace CasPaxos.Silo;
 
 /// <summary>The TLS configuration: the certificate of this silo, and the certificates that it trusts.</summary>
-internal sealed class SiloTls
+internal sealed partial class SiloTls : ICertificateSource
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
-    private readonly X509Certificate2Collection? _authorities;
+    private readonly Pace _refusals = new(TimeProvider.System);
+    private readonly TlsFiles _files;
     private readonly TlsSettings _settings;
 
-    private SiloTls(TlsSettings settings, X509Certificate2 certificate, X509Certificate2Collection? authorities)
+    private SiloTls(TlsSettings settings, TlsFiles files)
     {
         _settings = settings;
-        _authorities = authorities;
-        Certificate = certificate;
-        if (!IsOfSilo(certificate))
+        _files = files;
+        if (!IsOfSilo(files.Certificate!))
         {
             throw new SettingsException([string.IsNullOrWhiteSpace(settings.SiloName)
                 ? "Silo:Tls:CertificatePath: the other silos would refuse this certificate, because it is not for " +
@@ -31,21 +34,37 @@ internal sealed class SiloTls
                 : $"Silo:Tls:CertificatePath: the certificate is not valid for '{settings.SiloName}', the name that " +
                     "Silo:Tls:SiloName requires for every silo."]);
         }
+
+        files.Requirement = FindSiloProblem;
     }
 
-    /// <summary>The certificate of this silo, with its private key.</summary>
-    public X509Certificate2 Certificate { get; }
+    /// <inheritdoc/>
+    public IReadOnlyList<CertificateInUse> Certificates =>
+        [.. _files.Current.ListEnds("silo").Select(end => new CertificateInUse(end.Name, end.NotAfter))];
 
-    /// <summary>Reads the certificate files; null if TLS is not configured.</summary>
+    /// <summary>Reads the certificate files, and again whenever they change; null if TLS is not configured.</summary>
     /// <exception cref="SettingsException">A file is missing or malformed.</exception>
-    public static SiloTls? Load(TlsSettings settings) => settings.Enabled
-        ? new SiloTls(
-            settings,
-            Read("CertificatePath", settings.CertificatePath!, path => LoadCertificate(path, settings)),
-            string.IsNullOrWhiteSpace(settings.AuthorityPath)
-                ? null
-                : Read("AuthorityPath", settings.AuthorityPath, LoadAuthorities))
-        : null;
+    public static SiloTls? Load(TlsSettings settings)
+    {
+        try
+        {
+            return !settings.Enabled ? null : new SiloTls(settings, new TlsFiles(new TlsFileOptions
+            {
+                CertificatePath = settings.CertificatePath,
+                CertificateKeyPath = settings.CertificateKeyPath,
+                CertificatePassword = settings.CertificatePassword,
+                AuthorityPath = settings.AuthorityPath,
+                CheckRevocation = settings.CheckRevocation,
+            }));
+        }
+        catch (TlsFileException failure)
+        {
+            throw new SettingsException([$"Silo:Tls:{failure.Setting}: {failure.Message}"]);
+        }
+    }
+
+    /// <summary>Logs reloaded files and refused certificates from now on.</summary>
+    public void LogTo(ILoggerFactory loggers) => _files.Logger = loggers.CreateLogger<TlsFiles>();
 
     /// <summary>
     /// Encrypts the connections of silos and clients. Their certificates distinguish them: that of a client is accepted
@@ -53,44 +72,81 @@ internal sealed class SiloTls
     /// </summary>
     public void Protect(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(connections =>
     {
-        var silos = Options(RemoteCertificateMode.RequireCertificate, IsOfSilo);
+        var silos = Options("a silo", RemoteCertificateMode.RequireCertificate, FindSiloProblem);
         var clients = Options(
+            "an Orleans client",
             _settings.RequireClientCertificate
                 ? RemoteCertificateMode.RequireCertificate
                 : RemoteCertificateMode.AllowCertificate,
-            static _ => true);
+            static _ => null);
         connections.ConfigureSiloOutboundConnection(connection => connection.UseClientTls(silos));
         connections.ConfigureSiloInboundConnection(connection => connection.UseServerTls(silos));
         connections.ConfigureGatewayInboundConnection(connection => connection.UseServerTls(clients));
     });
 
+    /// <summary>Encrypts the HTTP API. Callers may use a certificate instead of a token.</summary>
+    public void Protect(HttpsConnectionAdapterOptions https)
+    {
+        // With a fixed certificate, Kestrel would look for its chain on the network.
+        https.ServerCertificateSelector = (_, _) => _files.Certificate;
+        https.OnAuthenticate = (_, ssl) => _files.ApplyTo(ssl);
+        https.ClientCertificateMode = ClientCertificateMode.AllowCertificate;
+        https.ClientCertificateValidation = (certificate, chain, errors) =>
+            Admits("an HTTP caller", _files.FindProblem(certificate, chain, errors));
+    }
+
     /// <summary>Returns the same configuration for the connections between nodes.</summary>
     /// <exception cref="SettingsException">There is no name to distinguish nodes from clients.</exception>
-    public NodeTls ForNodes() => string.IsNullOrWhiteSpace(_settings.SiloName)
-        ? throw new SettingsException(
-            ["Silo:Tls:SiloName: is missing. With https, nodes recognise each other by a name that only silos have."])
-        : new NodeTls(_settings.SiloName)
-        {
-            Certificate = () => Certificate,
-            IsTrusted = _authorities is null ? null : Validate,
-        };
-
-    private TlsOptions Options(RemoteCertificateMode mode, Predicate<X509Certificate2> isWanted) => new()
+    public NodeTls ForNodes()
     {
-        LocalCertificate = Certificate,
+        if (string.IsNullOrWhiteSpace(_settings.SiloName))
+        {
+            throw new SettingsException(
+            [
+                "Silo:Tls:SiloName: is missing. With https, nodes recognise each other by a name that only silos have.",
+            ]);
+        }
+
+        var nodes = new NodeTls(_settings.SiloName) { Files = _files };
+        if (nodes.IsNode(_files.Certificate))
+        {
+            _files.Requirement = nodes.FindNameProblem; // Stricter: a wildcard does not count.
+        }
+
+        return nodes;
+    }
+
+    private TlsOptions Options(string party, RemoteCertificateMode mode, Func<X509Certificate2, string?> check) => new()
+    {
+        LocalCertificate = _files.Certificate, // Orleans wants one here. Each handshake gets the current one.
         RemoteCertificateMode = mode,
         RemoteCertificateValidation = (certificate, chain, errors) =>
-            Validate(certificate, chain, errors) && isWanted(certificate),
-        CheckCertificateRevocation = _settings.CheckRevocation,
+            Admits(party, _files.FindProblem(certificate, chain, errors) ?? check(certificate)),
+        OnAuthenticateAsServer = (_, authentication) =>
+            _files.ApplyTo((SslServerAuthenticationOptions)authentication.SslServerAuthenticationOptions),
         OnAuthenticateAsClient = (connection, authentication) =>
         {
             // Silos know each other only by IP address. So without an authority of our own, certificates must contain
             // the addresses.
             authentication.TargetHost = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
-            authentication.CertificateRevocationCheckMode =
-                _settings.CheckRevocation ? X509RevocationMode.Online : X509RevocationMode.NoCheck;
+            _files.ApplyTo((SslClientAuthenticationOptions)authentication.SslClientAuthenticationOptions);
         },
     };
+
+    private bool Admits(string party, string? problem)
+    {
+        if (problem is not null && _files.Logger is { } logger && _refusals.Admit() is { } before)
+        {
+            LogRefused(logger, party, problem, before);
+        }
+
+        return problem is null;
+    }
+
+    private string? FindSiloProblem(X509Certificate2 certificate) => IsOfSilo(certificate) ? null
+        : string.IsNullOrWhiteSpace(_settings.SiloName)
+            ? "it is not for server authentication (extended key usage), as those of silos are"
+            : $"it is not valid for '{_settings.SiloName}', the name in Silo:Tls:SiloName";
 
     /// <summary>
     /// True if the certificate belongs to a silo. With <c>SiloName</c>, it must contain this name. Otherwise it must be
@@ -101,58 +157,7 @@ internal sealed class SiloTls
             .Any(usage => usage.EnhancedKeyUsages.OfType<Oid>().Any(purpose => purpose.Value == ServerAuthentication))
         : certificate.MatchesHostname(_settings.SiloName);
 
-    /// <summary>True if a trusted authority has issued the certificate.</summary>
-    public bool Validate(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors)
-    {
-        if (_authorities is null)
-        {
-            return errors == SslPolicyErrors.None;
-        }
-
-        using var own = new X509Chain();
-        own.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        own.ChainPolicy.CustomTrustStore.AddRange(_authorities);
-        own.ChainPolicy.RevocationMode =
-            _settings.CheckRevocation ? X509RevocationMode.Online : X509RevocationMode.NoCheck;
-        if (chain is not null)
-        {
-            // The intermediate certificates that the other side has sent.
-            own.ChainPolicy.ExtraStore.AddRange(chain.ChainPolicy.ExtraStore);
-        }
-
-        return own.Build(certificate);
-    }
-
-    private static X509Certificate2 LoadCertificate(string path, TlsSettings settings)
-    {
-        if (!File.ReadAllText(path).Contains("-----BEGIN", StringComparison.Ordinal))
-        {
-            return X509CertificateLoader.LoadPkcs12FromFile(path, settings.CertificatePassword);
-        }
-
-        return string.IsNullOrEmpty(settings.CertificatePassword)
-            ? X509Certificate2.CreateFromPemFile(path, settings.CertificateKeyPath)
-            : X509Certificate2.CreateFromEncryptedPemFile(
-                path, settings.CertificatePassword, settings.CertificateKeyPath);
-    }
-
-    private static X509Certificate2Collection LoadAuthorities(string path)
-    {
-        var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPemFile(path);
-        return authorities.Count > 0 ? authorities : throw new CryptographicException("It contains no certificate.");
-    }
-
-    private static T Read<T>(string setting, string path, Func<string, T> read)
-    {
-        try
-        {
-            return read(path);
-        }
-        catch (Exception failure) when (failure is CryptographicException or IOException or ArgumentException
-            or UnauthorizedAccessException)
-        {
-            throw new SettingsException([$"Silo:Tls:{setting}: '{path}' cannot be read. {failure.Message}"]);
-        }
-    }
+    [LoggerMessage(6160, LogLevel.Warning,
+        "The certificate of {Party} is refused: {Problem}. {Before} earlier refusals were not logged.")]
+    private static partial void LogRefused(ILogger logger, string party, string problem, int before);
 }

@@ -15,14 +15,14 @@ public sealed class SiloHostOptions
     public int GatewayPort { get; set; } = 30_000;
 
     /// <summary>
-    /// The IP address where other silos and clients reach this silo. It listens only there, unless
+    /// The IPv4 or IPv6 address where other silos and clients reach this silo. It listens only there, unless
     /// <see cref="ListenOnAnyAddress"/> is set. Default 127.0.0.1.
     /// </summary>
     public string AdvertisedIPAddress { get; set; } = "127.0.0.1";
 
     /// <summary>
-    /// True if the silo listens for silos and clients on all addresses of the machine. Needed behind a network address
-    /// translation. Default false.
+    /// True if the silo listens for silos and clients on all IPv4 and IPv6 addresses of the machine. Needed behind a
+    /// network address translation. Default false.
     /// </summary>
     public bool ListenOnAnyAddress { get; set; }
 

@@ -4,8 +4,10 @@ namespace CasPaxos.Silo;
 public sealed class TlsSettings
 {
     /// <summary>
-    /// The file with this silo's certificate and its private key: PKCS#12 or PEM. Default null: no TLS. The silo uses
-    /// it for incoming and outgoing connections, so its extended key usage must allow server and client authentication.
+    /// The file with this silo's certificate, its intermediate certificates and its private key: PKCS#12 or PEM.
+    /// Default null: no TLS. The silo uses it for incoming and outgoing connections, so its extended key usage must
+    /// allow server and client authentication. Changes of this file, the key and the authorities take effect within
+    /// seconds.
     /// </summary>
     public string? CertificatePath { get; set; }
 

@@ -44,7 +44,7 @@ public sealed record NodeSecurity
     }
 
     /// <summary>Checks that the other side can be authenticated.</summary>
-    /// <exception cref="ArgumentException">There are neither secrets nor TLS.</exception>
+    /// <exception cref="ArgumentException">There are neither secrets nor TLS, or two certificates.</exception>
     internal void Validate(string name)
     {
         if (Secrets is null && Tls is null)
@@ -53,6 +53,11 @@ public sealed record NodeSecurity
                 $"{name} has neither secrets nor TLS, so nodes and clients cannot be authenticated. Set " +
                 $"{nameof(Secrets)} or {nameof(Tls)}.",
                 name);
+        }
+
+        if (Tls?.FindConflict() is { } conflict)
+        {
+            throw new ArgumentException(conflict, name);
         }
     }
 }

@@ -30,9 +30,10 @@ public sealed class CasPaxosClusterOptions
     public string? DataDirectory { get; set; }
 
     /// <summary>
-    /// The IP address and the port on which this node serves its slot, such as <c>10.0.0.5:7070</c>. Default null: the
-    /// port of <see cref="Node"/>, on the loopback address if <see cref="Node"/> is one, otherwise on all addresses of
-    /// the machine.
+    /// The IP address and the port on which this node serves its slot, such as <c>10.0.0.5:7070</c> or
+    /// <c>[fd00::5]:7070</c>. The host may also be <c>localhost</c>, or <c>*</c> for all addresses. Default null: the
+    /// port of <see cref="Node"/>, on the loopback address if <see cref="Node"/> is one, otherwise on all IPv4 and IPv6
+    /// addresses of the machine.
     /// </summary>
     public string? Listen { get; set; }
 
@@ -79,22 +80,7 @@ public sealed class CasPaxosClusterOptions
     };
 
     /// <summary>The address on which this node listens.</summary>
-    /// <exception cref="FormatException"><see cref="Listen"/> is not a valid address.</exception>
-    internal IPEndPoint EndPoint
-    {
-        get
-        {
-            if (Listen is not null)
-            {
-                return IPEndPoint.Parse(Listen);
-            }
-
-            var node = new Uri(Node!);
-            var any = node.HostNameType == UriHostNameType.IPv6 ? IPAddress.IPv6Any : IPAddress.Any;
-            var loopback = node.HostNameType == UriHostNameType.IPv6 ? IPAddress.IPv6Loopback : IPAddress.Loopback;
-            return new IPEndPoint(node.IsLoopback ? loopback : any, node.Port);
-        }
-    }
+    internal EndPoint EndPoint => Listen is null ? ListenAddress.Of(new Uri(Node!)) : ListenAddress.Read(Listen)!;
 
     /// <summary>Copies these settings to the options of the register service, unless they are set there.</summary>
     internal void ApplyTo(CasPaxosOptions registers)

@@ -10,7 +10,8 @@ namespace CasPaxos.Orleans;
 internal sealed partial class NodeGatewayList(
     IOptionsMonitor<CasPaxosClientClusterOptions> options,
     IOptions<GatewayOptions> gateways,
-    ILogger<NodeGatewayList> logger)
+    ILogger<NodeGatewayList> logger,
+    ILoggerFactory loggers)
     : KeptGatewayList(gateways.Value.GatewayListRefreshPeriod, logger), IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
@@ -18,9 +19,14 @@ internal sealed partial class NodeGatewayList(
     private readonly TimeSpan _patience = options.CurrentValue.StartTimeout;
 
     // Created at its first use, because Orleans creates this object before it validates the options.
-    private readonly Lazy<GatewayClient> _nodes = new(() => new GatewayClient(
-        [.. options.CurrentValue.Nodes.Select(node => new Uri(node))],
-        options.CurrentValue.ToPeerOptions(() => [.. options.CurrentValue.ClientSecrets])));
+    private readonly Lazy<GatewayClient> _nodes = new(() =>
+    {
+        var cluster = options.CurrentValue;
+        cluster.Tls?.WatchFiles(loggers);
+        return new GatewayClient(
+            [.. cluster.Nodes.Select(node => new Uri(node))],
+            cluster.ToPeerOptions(() => [.. options.CurrentValue.ClientSecrets]));
+    });
 
     /// <summary>Waits until a node knows a gateway. The client cannot start without one.</summary>
     /// <exception cref="RegisterGrainUnavailableException">

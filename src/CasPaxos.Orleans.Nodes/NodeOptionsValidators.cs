@@ -1,8 +1,8 @@
-using System.Net;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Storage;
@@ -38,7 +38,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
                 nameof(options.ClusterSecrets));
         }
 
-        if (options.ClientSecrets.Intersect(options.ClusterSecrets).Any())
+        if (Bare(options.ClientSecrets).Intersect(Bare(options.ClusterSecrets)).Any())
         {
             errors.AddError(
                 $"one is also in {nameof(options.ClusterSecrets)}, so each client could change every register. Use a " +
@@ -60,6 +60,8 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
 
         return errors.Build();
     }
+
+    private static IEnumerable<string> Bare(IList<string> secrets) => secrets.OfType<string>().Select(SecretForms.Bare);
 
     private static void CheckNode(
         CasPaxosClusterOptions options, CasPaxosOptions registers, ValidateOptionsResultBuilder errors)
@@ -99,10 +101,11 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
                 nameof(options.DataDirectory));
         }
 
-        if (options.Listen is { } listen && (!IPEndPoint.TryParse(listen, out var place) || place.Port == 0))
+        if (options.Listen is { } listen && ListenAddress.Read(listen) is null)
         {
             errors.AddError(
-                $"'{listen}' is not an IP address with a port, such as 10.0.0.5:7070.", nameof(options.Listen));
+                $"'{listen}' is not an IP address with a port, such as 10.0.0.5:7070, [fd00::5]:7070 or *:7070.",
+                nameof(options.Listen));
         }
     }
 }
@@ -142,6 +145,11 @@ internal static class NodeAddresses
     public static void CheckNodes(
         this ValidateOptionsResultBuilder errors, IEnumerable<string> addresses, IList<string> all, NodeTls? tls)
     {
+        if (tls?.FindConflict() is { } conflict)
+        {
+            errors.AddError(conflict, nameof(CasPaxosClusterOptions.Tls));
+        }
+
         var peers = new PeerOptions { Security = new NodeSecurity { Tls = tls } };
         foreach (var same in addresses.GroupBy(address => address))
         {

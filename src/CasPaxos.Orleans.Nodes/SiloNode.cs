@@ -36,6 +36,7 @@ internal sealed partial class SiloNode
         _services = services;
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
+        _cluster.Tls?.WatchFiles(loggers);
 
         // Each session reads the current secrets, so that they can be replaced while the silo runs.
         _clientSecrets = () => [.. options.CurrentValue.ClientSecrets];
@@ -50,6 +51,9 @@ internal sealed partial class SiloNode
             AllowSharedServer = _cluster.AllowSharedServer,
         });
     }
+
+    /// <summary>The TLS of the connections to nodes; null for none.</summary>
+    public NodeTls? Tls => _cluster.Tls;
 
     private CasPaxosOptions Registers => _services.GetRequiredService<IOptions<CasPaxosOptions>>().Value;
 
@@ -95,7 +99,7 @@ internal sealed partial class SiloNode
             _hosted = new HostedSlot(own, FindMembers(own));
             _server = new AcceptorServer(_hosted, ServerOptions(), _loggers);
             await _server.StartAsync(cancellationToken);
-            LogServes(node, _cluster.EndPoint.ToString(), _cluster.Store.Path);
+            LogServes(node, ListenAddress.Describe(_cluster.EndPoint), _cluster.Store.Path);
         }
 
         await new StartGate(_cluster, _services, _logger).WaitAsync(cancellationToken);

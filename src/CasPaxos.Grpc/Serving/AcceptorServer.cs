@@ -1,3 +1,6 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using CasPaxos.Grpc.Wire;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
@@ -23,6 +26,7 @@ internal sealed class AcceptorServer : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly WebApplication _application;
     private readonly AcceptorServerOptions _options;
+    private readonly ServerLog _log;
 
     /// <summary>Makes a server. It does not listen yet.</summary>
     /// <param name="slot">The slot to serve. The caller disposes it after this server.</param>
@@ -38,7 +42,7 @@ internal sealed class AcceptorServer : IAsyncDisposable
         options.Validate();
         _options = options;
         time ??= TimeProvider.System;
-        var log = new ServerLog(loggers.CreateLogger<AcceptorServer>(), time);
+        var log = _log = new ServerLog(loggers.CreateLogger<AcceptorServer>(), time);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
         builder.Services.AddSingleton<ILoggerFactory>(new WarningLoggers(loggers));
@@ -127,21 +131,51 @@ internal sealed class AcceptorServer : IAsyncDisposable
         kestrel.Limits.Http2.MaxStreamsPerConnection = 1; // Each session has its own connection.
         kestrel.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
         kestrel.Limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(10);
-        kestrel.Listen(_options.Listen, listen =>
+        switch (_options.Listen)
         {
-            listen.Protocols = HttpProtocols.Http2;
-            if (_options.Security.Tls is { Certificate: { } certificate } tls)
+            case DnsEndPoint localhost:
+                kestrel.ListenLocalhost(localhost.Port, Configure);
+                break;
+            case IPEndPoint any when any.Address.Equals(IPAddress.IPv6Any):
+                kestrel.ListenAnyIP(any.Port, Configure);
+                break;
+            default:
+                kestrel.Listen(_options.Listen, Configure);
+                break;
+        }
+    }
+
+    private void Configure(ListenOptions listen)
+    {
+        listen.Protocols = HttpProtocols.Http2;
+        if (_options.Security.Tls is { } tls)
+        {
+            listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                listen.UseHttps(new HttpsConnectionAdapterOptions
+                HandshakeTimeout = SessionServer.GreetingMax,
+                OnConnection = context => ValueTask.FromResult(Handshake(tls, context.Connection.RemoteEndPoint)),
+            });
+        }
+    }
+
+    private SslServerAuthenticationOptions Handshake(NodeTls tls, EndPoint? peer)
+    {
+        var ssl = new SslServerAuthenticationOptions
+        {
+            ClientCertificateRequired = true, // This only asks for one. Clients with a secret need none.
+            RemoteCertificateValidationCallback = (_, theirs, chain, errors) =>
+            {
+                if (theirs is null || tls.FindProblem((X509Certificate2)theirs, chain, errors) is not { } problem)
                 {
-                    ServerCertificateSelector = (_, _) => certificate(),
-                    ClientCertificateMode = ClientCertificateMode.AllowCertificate,
-                    ClientCertificateValidation = (theirs, chain, errors) => tls.Trusts(theirs, chain, errors),
-                    HandshakeTimeout = SessionServer.GreetingMax,
-                    OnAuthenticate = (_, ssl) => ssl.AllowTlsResume = false, // A resumed session skips the certificate.
-                });
-            }
-        });
+                    return true;
+                }
+
+                _log.Refused($"{peer}", $"its certificate is not trusted: {problem}");
+                return false;
+            },
+        };
+        tls.ApplyTo(ssl);
+        return ssl;
     }
 
     /// <summary>

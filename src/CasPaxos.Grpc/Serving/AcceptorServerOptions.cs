@@ -7,9 +7,10 @@ internal sealed record AcceptorServerOptions
 {
     /// <summary>
     /// The address on which the server listens. With port 0, it chooses a free port: see
-    /// <see cref="AcceptorServer.Port"/>.
+    /// <see cref="AcceptorServer.Port"/>. <see cref="IPAddress.IPv6Any"/> stands for all addresses, also on a machine
+    /// without IPv6. A <see cref="DnsEndPoint"/> stands for <c>localhost</c>: the loopback addresses that exist.
     /// </summary>
-    public required IPEndPoint Listen { get; init; }
+    public required EndPoint Listen { get; init; }
 
     /// <summary>How other nodes and the tools of operators authenticate themselves.</summary>
     public required NodeSecurity Security { get; init; }
@@ -58,7 +59,7 @@ internal sealed record AcceptorServerOptions
         PeerOptions.CheckRange(SessionMax, TimeSpan.FromSeconds(4), TimeSpan.FromDays(1), nameof(SessionMax));
         PeerOptions.CheckFrameBytes(FrameBytesMax);
         ArgumentOutOfRangeException.ThrowIfLessThan(ConnectionsMax, 1);
-        if (Security.Tls is { Certificate: null })
+        if (Security.Tls is { CertificateSources: 0 })
         {
             throw new ArgumentException("A node that uses TLS needs a certificate.", nameof(Security));
         }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net.Security;
 using System.Security.Cryptography;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers;
@@ -32,11 +31,11 @@ internal sealed class PeerSession : IDisposable
     private int _users; // Guarded by _gate.
     private bool _retired; // Guarded by _gate.
 
-    private PeerSession(Uri address, PeerService service, PeerOptions options)
+    private PeerSession(Uri address, PeerService service, PeerOptions options, PeerConnection connection)
     {
         _channel = GrpcChannel.ForAddress(address, new GrpcChannelOptions
         {
-            HttpHandler = NewHandler(options),
+            HttpHandler = connection.NewHandler(),
             DisposeHttpClient = true,
             MaxReceiveMessageSize = options.FrameBytesMax,
             MaxSendMessageSize = null, // The limit of the node applies, which is in its Welcome.
@@ -65,10 +64,11 @@ internal sealed class PeerSession : IDisposable
     public static async Task<PeerSession> OpenAsync(Uri address, PeerService service, PeerOptions options)
     {
         PeerSession? session = null;
+        var connection = new PeerConnection(options);
         using var deadline = new CancellationTokenSource(options.ConnectTimeout);
         try
         {
-            session = new PeerSession(address, service, options);
+            session = new PeerSession(address, service, options, connection);
             await session.GreetAsync(service.Name, options.Security).WaitAsync(deadline.Token);
             _ = session.ReceiveAsync();
             return session;
@@ -76,12 +76,7 @@ internal sealed class PeerSession : IDisposable
         catch (Exception failure)
         {
             session?.Dispose();
-            var why = failure switch
-            {
-                OperationCanceledException => $"no session within {options.ConnectTimeout.TotalSeconds} s",
-                RpcException answer => Describe(answer),
-                _ => failure.Message,
-            };
+            var why = connection.Describe(failure);
             throw new AcceptorUnavailableException($"{address.Authority}: {why}", mayHaveTakenEffect: false, failure);
         }
     }
@@ -167,7 +162,7 @@ internal sealed class PeerSession : IDisposable
                 TimeoutException when sent => $"no answer within {timeout.TotalSeconds} s",
                 TimeoutException => $"the request could not be sent within {timeout.TotalSeconds} s",
                 OperationCanceledException => "the caller stopped waiting for the answer",
-                RpcException answer => Describe(answer),
+                RpcException answer => PeerConnection.DescribeAnswer(answer),
                 _ => failure.Message,
             };
             throw new AcceptorUnavailableException(what, mayHaveTakenEffect: sent, failure);
@@ -284,38 +279,6 @@ internal sealed class PeerSession : IDisposable
         _call.Dispose();
         _channel.Dispose();
     }
-
-    private static SocketsHttpHandler NewHandler(PeerOptions options)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectTimeout = options.ConnectTimeout,
-            PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-            KeepAlivePingDelay = options.KeepAlive,
-            KeepAlivePingTimeout = options.KeepAlive,
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always,
-        };
-        if (options.Security.Tls is { } tls)
-        {
-            handler.SslOptions = new SslClientAuthenticationOptions
-            {
-                LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificate?.Invoke()!,
-                RemoteCertificateValidationCallback = (_, theirs, chain, errors) =>
-                    tls.Trusts(theirs, chain, errors) && tls.IsNode(theirs),
-                AllowTlsResume = false, // A resumed TLS session would use the old certificate.
-            };
-        }
-
-        return handler;
-    }
-
-    private static string Describe(RpcException answer) => answer.StatusCode == StatusCode.Unavailable
-        && answer.Status.DebugException is { } cause
-            ? cause.GetBaseException().Message
-            : $"{answer.Status.Detail} ({answer.StatusCode})";
 
     /// <summary>A request in flight, and the parts of its answer that have arrived.</summary>
     private sealed class Pending
