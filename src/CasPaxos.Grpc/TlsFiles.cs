@@ -121,7 +121,7 @@ public sealed partial class TlsFiles
         }
     }
 
-    /// <summary>Ends when nobody uses the files any more. Options are created again and again, never disposed.</summary>
+    /// <summary>Ends when nobody uses the files any more, because options are never disposed.</summary>
     private static async Task WatchAsync(WeakReference<TlsFiles> files)
     {
         do

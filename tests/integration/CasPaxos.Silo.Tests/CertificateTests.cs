@@ -75,6 +75,7 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
 
     [SkippableTheory]
     [InlineData("::1", true)]
+    [InlineData("127.0.0.1", true)]
     [InlineData("127.0.0.1", false)]
     public async Task A_silo_listens_on_the_families_that_its_machine_has(string advertised, bool hasIPv6)
     {
@@ -101,6 +102,7 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
             }
         }
 
+        await AssertRunsAsync($"put k v --gateway {silo.Gateway}", 0, "");
         Assert.False(_web.Pending());
     }
 
@@ -159,10 +161,14 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
         var variables = Proxy();
         variables["CASPAXOS_CONTEXT"] = PathOf("no-context");
         variables["CASPAXOS_CLUSTER_ID"] = variables["CASPAXOS_SERVICE_ID"] = "caspaxos";
-        variables["CASPAXOS_TLS_CERTIFICATE"] = PathOf("client.crt");
-        variables["CASPAXOS_TLS_KEY"] = PathOf("client.key");
-        variables["CASPAXOS_TLS_CA"] = PathOf("ca.crt");
-        variables["CASPAXOS_TLS_HOST"] = TestCertificate.SiloName;
+        if (File.Exists(PathOf("ca.crt")))
+        {
+            variables["CASPAXOS_TLS_CERTIFICATE"] = PathOf("client.crt");
+            variables["CASPAXOS_TLS_KEY"] = PathOf("client.key");
+            variables["CASPAXOS_TLS_CA"] = PathOf("ca.crt");
+            variables["CASPAXOS_TLS_HOST"] = TestCertificate.SiloName;
+        }
+
         variables["CASPAXOS_SECRET"] = secret;
         variables["CASPAXOS_TOKEN"] = Token;
         variables["CASPAXOS_TIMEOUT"] = "60";
