@@ -110,19 +110,13 @@ public sealed partial class RegisterClient
     /// <param name="awaited">See <see cref="ScanSlotsAsync"/>.</param>
     /// <param name="isPatient">True to give the awaited slots the whole time of the page.</param>
     /// <param name="cancellationToken">Stops the scan.</param>
-    internal async Task<FoundPage> ScanAsync(
+    internal Task<FoundPage> ScanAsync(
         ListQuery query, SlotSet awaited, bool isPatient, CancellationToken cancellationToken)
     {
         var time = query.PageTime(_options.Timeout);
-        if (!await _scans.WaitAsync(time, cancellationToken))
-        {
-            throw new AcceptorUnavailableException(
-                $"The listing could not start in time, because {_options.ScansMax} others were in flight. Send fewer " +
-                "listings at once.",
-                mayHaveTakenEffect: false);
-        }
+        return _scans.RunAsync(ScanInTurnAsync, patience: time, cancellationToken);
 
-        try
+        async Task<FoundPage> ScanInTurnAsync()
         {
             var began = _time.GetTimestamp();
             while (true)
@@ -143,10 +137,6 @@ public sealed partial class RegisterClient
                     }
                 }
             }
-        }
-        finally
-        {
-            _scans.Release();
         }
     }
 

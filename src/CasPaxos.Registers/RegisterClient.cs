@@ -15,9 +15,7 @@ namespace CasPaxos.Registers;
 /// <see cref="ArgumentException"/> before anything is sent. Cancelling throws <see cref="RegisterCanceledException"/>.
 /// It does not undo an accept in flight.
 /// </remarks>
-#pragma warning disable CA1001 // The semaphore needs no disposal, because its wait handle is never used.
 public sealed partial class RegisterClient : IRegisterClient
-#pragma warning restore CA1001
 {
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
@@ -25,7 +23,7 @@ public sealed partial class RegisterClient : IRegisterClient
     private readonly ChangeCatalog _catalog;
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly SemaphoreSlim _scans;
+    private readonly ScanQueue _scans;
 
     /// <summary>Makes a client.</summary>
     /// <param name="configuration">The acceptors' configuration.</param>
@@ -78,7 +76,7 @@ public sealed partial class RegisterClient : IRegisterClient
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
         Counter = new OperationCounter(_time);
-        _scans = new SemaphoreSlim(_options.ScansMax);
+        _scans = new ScanQueue(_options.ScansMax, _time);
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
         _configurations = new ConfigurationSource(configuration, shards, connect, _options, _time);

@@ -1,0 +1,52 @@
+using CasPaxos.Registers.Acceptors;
+using Microsoft.Extensions.Time.Testing;
+
+namespace CasPaxos.Registers.Tests;
+
+/// <summary>Listings wait for their turn, unless those before them find no quorum.</summary>
+public sealed class ScanQueueTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly TaskCompletionSource _allWait = new();
+    private int _scans;
+
+    [Fact]
+    public async Task A_thousand_scans_succeed_although_the_last_ones_wait_far_longer_than_a_scan_may_take()
+    {
+        await Task.WhenAll(Start(1000, fails: false));
+
+        Assert.Equal(1000, _scans);
+    }
+
+    [Fact]
+    public async Task Without_a_quorum_scans_that_have_waited_long_fail_with_the_one_before_them()
+    {
+        var scans = Start(1000, fails: true);
+
+        foreach (var scan in scans)
+        {
+            Assert.Equal("no quorum", (await Assert.ThrowsAsync<AcceptorUnavailableException>(() => scan)).Message);
+        }
+
+        Assert.Equal(2, _scans);
+    }
+
+    /// <summary>Each scan takes half of the patience.</summary>
+    private List<Task<FoundPage>> Start(int count, bool fails)
+    {
+        var queue = new ScanQueue(scansMax: 1, _time);
+        var scans = Enumerable.Range(0, count).Select(_ => queue.RunAsync(ScanAsync, Patience, default)).ToList();
+        _allWait.SetResult();
+        return scans;
+
+        async Task<FoundPage> ScanAsync()
+        {
+            await _allWait.Task;
+            _scans++;
+            _time.Advance(Patience / 2);
+            return fails ? throw new AcceptorUnavailableException("no quorum", mayHaveTakenEffect: false) : null!;
+        }
+    }
+}
