@@ -104,8 +104,8 @@ internal sealed class CasPaxosGrainDirectory
     {
         ArgumentNullException.ThrowIfNull(address);
 
-        // This is the last silo. No silo is left to execute the operation, and none can be misled by the entry. To wait
-        // for the timeout would only delay the deactivation of every grain.
+        // This is the last silo, so no other can be misled by the entry. The operation would only delay the
+        // deactivation of every grain, by its whole timeout if the quorum is gone.
         return _nobodyServes?.Invoke() == true
             ? Task.CompletedTask
             : _calls.RunAsync(stop => UnregisterAsync(address, stop), cancellationToken);

@@ -15,9 +15,8 @@ namespace CasPaxos.Orleans.Acceptors;
 /// next statement. The grain decides nothing, and no answer is based on its memory: the slot's database decides and
 /// writes in one statement. A second activation of the same acceptor is therefore harmless (rule 2).
 /// </summary>
-[GrainType("caspaxos.acceptor")]
 [AcceptorPlacement, Immovable, GrainDirectory(ComputedDirectory.Name), CollectionAgeLimit(AlwaysActive = true)]
-internal sealed class AcceptorGrain(
+internal abstract class AcceptorGrain(
     SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
     : Grain, IAcceptorGrain
 {
@@ -106,18 +105,7 @@ internal sealed class AcceptorGrain(
         var status = Find(incarnation) is { } served
             ? await served.Store.StatusAsync(CancellationToken.None)
             : new SlotStatus(Unknown);
-        return new(nonce, new AcceptorDescription(
-            silo.SiloAddress.ToString(),
-            status.Problem,
-            status.Epoch,
-            status.Floor?.ToString(),
-            status.VersionFloor,
-            status.RowsEstimate,
-            status.Store is { } store
-                ? new StoreStatusInfo(
-                    store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
-                : null,
-            status.Version));
+        return new(nonce, AcceptorDescription.Of(status, silo.SiloAddress));
     }
 
     public async Task<Answer<NoticesMessage?>> PollAsync(Guid nonce, NoticeRequest request)

@@ -2,21 +2,26 @@ using CasPaxos.Acceptors;
 using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans.Acceptors;
 
 /// <summary>
-/// Reaches a slot through one of its acceptor grains. If the silo of the grain crashes, calls to this slot fail after
-/// the timeout. Operations do not wait for them, since the other slots are a quorum.
+/// Reaches a slot through one of its acceptor grains, or past the grain while that is not available.
 /// </summary>
 /// <param name="slot">The slot.</param>
 /// <param name="incarnation">The incarnation of its store.</param>
 /// <param name="grain">The acceptor grain.</param>
 /// <param name="timeout">The longest wait for an answer.</param>
 /// <param name="findLocal">Returns the store if the grain is on this silo. A batch then needs no message.</param>
+/// <param name="bypass">Decides when the store is asked directly; null for never.</param>
 internal sealed class AcceptorGrainProxy(
-    int slot, Guid incarnation, IAcceptorGrain grain, TimeSpan timeout, Func<ServedStore?>? findLocal = null)
-    : IAcceptor
+    int slot,
+    Guid incarnation,
+    IAcceptorGrain grain,
+    TimeSpan timeout,
+    Func<ServedStore?>? findLocal = null,
+    GrainBypass? bypass = null) : IAcceptor
 {
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), TimeProvider.System);
@@ -24,14 +29,19 @@ internal sealed class AcceptorGrainProxy(
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
-        if (findLocal?.Invoke() is { } local)
+        RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
+        if (bypass?.IsPlaced != false && findLocal?.Invoke() is { } local)
         {
-            RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
             return await CallAsync(local.AskAsync(batch), timeout, cancellationToken);
         }
 
-        var message = AcceptorBatch.From(incarnation, batch);
-        var replies = await CallAsync(AskTwiceAsync(grain, message), timeout, cancellationToken);
+        if (bypass?.Choose(ProbeAsync) is { } store)
+        {
+            // The store has time limits of its own. It is slowest when all grains write their last states.
+            return await store.Acceptor.AskAsync(batch, cancellationToken);
+        }
+
+        var replies = await CallAsync(AskTwiceAsync(batch, cancellationToken), timeout, cancellationToken);
         return replies.Length == batch.Count
             ? Array.ConvertAll(replies, reply => reply.ToReply())
             : throw new AcceptorUnavailableException(
@@ -42,8 +52,10 @@ internal sealed class AcceptorGrainProxy(
     {
         // No timeout of its own: a page may be long, and other listings may run first. The caller decides when to give
         // up.
-        var message = ScanRequestMessage.From(incarnation, request);
-        var asked = AnswerAsync(nonce => grain.ScanAsync(nonce, message));
+        var asked = AskEitherAsync(
+            nonce => grain.ScanAsync(nonce, ScanRequestMessage.From(incarnation, request)),
+            async store => ScanPageMessage.From(await store.Acceptor.ScanAsync(request, cancellationToken)),
+            patience: timeout);
         var page = await CallAsync(asked, Timeout.InfiniteTimeSpan, cancellationToken);
         return page.Problem is { } problem
             ? throw new AcceptorUnavailableException(problem, mayHaveTakenEffect: false)
@@ -52,8 +64,11 @@ internal sealed class AcceptorGrainProxy(
 
     public async Task<Configuration?> ConfigureAsync(Configuration configuration, CancellationToken cancellationToken)
     {
-        var json = ConfiguredMessage.Encode(configuration)!;
-        var asked = AnswerAsync(nonce => grain.ConfigureAsync(nonce, incarnation, json));
+        var asked = AskEitherAsync(
+            nonce => grain.ConfigureAsync(nonce, incarnation, ConfiguredMessage.Encode(configuration)!),
+            async store =>
+                ConfiguredMessage.From(await store.Acceptor.ConfigureAsync(configuration, cancellationToken)),
+            patience: timeout / 2);
         return (await CallAsync(asked, timeout, cancellationToken)).ToConfiguration();
     }
 
@@ -69,35 +84,85 @@ internal sealed class AcceptorGrainProxy(
 
         async Task<ItemPage<Notice>?> SendAsync() => findLocal?.Invoke() is { } local
             ? await local.Notices.PollAsync(cursor, filter, waits)
+            : bypass?.IsPlaced == false ? null
             : (await AnswerAsync(nonce => grain.PollAsync(
                 nonce,
                 new(incarnation, cursor.Series, cursor.Number, filter.Buckets, filter.Prefixes, waits))))?.ToPage();
     }
 
-    public Task<AcceptorDescription> DescribeAsync(CancellationToken cancellationToken) =>
-        CallAsync(AnswerAsync(nonce => grain.DescribeAsync(nonce, incarnation)), timeout, cancellationToken);
+    public async Task<AcceptorDescription> DescribeAsync(CancellationToken cancellationToken) =>
+        bypass is { IsPlaced: false, Store: { } store }
+            ? AcceptorDescription.Of(
+                await CallAsync(store.StatusAsync(cancellationToken), timeout, cancellationToken), silo: null)
+            : await CallAsync(
+                AnswerAsync(nonce => grain.DescribeAsync(nonce, incarnation)), timeout, cancellationToken);
 
     /// <summary>
-    /// Sends a batch, and sends it once more if no answer arrives in time. When a connection between silos is closed,
-    /// the messages on it are lost without an error. Orleans closes even a connection between healthy silos, ten
-    /// seconds after it has declared an earlier process of one of them dead. The first answer counts. If the second
-    /// request fails at once, the silo is gone.
+    /// Sends a batch, and sends it once more if no answer arrives in time: to the store if possible, otherwise to the
+    /// grain again. When a connection between silos is closed, the messages on it are lost without an error. Orleans
+    /// closes even a connection between healthy silos, ten seconds after it has declared an earlier process of one of
+    /// them dead. The first answer counts. If a second request to the grain fails at once, the silo is gone.
     /// </summary>
-    private async Task<AcceptorReplyMessage[]> AskTwiceAsync(IAcceptorGrain acceptor, AcceptorBatch message)
+    private async Task<AcceptorReplyMessage[]> AskTwiceAsync(
+        IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
-        var first = _times.MeasureAsync(AnswerAsync(nonce => acceptor.AskAsync(nonce, message)));
-        await ((Task)first).WaitAsync(_times.ResendAfter(silent: 0))
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (first.IsCompleted || message.Calls.Any(call => call.Kind == RequestKind.Erase))
+        var message = AcceptorBatch.From(incarnation, batch);
+        var first = _times.MeasureAsync(AnswerAsync(nonce => grain.AskAsync(nonce, message)));
+        var store = await FindBypassAsync(first, _times.ResendAfter(silent: 0));
+        if ((store is null && first.IsCompleted) || message.Calls.Any(call => call.Kind == RequestKind.Erase))
         {
             return await first; // An erasure is not urgent.
         }
 
-        var second = AnswerAsync(nonce => acceptor.AskAsync(nonce, message));
-        var answered = await Task.WhenAny(first, second);
-        OperationSender.Forget(answered == first ? second : first);
-        var replies = await answered;
+        var replies = store is null
+            ? await FirstAsync(first, AnswerAsync(nonce => grain.AskAsync(nonce, message)), mustSucceed: false)
+            : await FirstAsync(first, AskStoreAsync(), mustSucceed: true);
         return [.. replies.Select((reply, i) => OfTwo(message.Calls[i], reply))];
+
+        // As a message, no reply claims that the request had no effect. The first copy may have had one (rule 22).
+        async Task<AcceptorReplyMessage[]> AskStoreAsync() =>
+            [.. (await store.Acceptor.AskAsync(batch, cancellationToken)).Select(AcceptorReplyMessage.From)];
+    }
+
+    /// <summary>Sends a request that may be repeated to the grain, to the store, or to both.</summary>
+    private async Task<T> AskEitherAsync<T>(
+        Func<Guid, Task<Answer<T>>> askGrain, Func<OpenedSlot, Task<T>> askStore, TimeSpan patience)
+    {
+        RequestContext.Clear();
+        if (bypass?.Choose(ProbeAsync) is { } chosen)
+        {
+            return await askStore(chosen);
+        }
+
+        var first = AnswerAsync(askGrain);
+        return await FindBypassAsync(first, patience) is { } store
+            ? await FirstAsync(first, askStore(store), mustSucceed: true)
+            : await first;
+    }
+
+    /// <summary>Waits for the grain. Returns the store if the call fails or is late, unless it is barred.</summary>
+    private async ValueTask<OpenedSlot?> FindBypassAsync(Task call, TimeSpan patience)
+    {
+        await call.WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (call.IsCompletedSuccessfully)
+        {
+            return null;
+        }
+
+        bypass?.Suspect();
+        return bypass?.Store;
+    }
+
+    private Task ProbeAsync() =>
+        AnswerAsync(nonce => grain.AskAsync(nonce, new AcceptorBatch { Incarnation = incarnation })).WaitAsync(timeout);
+
+    /// <summary>Returns the result of the call that ends first, or that succeeds first.</summary>
+    private static async Task<T> FirstAsync<T>(Task<T> one, Task<T> other, bool mustSucceed)
+    {
+        OperationSender.Forget(one);
+        OperationSender.Forget(other);
+        var first = await Task.WhenAny(one, other);
+        return await (first.IsCompletedSuccessfully || !mustSucceed ? first : first == one ? other : one);
     }
 
     /// <summary>

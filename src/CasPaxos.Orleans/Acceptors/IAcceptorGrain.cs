@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Wire;
+using CasPaxos.Registers.Slots;
 using Orleans.Concurrency;
 
 namespace CasPaxos.Orleans.Acceptors;
@@ -45,14 +46,28 @@ internal interface IAcceptorGrain : IGrainWithStringKey
 [GenerateSerializer, Immutable, Alias("caspaxos.Answer`1")]
 internal readonly record struct Answer<T>([property: Id(0)] Guid Nonce, [property: Id(1)] T Value);
 
-/// <summary>The location of an acceptor grain, and the state of its slot's store.</summary>
+/// <summary>The silo of an acceptor grain, or null if there is none, and the state of its slot's store.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.AcceptorDescription")]
 internal sealed record AcceptorDescription(
-    [property: Id(0)] string Silo,
+    [property: Id(0)] string? Silo,
     [property: Id(1)] string? Problem,
     [property: Id(2)] long? Epoch,
     [property: Id(3)] string? Floor,
     [property: Id(4)] long? VersionFloor,
     [property: Id(5)] long? RowsEstimate,
     [property: Id(6)] StoreStatusInfo? Store = null,
-    [property: Id(7)] string? Version = null);
+    [property: Id(7)] string? Version = null)
+{
+    public static AcceptorDescription Of(SlotStatus status, SiloAddress? silo) => new(
+        silo?.ToString(),
+        status.Problem,
+        status.Epoch,
+        status.Floor?.ToString(),
+        status.VersionFloor,
+        status.RowsEstimate,
+        status.Store is { } store
+            ? new StoreStatusInfo(
+                store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
+            : null,
+        status.Version);
+}

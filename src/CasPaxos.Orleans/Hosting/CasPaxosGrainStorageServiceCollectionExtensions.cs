@@ -40,9 +40,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddProviderOptions<CasPaxosGrainStorageOptions, CasPaxosGrainStorageOptionsValidator>(name));
-        services.TryAddEnumerable(ServiceDescriptor.Transient<
-            IPostConfigureOptions<CasPaxosGrainStorageOptions>,
-            DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
+        AddDefaultSerializer(services);
         services.AddGrainStorage(name, Make);
         services.AddSingleton(provider => new ReservedPrefix(
             $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));
@@ -62,6 +60,22 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
     public static IServiceCollection AddCasPaxosGrainStorageAsDefault(
         this IServiceCollection services, Action<OptionsBuilder<CasPaxosGrainStorageOptions>> configure) =>
         services.AddCasPaxosGrainStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
+
+    /// <summary>
+    /// Adds a storage on the register service, with the default options. A storage that the application adds under this
+    /// name, earlier or later, takes its place. So this one has no part in the lifecycle: Orleans would find the
+    /// application's storage by the name, and start it twice.
+    /// </summary>
+    internal static void AddFallbackGrainStorage(this IServiceCollection services, string name)
+    {
+        AddDefaultSerializer(services);
+        services.TryAddKeyedSingleton<IGrainStorage>(name, (provider, _) => Make(provider, name));
+    }
+
+    private static void AddDefaultSerializer(IServiceCollection services) =>
+        services.TryAddEnumerable(ServiceDescriptor.Transient<
+            IPostConfigureOptions<CasPaxosGrainStorageOptions>,
+            DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
 
     private static CasPaxosGrainStorage Make(IServiceProvider services, string name)
     {

@@ -6,6 +6,7 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
@@ -20,7 +21,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.LeaseProviders;
 using Orleans.Metadata;
-using Orleans.Runtime.Hosting;
 
 namespace Orleans.Hosting;
 
@@ -106,9 +106,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, ServiceHealth>());
         AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();
-        services.AddGrainDirectory(
-            ComputedDirectory.Name,
-            static (provider, _) => ActivatorUtilities.CreateInstance<ComputedDirectory>(provider));
+        ServiceGrains.AddTo(services);
         builder.AddIncomingGrainCallFilter<AccessFilter>();
         services.AddOptions<ConnectionGuardOptions>().Configure<IOptions<CasPaxosOptions>>(
             static (guard, registers) => (guard.ClusterSecrets, guard.GatewayConnectionsMax) =

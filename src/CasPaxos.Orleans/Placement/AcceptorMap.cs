@@ -1,7 +1,10 @@
+using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
 using Microsoft.Extensions.Options;
+using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Placement;
 
@@ -19,13 +22,37 @@ internal sealed class AcceptorMap(
     IClusterMembershipService membership,
     IClusterManifestProvider manifests,
     SiloSlots stores,
+    ILocalSiloDetails self,
     IOptions<CasPaxosOptions> options)
 {
-    /// <summary>Returns the silo of an acceptor; null if no silo may host it now.</summary>
-    public SiloAddress? Place(AcceptorAddress acceptor) =>
-        stores.IsOpen && stores.Configuration.Halves is [var before, var after]
-            ? Place(acceptor, before.Slots, after.Slots, options.Value.Placement, Silos())
-            : Place(acceptor, stores.All, options.Value.Placement, Silos());
+    private volatile Places? _places;
+
+    /// <summary>Returns the silo of an acceptor; null if no silo may host it now. Each batch asks this.</summary>
+    public SiloAddress? Place(AcceptorAddress acceptor)
+    {
+        var (members, manifest) = (membership.CurrentSnapshot, manifests.Current);
+        var configuration = stores.IsOpen ? stores.Configuration : null;
+        if (_places is not { } places
+            || !ReferenceEquals(places.Members, members)
+            || !ReferenceEquals(places.Manifest, manifest)
+            || !ReferenceEquals(places.Slots, configuration))
+        {
+            _places = places = new Places(members, manifest, configuration);
+        }
+
+        return places.Silos.TryGetValue(acceptor, out var silo)
+            ? silo
+            : places.Silos[acceptor] = Compute(acceptor, configuration);
+    }
+
+    /// <summary>
+    /// True if this silo may ask the store of a slot without its grain. Strict placement forbids this for databases,
+    /// except while this silo starts or stops: its grains need their storage until the last one has ended.
+    /// </summary>
+    public bool MayBypass(int slot) =>
+        options.Value.Placement != AcceptorPlacementPolicy.Strict
+        || stores.Nodes.Contains(slot)
+        || membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress) != SiloStatus.Active;
 
     /// <summary>
     /// Returns the silo that does the background work of the cluster: that of the first acceptor, or another one if
@@ -41,9 +68,11 @@ internal sealed class AcceptorMap(
         var silos = new List<LabelledSilo>(members.Count);
         foreach (var (address, manifest) in manifests.Current.Silos)
         {
+            // A silo of protocol 3 lists the grain even if it has no register service. It then has no versions.
             if (members.TryGetValue(address, out var member)
                 && member.Status == SiloStatus.Active
-                && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain))
+                && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
+                && grain.Properties.ContainsKey(SiloVersions.ProtocolProperty))
             {
                 silos.Add(new LabelledSilo(address, stores.FindSlot(SlotLabel.Read(grain))));
             }
@@ -130,10 +159,29 @@ internal sealed class AcceptorMap(
             [.. silos.Select(silo => silo.Slot == joins ? silo with { Slot = leaves } : silo)]);
     }
 
+    private SiloAddress? Compute(AcceptorAddress acceptor, Configuration? configuration)
+    {
+        // The store of a node is gone with its silo, so no other silo stands in for it. But the nodes may all belong to
+        // another Orleans cluster. This one then needs acceptor grains of its own, for the notices.
+        var silos = Silos();
+        var policy = stores.Nodes.Contains(acceptor.Slot) && silos.Any(static silo => silo.Slot is not null)
+            ? AcceptorPlacementPolicy.Strict
+            : options.Value.Placement;
+        return configuration?.Halves is [var before, var after]
+            ? Place(acceptor, before.Slots, after.Slots, policy, silos)
+            : Place(acceptor, stores.All, policy, silos);
+    }
+
     private static SiloAddress? Best(IEnumerable<LabelledSilo> silos, AcceptorAddress acceptor) =>
         silos.Select(silo => silo.Address).MaxBy(address => (Weight(address, acceptor), address.ToString()));
 
     /// <summary>The rendezvous hash. Every silo computes the same.</summary>
     private static uint Weight(SiloAddress silo, AcceptorAddress acceptor) =>
         StableHash.ComputeHash(Encoding.UTF8.GetBytes($"{silo} {acceptor}"));
+
+    /// <summary>The silos of acceptors, and what they were computed from.</summary>
+    private sealed record Places(ClusterMembershipSnapshot Members, ClusterManifest Manifest, Configuration? Slots)
+    {
+        public ConcurrentDictionary<AcceptorAddress, SiloAddress?> Silos { get; } = new();
+    }
 }

@@ -24,6 +24,7 @@ internal sealed class AcceptorPlacementDirector(AcceptorMap map) : IPlacementDir
         var address = AcceptorAddress.Parse(target.GrainIdentity.Key.ToString()!);
         return map.Place(address) is { } silo
             ? Task.FromResult(silo)
-            : throw new OrleansException($"No silo of slot {address.Slot} is active, and the placement is strict.");
+            : throw new OrleansException(
+                $"No silo of slot {address.Slot} is active. The placement is strict, or the slot is a node.");
     }
 }

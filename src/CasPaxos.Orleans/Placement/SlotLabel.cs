@@ -37,9 +37,12 @@ internal sealed class SlotLabel(IOptions<CasPaxosOptions> options, IServiceProvi
     /// </summary>
     /// <param name="address">The address of the store, as this silo knows it.</param>
     /// <param name="position">The position of the store in the options of this silo; -1 if it is not there.</param>
-    public static string Of(string address, int position) => address.StartsWith("http", StringComparison.Ordinal)
+    public static string Of(string address, int position) => IsNode(address)
         ? (StableHash.ComputeHash(Encoding.UTF8.GetBytes(address)) & Bits).ToString("x5", CultureInfo.InvariantCulture)
         : position.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>True for the address of a node; false for any other store, or for none.</summary>
+    public static bool IsNode(string? address) => address?.StartsWith("http", StringComparison.Ordinal) == true;
 
     /// <summary>Returns a silo's label; null if it has none.</summary>
     /// <param name="acceptor">The properties of the acceptor grain in its manifest.</param>

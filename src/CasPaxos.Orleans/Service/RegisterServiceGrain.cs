@@ -1,19 +1,16 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
-using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Maintenance;
 using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>
 /// Gives the proposers of this silo an address, lists registers, and reports the service's status. It has no state.
 /// </summary>
-[GrainType("caspaxos.service")]
-[StatelessWorker(1), Reentrant, GrainDirectory(ComputedDirectory.Name)]
-internal sealed class RegisterServiceGrain(
+[StatelessWorker(1), Reentrant]
+internal abstract class RegisterServiceGrain(
     SiloRegisters registers,
     ClientRequests clients,
     ClientWatches watches,

@@ -85,7 +85,7 @@ internal sealed class ServiceReporter(
         var place = map.Place(new AcceptorAddress(slot, shard));
         var silo = description?.Silo ?? place?.ToString();
         var home = map.Silos().Any(one => one.Slot == slot && one.Address.ToString() == silo);
-        return new AcceptorStatusInfo(shard, silo, description is not null, home);
+        return new AcceptorStatusInfo(shard, silo, description?.Silo is not null, home);
     }
 
     private static async Task<(AcceptorDescription? Description, string? Problem)> DescribeAsync(

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
@@ -18,6 +19,7 @@ internal sealed class SiloRegisters
     private readonly SiloSlots _stores;
     private readonly LocalAcceptors _local;
     private readonly Lazy<SiloVersions> _versions;
+    private readonly Lazy<AcceptorMap> _map;
     private readonly IGrainFactory _grains;
     private readonly CasPaxosOptions _options;
     private readonly ILogger _logger;
@@ -32,6 +34,7 @@ internal sealed class SiloRegisters
     {
         (_stores, _local, _grains, _options, _logger) = (stores, local, grains, options.Value, logger);
         _versions = new(services.GetRequiredService<SiloVersions>); // The membership may itself use the registers.
+        _map = new(services.GetRequiredService<AcceptorMap>);
         _client = new(() =>
         {
             var client = NewClient();
@@ -57,7 +60,11 @@ internal sealed class SiloRegisters
         configuration.Incarnations[slot],
         _grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, shard).ToString()),
         _options.AcceptorTimeout,
-        () => _local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]));
+        () => _local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]),
+        new GrainBypass(
+            () => _map.Value.MayBypass(slot) ? _stores.Find(slot, configuration.Incarnations[slot]) : null,
+            () => _map.Value.Place(new AcceptorAddress(slot, shard)) is not null,
+            TimeProvider.System));
 
     /// <summary>Applies an operation from a message.</summary>
     public async Task<OutcomeMessage> ExecuteAsync(

@@ -22,8 +22,8 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
 }
 
 /// <inheritdoc cref="IStoreProbeGrain"/>
-[GrainType(Name), Reentrant, RandomPlacement, Immovable, GrainDirectory(ComputedDirectory.Name)]
-internal sealed class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+[Reentrant, RandomPlacement, Immovable, GrainDirectory(ComputedDirectory.Name)]
+internal abstract class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
     : Grain, IStoreProbeGrain
 {
     public const string Name = "caspaxos.probe";

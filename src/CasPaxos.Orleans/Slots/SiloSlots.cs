@@ -58,6 +58,9 @@ internal sealed partial class SiloSlots(
     /// </summary>
     public SlotSet All => _view?.Configuration.All ?? SlotSet.First(options.Value.Slots.Count);
 
+    /// <summary>The slots whose stores are on nodes. None while the silo is starting.</summary>
+    public SlotSet Nodes => _view?.Nodes ?? default;
+
     private View Current => _view ?? throw new InvalidOperationException("The slots are opened when the silo starts.");
 
     /// <summary>Returns a slot; null if no member of the newest configuration has this incarnation there.</summary>
@@ -121,13 +124,19 @@ internal sealed partial class SiloSlots(
     private View ToView(OpenedCluster cluster, Configuration configuration)
     {
         var slots = cluster.Open(configuration);
-        var listing = slots.Index().Where(slot => slot.Item is { CanList: true })
-            .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Index));
 
         // If a store is replaced at its own address, the silo there belongs to the new one.
         var addresses = slots.Select((slot, number) => configuration.Halves[^1].Slots.Contains(number)
             || slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
-        return new View(configuration, slots, listing, ToLabels(addresses));
+        return new View(
+            configuration,
+            slots,
+            Listing: Where(static slot => slot.CanList),
+            Nodes: Where(static slot => SlotLabel.IsNode(slot.Address)),
+            ToLabels(addresses));
+
+        SlotSet Where(Func<OpenedSlot, bool> holds) => slots.Index().Where(slot => slot.Item is { } item && holds(item))
+            .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Index));
     }
 
     /// <summary>Returns the slots by the labels of the silos next to them.</summary>
@@ -170,11 +179,12 @@ internal sealed partial class SiloSlots(
         LogOpened(Configuration.ClusterId, Configuration.Epoch, Configuration.Slots);
     }
 
-    /// <summary>The slots of a configuration, which of them can list their registers, and their labels.</summary>
+    /// <summary>The slots of a configuration, which of them can list or are nodes, and their labels.</summary>
     private sealed record View(
         Configuration Configuration,
         ImmutableArray<OpenedSlot?> Slots,
         SlotSet Listing,
+        SlotSet Nodes,
         Dictionary<string, int> Labels);
 
     [LoggerMessage(2001, LogLevel.Information, "Cluster {ClusterId}, epoch {Epoch}, {Slots} slots.")]

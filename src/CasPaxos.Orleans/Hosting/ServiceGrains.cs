@@ -1,0 +1,69 @@
+using System.Diagnostics.CodeAnalysis;
+using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Coordinating;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Slots;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+using Orleans.Metadata;
+using Orleans.Runtime.GrainDirectory;
+using Orleans.Runtime.Hosting;
+
+namespace CasPaxos.Orleans.Hosting;
+
+/// <summary>
+/// Adds the grains of the register service to a silo that has the service. Orleans adds all public and internal grain
+/// classes of an assembly to every silo that refers to it, and other silos then place these grains there. So the
+/// classes that can be activated are private.
+/// </summary>
+internal static class ServiceGrains
+{
+    private const string ServiceType = "caspaxos.service";
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.Configure<GrainTypeOptions>(
+            static grains => grains.Classes.UnionWith([typeof(Acceptor), typeof(Service), typeof(Probe)]));
+        services.AddGrainDirectory(
+            ComputedDirectory.Name,
+            static (provider, _) => ActivatorUtilities.CreateInstance<ComputedDirectory>(provider));
+        services.AddSingleton<IGrainDirectoryResolver, ServiceDirectory>();
+    }
+
+    [GrainType("caspaxos.acceptor")]
+    private sealed class Acceptor(SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
+        : AcceptorGrain(stores, local, map, silo);
+
+    [GrainType(ServiceType)]
+    private sealed class Service(
+        SiloRegisters registers,
+        ClientRequests clients,
+        ClientWatches watches,
+        ClientKeys keys,
+        StoreProbes probes,
+        ClusterMonitor monitor,
+        ServiceReporter reporter) : RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter);
+
+    [GrainType(StoreProbeGrain.Name)]
+    private sealed class Probe(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+        : StoreProbeGrain(stores, monitor, silo);
+
+    /// <summary>
+    /// Gives the service grain its directory. An attribute would name it to all silos, and the gateway of a silo
+    /// without the service could then not pass on the calls of its clients.
+    /// </summary>
+    private sealed class ServiceDirectory(IServiceProvider services) : IGrainDirectoryResolver
+    {
+        public bool TryResolveGrainDirectory(
+            GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out IGrainDirectory? grainDirectory)
+        {
+            grainDirectory = grainType == GrainType.Create(ServiceType)
+                ? services.GetRequiredKeyedService<IGrainDirectory>(ComputedDirectory.Name)
+                : null;
+            return grainDirectory is not null;
+        }
+    }
+}
