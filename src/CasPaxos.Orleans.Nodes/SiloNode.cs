@@ -2,6 +2,8 @@ using CasPaxos.Grpc;
 using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using CasPaxos.Sqlite.Storage;
@@ -119,11 +121,20 @@ internal sealed partial class SiloNode
     {
         if (_server is { } server)
         {
-            await StopGate.WaitAsync(_services.GetRequiredService<IMembershipTable>(), cancellationToken);
+            var membership = _services.GetRequiredService<IMembershipTable>();
+            await new StopGate(membership, HaveQuorum, TimeProvider.System, _logger).WaitAsync(cancellationToken);
             await server.StopAsync(cancellationToken);
         }
 
         await DisposeAsync();
+    }
+
+    /// <summary>True if a quorum is left when only these silos run. Databases do not stop with silos.</summary>
+    private bool HaveQuorum(IReadOnlyList<SiloAddress> silos)
+    {
+        var (stores, map) = (_services.GetRequiredService<SiloSlots>(), _services.GetRequiredService<AcceptorMap>());
+        return !stores.IsOpen || stores.Configuration.IsReadQuorum(silos.Select(map.FindSlot).OfType<int>()
+            .Aggregate(stores.All.Except(stores.Nodes), static (slots, slot) => slots.With(slot)));
     }
 
     private AcceptorServerOptions ServerOptions() => new()

@@ -1,50 +1,86 @@
+using Microsoft.Extensions.Logging;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// Delays the end of a node while other silos are leaving the cluster. Each leaving silo updates the membership, which
-/// needs a quorum of the nodes. If all nodes stop at the same time and each of them ended at once, the last ones would
-/// find no quorum.
+/// Delays the end of a node while other silos are leaving the cluster. Each of them stores the last states of its
+/// grains and updates the membership, which needs a quorum of the nodes. If all nodes stop at the same time and each of
+/// them ended at once, the last ones would find no quorum.
 /// </summary>
-internal static class StopGate
+/// <param name="membership">The membership. This silo has left it.</param>
+/// <param name="haveQuorum">True if a quorum is left when only these silos run.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Gets a warning if the end of this node takes the quorum from other silos.</param>
+internal sealed partial class StopGate(
+    IMembershipTable membership, Func<IReadOnlyList<SiloAddress>, bool> haveQuorum, TimeProvider time, ILogger logger)
 {
     /// <summary>
-    /// The shortest wait while other silos are active. They may be about to stop too, but may not show it in the
-    /// membership yet: if several silos change the membership at the same time, Orleans waits for seconds before it
-    /// tries again.
+    /// The wait while other silos are active. They may be about to stop too, but may not show it in the membership yet:
+    /// if several silos change the membership at the same time, Orleans waits for seconds before it tries again.
     /// </summary>
-    private static readonly TimeSpan StayMin = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan StayForOthers = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan StayMax = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(1);
+    /// <summary>The wait while active silos have no quorum without this node.</summary>
+    internal static readonly TimeSpan StayForQuorum = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// The wait for leaving silos if the host sets no shorter limit. One of them may have been killed meanwhile.
+    /// </summary>
+    private static readonly TimeSpan StayMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>The time for the other nodes to see the same membership, while it still has a quorum.</summary>
+    private static readonly TimeSpan StayForNodes = TimeSpan.FromMilliseconds(500);
+
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Waits until no other silo is leaving, or the time limit is over.</summary>
-    public static async Task WaitAsync(IMembershipTable membership, CancellationToken cancellationToken)
+    /// <summary>Waits until no other silo needs this node, or the host's time limit is over.</summary>
+    public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        var began = TimeProvider.System.GetTimestamp();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(StayMax);
+        var began = time.GetTimestamp();
         try
         {
-            while (true)
+            // A slow read is no reason to leave: the stores are busiest when all grains write their last states.
+            while (IsNeeded(await membership.ReadAllAsync(cancellationToken), time.GetElapsedTime(began)))
             {
-                var table = await membership.ReadAllAsync(limit.Token).WaitAsync(AnswerMax, limit.Token);
-                var silos = table.Members.Select(silo => silo.Item1.Status).ToList();
-                if (silos.All(status => status == SiloStatus.Dead)
-                    || (!silos.Exists(status => status is SiloStatus.ShuttingDown or SiloStatus.Stopping)
-                        && TimeProvider.System.GetElapsedTime(began) >= StayMin))
-                {
-                    return;
-                }
-
-                await Task.Delay(LookAgain, limit.Token);
+                await Task.Delay(LookAgain, time, cancellationToken);
             }
+
+            await Task.Delay(StayForNodes, time, cancellationToken);
         }
         catch (Exception over)
-            when (over is OperationCanceledException or TimeoutException or RegisterGrainException
-                or InvalidDataException)
+            when (over is OperationCanceledException or RegisterGrainException or InvalidDataException)
         {
             // The time limit is over. Or there is no quorum any more, so this node cannot help the others.
         }
     }
+
+    private bool IsNeeded(MembershipTableData table, TimeSpan waited)
+    {
+        var silos = table.Members.Select(static row => row.Item1).ToLookup(
+            static silo => silo.Status, static silo => silo.SiloAddress);
+        if (silos.Contains(SiloStatus.ShuttingDown) || silos.Contains(SiloStatus.Stopping))
+        {
+            return waited < StayMax;
+        }
+
+        List<SiloAddress> others = [.. silos[SiloStatus.Active], .. silos[SiloStatus.Joining]];
+        if (others.Count == 0 || haveQuorum(others))
+        {
+            return others.Count > 0 && waited < StayForOthers;
+        }
+
+        if (waited >= StayForQuorum)
+        {
+            LogQuorumLost(others.Count);
+        }
+
+        return waited < StayForQuorum;
+    }
+
+    [LoggerMessage(
+        2034,
+        LogLevel.Warning,
+        "This node stops, and leaves {Silos} running silos without a quorum. They can store nothing until a node " +
+        "returns, not even when they stop. To stop a whole cluster, stop all silos at the same time.")]
+    private partial void LogQuorumLost(int silos);
 }

@@ -4,8 +4,8 @@ using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Providers;
 
 namespace Orleans.Hosting;
 
@@ -27,13 +27,12 @@ public static class CasPaxosClusterExtensions
     /// initialised and a quorum of the nodes can be used. Only the host limits this time.
     /// </para>
     /// <para>
-    /// When a node stops, it continues to serve its slot for 5 s after its silo has left, and for up to 20 s while
-    /// other silos are leaving. These silos need a majority of the nodes to update the membership.
+    /// When a node stops, it continues to serve its slot for 5 s after its silo has left, for 20 s if the other silos
+    /// have no quorum without it, and as long as other silos are leaving. The host's shutdown timeout limits this.
     /// </para>
     /// <para>
-    /// After silos were killed, a new silo waits for at most 15 s. For this, the method sets the probe timeout and the
-    /// heartbeat period in <see cref="ClusterMembershipOptions"/> to 3 s, unless they differ from Orleans' defaults. If
-    /// options are invalid, the silo does not start, and an <see cref="OrleansConfigurationException"/> names them.
+    /// Streams get a <c>PubSubStore</c> in registers, unless the application adds its own. If options are invalid, the
+    /// silo does not start, and an <see cref="OrleansConfigurationException"/> names them.
     /// </para>
     /// </remarks>
     public static ISiloBuilder UseCasPaxosCluster(
@@ -61,7 +60,8 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
-        builder.Configure<ClusterMembershipOptions>(MembershipDefaults.Set);
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
+        services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
         return builder
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
                 static (registers, cluster) => cluster.Value.ApplyTo(registers)))

@@ -121,10 +121,8 @@ public sealed class OptionsTests
         Assert.Equal(new IPEndPoint(IPAddress.IPv6Loopback, 7072), cluster.EndPoint);
         Assert.Equal("/data/registers.db", cluster.Store.Path);
 
-        // Two times must be short: until a killed silo is declared dead, and until joining silos check again.
-        var most = TimeSpan.FromSeconds(10);
-        Assert.True(membership.ProbeTimeout * membership.NumMissedProbesLimit <= most);
-        Assert.True(membership.IAmAliveTablePublishTimeout * membership.NumMissedTableIAmAliveLimit <= most);
+        // These decide when a silo is stale, and so how many votes evict it.
+        Assert.Equivalent(new ClusterMembershipOptions(), membership);
     }
 
     private static IHost Silo(Action<CasPaxosClusterOptions> configure, Action<ISiloBuilder>? more = null)

@@ -1,0 +1,75 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// Writes the heartbeat of an active silo more often than Orleans does, and without its long pauses after a failure.
+/// Until the silo is active, it reads the heartbeats of the others instead: see <see cref="KilledCluster"/>. The
+/// options of Orleans' membership stay as they are, because they also decide how many votes evict a silo.
+/// </summary>
+internal sealed partial class SiloHeartbeat(
+    IMembershipTable table,
+    ISiloStatusOracle status,
+    IOptions<ClusterMembershipOptions> options,
+    ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    /// <summary>Silos of protocol 3 regard a silo as stale after three such periods without a heartbeat.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
+
+    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
+    private Task _running = Task.CompletedTask;
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(SiloHeartbeat),
+        ServiceLifecycleStage.AfterRuntimeGrainServices,
+        _ =>
+        {
+            _running = Task.Run(RunAsync, CancellationToken.None);
+            return Task.CompletedTask;
+        },
+        async cancellationToken =>
+        {
+            await _end.CancelAsync();
+            await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+
+    public void Dispose() => _end.Cancel();
+
+    private async Task RunAsync()
+    {
+        var self = status.SiloAddress;
+        var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, logger);
+        while (!_end.IsCancellationRequested && !status.CurrentStatus.IsTerminating())
+        {
+            var isActive = status.CurrentStatus == SiloStatus.Active;
+            try
+            {
+                if (isActive)
+                {
+                    var alive = new MembershipEntry { SiloAddress = self, IAmAliveTime = DateTime.UtcNow };
+                    await table.UpdateIAmAliveAsync(alive, _end.Token);
+                }
+                else if (options.Value.LivenessEnabled)
+                {
+                    await killed.LookAsync(_end.Token);
+                }
+            }
+#pragma warning disable CA1031 // Orleans reports the failures of its own calls, which have the same cause.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                LogFailed(failure.Message);
+            }
+
+            await Task.Delay(isActive ? Period : LookAgain, _end.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [LoggerMessage(3012, LogLevel.Debug, "The heartbeats could not be written or read: {Reason}")]
+    private partial void LogFailed(string reason);
+}

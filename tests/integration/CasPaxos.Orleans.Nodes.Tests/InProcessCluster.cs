@@ -1,0 +1,99 @@
+using System.Net;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>Silos in this process that store their own state, and can be stopped and started again.</summary>
+/// <param name="nodes">How many of the first silos are nodes.</param>
+internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
+{
+    public const string Secret = "a secret of nodes that are only tests";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-in-process-");
+    private readonly string[] _nodes =
+        [.. Enumerable.Range(0, nodes).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
+
+    private readonly Dictionary<int, IHost> _silos = [];
+    private bool _isInitialized;
+
+    /// <summary>The services of a running silo.</summary>
+    public IServiceProvider this[int silo] => _silos[silo].Services;
+
+    /// <summary>Returns the grains, as a silo calls them.</summary>
+    public IGrainFactory GrainsOf(int silo) => this[silo].GetRequiredService<IGrainFactory>();
+
+    /// <summary>Raises the time limits of a silo, so that a test also passes on a busy machine.</summary>
+    public static ISiloBuilder BePatient(ISiloBuilder silo) => silo.ConfigureServices(services => services
+        .Configure<HostOptions>(host => host.ShutdownTimeout = 3 * Patience)
+        .Configure<SiloMessagingOptions>(messages => messages.ResponseTimeout = 3 * Patience)
+        .Configure<CasPaxosOptions>(options => options.Timeout = options.AcceptorTimeout = Patience)
+        .ConfigureAll<CasPaxosGrainStorageOptions>(options => options.Timeout = Patience)
+        .ConfigureAll<CasPaxosGrainDirectoryOptions>(options => options.Timeout = Patience)
+        .ConfigureAll<CasPaxosReminderOptions>(options => options.Timeout = Patience));
+
+    /// <summary>Starts silos. The first call must include all nodes, because it initialises the cluster.</summary>
+    public async Task StartAsync(params int[] silos)
+    {
+        var hosts = silos.Select(silo => _silos[silo] = Build(silo)).ToList();
+        var others = Task.WhenAll(hosts.Skip(1).Select(host => host.StartAsync()));
+        await Eventually.HoldsAsync(async () =>
+        {
+            try
+            {
+                _ = _isInitialized ? null : await hosts[0].Services.InitializeCasPaxosAsync();
+                return _isInitialized = true;
+            }
+            catch (SlotStoreException failure) when (failure.MayPass)
+            {
+                return false; // Another node does not listen yet.
+            }
+        });
+        await Task.WhenAll(others, hosts[0].StartAsync());
+    }
+
+    /// <summary>Stops silos at the same time, as SIGTERM does.</summary>
+    public Task StopAsync(params int[] silos) => Task.WhenAll(silos.Select(silo =>
+    {
+        _silos.Remove(silo, out var host);
+        return Task.Run(async () =>
+        {
+            await host!.StopAsync();
+            await ((IAsyncDisposable)host).DisposeAsync();
+        });
+    }));
+
+    /// <summary>Stops all silos, and deletes their files.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync([.. _silos.Keys]);
+        _folder.Delete(recursive: true);
+    }
+
+    private IHost Build(int number)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Logging.ClearProviders();
+        builder.UseOrleans(silo =>
+        {
+            BePatient(silo);
+            silo.ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next());
+            silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = "in-process");
+            silo.UseCasPaxosCluster(options =>
+            {
+                Array.ForEach(_nodes, options.Nodes.Add);
+                options.Node = _nodes.ElementAtOrDefault(number);
+                options.DataDirectory = number < nodes ? Path.Combine(_folder.FullName, $"{number}") : null;
+                options.ClusterSecrets.Add(Secret);
+                options.AllowSharedServer = options.AllowAnyFileSystem = true;
+            });
+        });
+        return builder.Build();
+    }
+}

@@ -1,0 +1,101 @@
+using System.Net;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>What an application expects of its providers, beyond states and reminders.</summary>
+[Collection(ClusterTests.Collection)]
+public sealed class ProviderTests
+{
+    private const string PubSubStore = "PubSubStore";
+
+    [Fact]
+    public async Task Streams_have_a_storage_and_a_thousand_readers_of_reminders_wait_for_their_turn()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1);
+        await cluster.StartAsync(0);
+        var storage = cluster[0].GetRequiredKeyedService<IGrainStorage>(PubSubStore);
+        var grain = GrainId.Create("pubsubrendezvous", "stream");
+        var table = cluster[0].GetRequiredService<IReminderTable>();
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(number => table.UpsertRow(new ReminderEntry
+        {
+            GrainId = GrainId.Create("nobody", $"{number}"),
+            ReminderName = "later",
+            StartAt = DateTime.UtcNow.AddYears(1),
+            Period = TimeSpan.FromDays(1),
+        })));
+
+        await storage.WriteStateAsync("subscribers", grain, new GrainState<Note>(new Note { Text = "kept" }));
+        var ranges = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => table.ReadRows(0, 0)));
+
+        var read = new GrainState<Note>(new Note());
+        await storage.ReadStateAsync("subscribers", grain, read);
+        Assert.Equal("kept", read.State!.Text);
+        Assert.Single((await cluster[0].GetRequiredService<IRegisterClient>().ListAsync("grains/")).Registers);
+        Assert.All(ranges, range => Assert.Equal(10, range.Reminders.Count));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_storage_that_an_application_has_for_streams_is_used(bool isAddedFirst)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.UseOrleans(silo =>
+        {
+            _ = isAddedFirst ? silo.AddMemoryGrainStorage(PubSubStore) : null;
+            silo.UseCasPaxosCluster(options =>
+            {
+                options.Nodes.Add("http://127.0.0.1:1");
+                options.ClusterSecrets.Add(InProcessCluster.Secret);
+            });
+            _ = isAddedFirst ? null : silo.AddMemoryGrainStorage(PubSubStore);
+        });
+        using var host = builder.Build();
+
+        var storage = host.Services.GetRequiredKeyedService<IGrainStorage>(PubSubStore);
+
+        Assert.IsType<MemoryGrainStorage>(storage);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_silo_with_only_the_guard_gets_no_grain_of_the_service_and_passes_on_the_calls_of_clients()
+    {
+        var (primary, gateway) = (new IPEndPoint(IPAddress.Loopback, FreePorts.Next()), FreePorts.Next());
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var postgres = await PostgresTestCluster.StartAsync();
+        using var service = Silo(primary.Port, FreePorts.Next(), silo => silo.AddCasPaxos(options =>
+        {
+            postgres.ConnectionStrings.ToList().ForEach(
+                database => options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database }));
+            options.ClusterSecrets.Add(InProcessCluster.Secret);
+        }));
+        using var guarded = Silo(FreePorts.Next(), gateway, silo => silo.UseConnectionGuard(InProcessCluster.Secret));
+        await service.StartAsync();
+        await guarded.StartAsync();
+        using var client = await new HostBuilder()
+            .UseOrleansClient(client => client.UseLocalhostClustering(gateway).AddCasPaxos()).StartAsync();
+        var registers = client.Services.GetRequiredService<IRegisterClient>();
+
+        var outcomes = await Task.WhenAll(Enumerable.Range(0, 200).Select(key => registers.ExecuteAsync(
+            new RegisterKey($"{key}"),
+            new Operation(new OperationId(Guid.NewGuid()), new Changes.Change.Put(new byte[1])),
+            TimeSpan.FromMinutes(1))));
+
+        Assert.All(outcomes, outcome => Assert.IsType<Outcome.Applied>(outcome));
+        Assert.DoesNotContain(
+            guarded.Services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest.Grains.Keys,
+            type => type.ToString()!.StartsWith("caspaxos.", StringComparison.Ordinal));
+        await client.StopAsync();
+        await guarded.StopAsync();
+        await service.StopAsync();
+
+        IHost Silo(int port, int gatewayPort, Action<ISiloBuilder> configure) => new HostBuilder()
+            .UseOrleans(silo => configure(silo.UseLocalhostClustering(port, gatewayPort, primary))).Build();
+    }
+}

@@ -1,0 +1,49 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>How long a node serves its slot after its silo has left.</summary>
+public sealed class StopGateTests
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly MemoryMembership _table = new();
+
+    [Theory]
+    [InlineData(SiloStatus.Dead, true, 0)]
+    [InlineData(SiloStatus.Active, true, 5)]
+    [InlineData(SiloStatus.Active, false, 20)]
+    [InlineData(SiloStatus.Joining, false, 20)]
+    [InlineData(SiloStatus.ShuttingDown, true, 100)]
+    public async Task A_node_stays_as_long_as_the_other_silo_needs_it(SiloStatus other, bool hasQuorum, int seconds)
+    {
+        var (silo, began) = (_table.Add(port: 1, other), _time.GetTimestamp());
+        var lastLook = TimeSpan.Zero;
+        _table.Reading = () =>
+        {
+            // Each read takes a while, as on stores that all grains write to.
+            _time.Advance(_table.Reads == 0 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(4800));
+            lastLook = _time.GetElapsedTime(began);
+            silo.Status = lastLook.TotalSeconds >= 100 ? SiloStatus.Dead : other;
+        };
+
+        await new StopGate(_table, _ => hasQuorum, new PausesTakeNoTime(_time), NullLogger.Instance)
+            .WaitAsync(CancellationToken.None);
+
+        Assert.Equal(seconds, lastLook.TotalSeconds, tolerance: 0.01);
+    }
+
+    /// <summary>A clock whose timers advance it, and are due at once.</summary>
+    private sealed class PausesTakeNoTime(FakeTimeProvider clock) : TimeProvider
+    {
+        public override long TimestampFrequency => clock.TimestampFrequency;
+
+        public override long GetTimestamp() => clock.GetTimestamp();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            clock.Advance(dueTime);
+            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
+    }
+}
