@@ -127,12 +127,12 @@ public sealed partial class MembershipChangesTests
     public async Task Without_a_quorum_of_the_old_members_a_change_waits_and_goes_on_later()
     {
         var options = new MembershipOptions { TriesMax = 1 };
-        var client = NewClient(TimeSpan.FromMilliseconds(300));
-        var changes = new MembershipChanges(client, options);
+        var changes = new MembershipChanges(NewClient(), options);
+        var impatient = new MembershipChanges(NewClient(TimeSpan.FromMilliseconds(300)), options);
         await changes.WriteAsync(record => record.Begin(Change(), NewMember(), removed: 0), default);
         _lost.UnionWith([_first.Incarnations[0], _first.Incarnations[1]]);
 
-        await Assert.ThrowsAnyAsync<RegisterException>(() => changes.FinishAsync(progress: null, default));
+        await Assert.ThrowsAnyAsync<RegisterException>(() => impatient.FinishAsync(progress: null, default));
         _lost.Remove(_first.Incarnations[1]);
 
         Assert.Equal(3, (await changes.FinishAsync(progress: null, default)).Configuration.Epoch);

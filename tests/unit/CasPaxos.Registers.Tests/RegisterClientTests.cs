@@ -94,11 +94,12 @@ public sealed class RegisterClientTests
     public async Task A_change_whose_replies_are_lost_is_unknown_and_its_retry_finds_it_applied_once()
     {
         var cluster = new Cluster();
-        var client = cluster.Client(new RegisterClientOptions { Timeout = TimeSpan.FromSeconds(1) });
+        var client = cluster.Client();
         await client.IncrementAsync(Key);
         Array.ForEach(cluster.Acceptors, acceptor => acceptor.LosesReplies = true);
 
-        var outcome = await client.IncrementAsync(Key, 10);
+        var outcome = await client.ExecuteAsync(
+            Key, new Operation(new OperationId(Guid.NewGuid()), new Change.Increment(10)), TimeSpan.FromSeconds(1));
         Array.ForEach(cluster.Acceptors, acceptor => acceptor.LosesReplies = false);
         var retried = await cluster.Client().RetryAsync(
             Key, new Change.Increment(10), Assert.IsType<Outcome.Unknown>(outcome));

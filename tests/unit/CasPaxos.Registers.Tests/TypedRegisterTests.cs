@@ -1,3 +1,5 @@
+using CasPaxos.Changes;
+
 namespace CasPaxos.Registers.Tests;
 
 public sealed class TypedRegisterTests
@@ -64,9 +66,11 @@ public sealed class TypedRegisterTests
     public async Task Unknown_is_an_exception_of_its_own_with_the_operation_id()
     {
         var cluster = new Cluster();
-        var register = cluster.Client(new RegisterClientOptions { Timeout = TimeSpan.FromMilliseconds(100) })
-            .Register<Basket>(new RegisterKey("basket/1"));
-        await register.WriteAsync(new Basket("ada", 1));
+        var client = cluster.Client(new RegisterClientOptions { Timeout = TimeSpan.FromSeconds(1) });
+        var register = client.Register<Basket>(new RegisterKey("basket/1"));
+        var first = new Operation(new OperationId(Guid.NewGuid()), new Change.Put("{}"u8.ToArray()));
+        Assert.IsType<Outcome.Applied>(
+            await client.ExecuteAsync(new RegisterKey("basket/1"), first, TimeSpan.FromMinutes(1)));
         Array.ForEach(cluster.Acceptors, acceptor => acceptor.LosesReplies = true);
 
         var exception = await Assert.ThrowsAsync<RegisterOutcomeUnknownException>(
