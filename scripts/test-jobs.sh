@@ -87,11 +87,20 @@ count_program() {
     esac
 }
 
+# Prints the tests that took longest, so that a slow test without its mark shows.
+slowest_tests() {
+    grep -sho '<UnitTestResult [^>]*' "$results"/*.trx |
+        sed -E 's/.* testName="([^"(]*)[^"]*".* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/' |
+        awk '{ sum[$1] += $2 * 3600 + $3 * 60 + $4 } END { for (name in sum) printf "%5d s  %s\n", sum[name], name }' |
+        sort -rn | head -n 20
+}
+
 # The failures come last, because readers of a long log look there first.
 finish() {
     local part
     printf '%5d s  in all\n' "$SECONDS" >>"$results/times"
-    for part in times skipped failures; do
+    slowest_tests >"$results/slowest"
+    for part in slowest times skipped failures; do
         if [ -s "$results/$part" ]; then
             echo "== $part"
             cat "$results/$part"
