@@ -7,10 +7,10 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>Who may see and do what.</summary>
 [Collection(nameof(ConsoleCluster))]
-[Trait("Category", "Slow")]
 public sealed class SignInTests(ConsoleCluster cluster)
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_cookie_is_closed_to_scripts_and_other_sites_and_is_useless_after_signing_out()
     {
         await using var admin = await cluster.OpenAsync("registers", token: null);
@@ -32,6 +32,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_form_needs_its_proof_and_must_come_from_the_console()
     {
         await using var admin = await cluster.OpenAsync("operation");
@@ -47,6 +48,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_tenant_sees_only_its_keys_and_no_names_and_changes_nothing()
     {
         await cluster.PutAsync("shop/a", "visible");
@@ -65,6 +67,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData(ConsoleCluster.Tenant, "membership")]
     [InlineData(ConsoleCluster.Operator, "registers")]
     public async Task No_page_shows_registers_without_the_right_to_read_them(string token, string further)
@@ -79,6 +82,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_open_page_says_when_it_is_out_of_date_and_closes_when_its_token_is_revoked()
     {
         await using var visitor = await cluster.OpenAsync("cluster", ConsoleCluster.Operator);

@@ -28,9 +28,11 @@ public sealed class AdoNetJourneyTests
         await VisitAsync(cluster, async grains =>
         {
             await grains.GetGrain<INoteGrain>("a").WriteAsync("before");
+            var reminded = grains.GetGrain<INoteGrain>("b");
+            await reminded.RemindAsync("later");
+            await Eventually.HoldsAsync(async () => await reminded.ReadAsync() == "later");
             await database.KillAsync(); // From here on, every quorum includes the ADO.NET slot.
             await grains.GetGrain<INoteGrain>("a").WriteAsync("kept");
-            await grains.GetGrain<INoteGrain>("b").RemindAsync("later");
         });
 
         await VisitAsync(cluster, async grains =>
