@@ -9,6 +9,7 @@ namespace CasPaxos.Sqlite.Tests;
 /// The simulator's storage faults on a real file: writes that fail, partly or completely, with or without an effect,
 /// and crashes between any two steps. The store must always equal what the rule makes of the committed batches.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class FaultReplayTests
 {
     private static readonly string[] Keys = ["a", "b", "c"];

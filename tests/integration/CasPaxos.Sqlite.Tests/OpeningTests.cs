@@ -171,6 +171,7 @@ public sealed class OpeningTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_reader_that_never_ends_stops_writes_at_the_bound_of_the_log_until_it_does()
     {
         await using var stores = await TestStores.CreateAsync(configure: options => options with

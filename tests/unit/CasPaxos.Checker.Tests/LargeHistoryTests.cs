@@ -9,6 +9,7 @@ namespace CasPaxos.Checker.Tests;
 public sealed class LargeHistoryTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_hundred_thousand_executed_operations_are_linearizable_until_one_answer_is_changed()
     {
         var history = Generate(keys: 100, new RandomHistoryOptions(1000, Clients: 16, PausePercent: 0), seed: 7);

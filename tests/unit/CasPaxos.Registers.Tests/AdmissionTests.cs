@@ -14,6 +14,7 @@ public sealed class AdmissionTests
     private readonly Cluster _cluster = new();
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Fifty_thousand_at_once_are_all_done_where_their_time_allows_it(bool reads)

@@ -26,6 +26,7 @@ public sealed class CommandTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_mutant_that_is_caught_exits_with_0_and_its_replay_with_1()
     {
         var (caught, table) = Run("--mutant", "promise-hides-value");
