@@ -92,7 +92,7 @@ slowest_tests() {
     grep -sho '<UnitTestResult [^>]*' "$results"/*.trx |
         sed -E 's/.* testName="([^"(]*)[^"]*".* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/' |
         awk '{ sum[$1] += $2 * 3600 + $3 * 60 + $4 } END { for (name in sum) printf "%5d s  %s\n", sum[name], name }' |
-        sort -rn | head -n 20
+        sort -rn | awk 'NR <= 20 && $1 >= 2'
 }
 
 # The failures come last, because readers of a long log look there first.
