@@ -3,6 +3,7 @@ using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using Google.Protobuf;
 
 namespace CasPaxos.Grpc;
 
@@ -41,20 +42,17 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
     }
 
     /// <inheritdoc/>
-    public async Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken)
-    {
-        var challenge = await ChallengeAsync(cancellationToken);
-        var create = new Create { Challenge = challenge, Identity = identity.ToWire() };
-        await AskAsync(new Request { Create = create }, cancellationToken);
-    }
+    public Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken) => MeetChallengeAsync(
+        challenge => new Request { Create = new Create { Challenge = challenge, Identity = identity.ToWire() } },
+        cancellationToken);
 
     /// <inheritdoc/>
-    public async Task CompleteAsync(Configuration configuration, CancellationToken cancellationToken)
-    {
-        var challenge = await ChallengeAsync(cancellationToken);
-        var complete = new Complete { Challenge = challenge, Configuration = configuration.ToWire() };
-        await AskAsync(new Request { Complete = complete }, cancellationToken);
-    }
+    public Task CompleteAsync(Configuration configuration, CancellationToken cancellationToken) => MeetChallengeAsync(
+        challenge => new Request
+        {
+            Complete = new Complete { Challenge = challenge, Configuration = configuration.ToWire() },
+        },
+        cancellationToken);
 
     /// <inheritdoc/>
     public OpenedSlot Open(Configuration configuration, int number, SlotServers servers)
@@ -69,7 +67,21 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
     /// <summary>Closes the connection. The acceptors that were opened here can then no longer be used.</summary>
     public void Dispose() => _peer.Dispose();
 
-    private async Task<Google.Protobuf.ByteString> ChallengeAsync(CancellationToken cancellationToken)
+    private async Task MeetChallengeAsync(Func<ByteString, Request> request, CancellationToken cancellationToken)
+    {
+        var first = request(await ChallengeAsync(cancellationToken));
+        try
+        {
+            await AskAsync(first, cancellationToken);
+        }
+        catch (AcceptorUnavailableException failure) when (!failure.MayHaveTakenEffect)
+        {
+            // A challenge belongs to its session, which a new one may just have replaced.
+            await AskAsync(request(await ChallengeAsync(cancellationToken)), cancellationToken);
+        }
+    }
+
+    private async Task<ByteString> ChallengeAsync(CancellationToken cancellationToken)
     {
         var replies = await AskAsync(new Request { Challenge = new Challenge() }, cancellationToken);
         return replies[0].Challenge?.Challenge
