@@ -1,5 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -57,6 +58,7 @@ public static class CasPaxosClusterExtensions
         }
 
         services.AddSingleton<SiloNode>();
+        services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
