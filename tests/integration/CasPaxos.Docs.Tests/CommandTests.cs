@@ -21,7 +21,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         [
             """
             ./demo.sh    # one minute: kills silos and deletes a file under load, and checks every answer
-            ./test.sh    # half an hour: builds everything and runs all tests
+            ./test.sh    # about ten minutes: builds everything and tests every feature
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
         ["dotnet build silo -c Release"] = "the tests run what is built",
