@@ -61,10 +61,12 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
     public IReadOnlyList<string> LauncherOf(int silo) => ["ip", "netns", "exec", Namespace(silo)];
 
     /// <summary>Loses all packets between a silo and the other silos, in both directions.</summary>
-    public Task CutAsync(int silo) => RunAsync(string.Join('\n', Pairs(silo).Select(pair =>
-        $"ip -n {Namespace(pair.From)} neigh replace {AddressOf(pair.To)} lladdr {Nobody} dev eth0 nud permanent")));
+    public Task CutAsync(int silo) => CutAsync(Pairs(silo));
 
-    /// <summary>Undoes <see cref="CutAsync"/>.</summary>
+    /// <summary>Loses all packets between two silos, in both directions.</summary>
+    public Task CutAsync(int silo, int other) => CutAsync([(silo, other), (other, silo)]);
+
+    /// <summary>Undoes <see cref="CutAsync(int)"/>.</summary>
     public Task JoinAsync(int silo) => RunAsync(string.Join('\n', Pairs(silo).Select(pair =>
         $"ip -n {Namespace(pair.From)} neigh del {AddressOf(pair.To)} dev eth0")));
 
@@ -122,6 +124,9 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
             yield return $"ip -n {inside} link set lo up";
         }
     }
+
+    private Task CutAsync(IEnumerable<(int From, int To)> ways) => RunAsync(string.Join('\n', ways.Select(way =>
+        $"ip -n {Namespace(way.From)} neigh replace {AddressOf(way.To)} lladdr {Nobody} dev eth0 nud permanent")));
 
     private IEnumerable<(int From, int To)> Pairs(int silo) =>
         Enumerable.Range(0, _silos).Where(other => other != silo)
