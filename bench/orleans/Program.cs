@@ -57,6 +57,15 @@ AddReport(peers, (parsed, report) => PeersBench.RunAsync(
     IsInPostgres(parsed), Numbers(parsed, clients), Numbers(parsed, rates), Duration(parsed), report));
 
 AddReport(
+    new Command("grains", "Compares the same grains on three nodes and on Orleans' own ADO.NET storage.")
+    {
+        clients,
+        seconds,
+        json,
+    },
+    (parsed, report) => GrainsBench.RunAsync(Numbers(parsed, clients), Duration(parsed), report));
+
+AddReport(
     new Command("contention", "Measures 256 concurrent increments of one register, on three silos.")
     {
         store,
