@@ -1,10 +1,22 @@
 using System.Buffers;
-using System.Net;
 using System.Text;
 using CasPaxos.Orleans.Access;
+using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Invocation;
 
 namespace CasPaxos.Orleans.Connections;
+
+/// <summary>What becomes of a client's message. With neither a problem nor a replacement, it is delivered.</summary>
+/// <param name="Problem">Why it is refused; null if it is not.</param>
+/// <param name="Replacement">
+/// The message that Orleans gets instead: the error for the caller, or the same response with another header. Null for
+/// a refused message that nobody waits for.
+/// </param>
+internal readonly record struct Verdict(string? Problem, byte[]? Replacement)
+{
+    public bool Passes => Problem is null && Replacement is null;
+}
 
 /// <summary>
 /// Checks the sender and the target in the headers of one client's messages (rule 25). Orleans trusts the sender that a
@@ -15,46 +27,22 @@ namespace CasPaxos.Orleans.Connections;
 /// <param name="client">The id that the client sent when it connected.</param>
 /// <param name="isSilo">True for the address of a silo of the cluster, or of its gateway.</param>
 /// <param name="values">Checks the values in the messages.</param>
-internal sealed class ClientFrameCheck(GrainId client, Func<SiloAddress, bool> isSilo, ClientValueCheck values)
+/// <param name="serializer">Writes the errors for callers.</param>
+internal sealed class ClientFrameCheck(
+    GrainId client, Func<SiloAddress, bool> isSilo, ClientValueCheck values, Serializer serializer)
 {
-    // The layout of Orleans' message header, of network protocol version 1: flags, correlation id, type and key of the
-    // sending grain, type and key of the target, address of the sending silo, address of the target silo.
-    private const uint HasRequestContext = 1 << 4;
-    private const uint HasInterfaceVersion = 1 << 5;
-    private const uint HasInterfaceType = 1 << 6;
-    private const uint HasCacheInvalidation = 1 << 7;
-    private const uint HasTimeToLive = 1 << 8;
-    private const int DirectionShift = 16;
-    private const uint DirectionMask = 0xF;
-    private const uint Response = 2;
+    private const int TextBytesMax = 200;
 
-    /// <summary>Separates the client's key from the rest, in the keys of its observers.</summary>
-    private const byte ObserverSeparator = (byte)'+';
-
-    /// <summary>
-    /// The prefix of the register service's grains. They never call clients, so no client may send them a response.
-    /// </summary>
-    private static readonly byte[] Registers = "caspaxos."u8.ToArray();
-
-    /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
-    private static readonly byte[] Manifest = "sys.svc.manifest"u8.ToArray();
-
-    /// <summary>Exists only on the silos of Orleans' test host, whose client calls it.</summary>
-    private static readonly byte[] TestHooks = "sys.svc.test.hooks"u8.ToArray();
-
-    /// <summary>Delivers the events of a stream, and waits for the subscriber's response.</summary>
-    private static readonly byte[] StreamAgent = "sys.svc.stream.agent"u8.ToArray();
-
-    /// <summary>Returns why a client may not send a message; null if it may.</summary>
+    /// <summary>Decides about a message.</summary>
     /// <param name="header">The complete header of the message.</param>
     /// <param name="body">The complete body of the message; may be empty.</param>
     /// <exception cref="FormatException">The message is malformed.</exception>
-    public string? FindProblem(ReadOnlySequence<byte> header, ReadOnlySequence<byte> body)
+    public Verdict Judge(ReadOnlySequence<byte> header, ReadOnlySequence<byte> body)
     {
         try
         {
-            return (header.IsSingleSegment ? FindProblem(header.FirstSpan) : FindProblem(header.ToArray()))
-                ?? FindNesting(body);
+            var read = new MessageHeader(header.IsSingleSegment ? header.FirstSpan : header.ToArray());
+            return read.IsResponse ? JudgeResponse(read, body) : JudgeCall(read, body);
         }
         catch (Exception failure) when (failure is not FormatException)
         {
@@ -62,128 +50,101 @@ internal sealed class ClientFrameCheck(GrainId client, Func<SiloAddress, bool> i
         }
     }
 
-    private string? FindNesting(ReadOnlySequence<byte> body)
+    private Verdict JudgeCall(in MessageHeader header, ReadOnlySequence<byte> body)
     {
-        var reader = Reader.Create(body, null!);
-        return body.IsEmpty || values.TrySkip(ref reader) ? null : ClientValueCheck.Problem;
+        var problem = FindInNames(header) ?? FindInCall(header) ?? FindInContext(header) ?? FindInBody(body);
+
+        // The error seems to come from the client itself. Orleans sends it back like any response to this client.
+        return problem is not null && header.IsRequest
+            ? new(problem, header.ToMessage(MessageHeader.ErrorResponse, client, client, null, Error("call", problem)))
+            : new(problem, null);
     }
 
-    private string? FindProblem(ReadOnlySpan<byte> header)
+    private Verdict JudgeResponse(in MessageHeader header, ReadOnlySequence<byte> body)
     {
-        var reader = Reader.Create(header, null!);
-        var flags = reader.ReadUInt32();
-        _ = reader.ReadInt64();
-        var senderType = ReadId(ref reader);
-        var senderKey = ReadId(ref reader);
-        var targetType = ReadId(ref reader);
-        var targetKey = ReadId(ref reader);
-        if (!senderType.SequenceEqual(client.Type.AsSpan()) || !IsOfClient(senderKey))
+        // No error is sent for these problems: it would itself be an answer that this client may not give.
+        if (FindInNames(header) is { } forged)
         {
-            return $"it names another sender, '{Text(senderType, senderKey)}'";
+            return new(forged, null);
         }
 
-        if ((flags & HasCacheInvalidation) != 0)
+        if (!ClientTargets.MayAnswer(header.TargetType, header.TargetKey))
         {
-            return "it contains locations of grains, which only silos may send";
+            return new($"its target '{Text(header.TargetType, header.TargetKey)}' has not called the client", null);
         }
 
-        reader.Skip(reader.ReadVarUInt32()); // The sending silo. The gateway replaces it.
-        var silo = ReadBytes(ref reader);
-        var isResponse = ((flags >> DirectionShift) & DirectionMask) == Response;
-        return FindProblem(isResponse, targetType, targetKey, silo)
-            ?? (HasBoundedContext(ref reader, flags) ? null : ClientValueCheck.Problem);
+        var silo = ClientTargets.IsService(header.TargetType) ? ClientTargets.SiloOf(header.TargetKey) : null;
+        if (silo is not null && FindInSilo(silo) is { } unknown)
+        {
+            return new(unknown, null);
+        }
+
+        // The response to a forwarded call repeats the locations of grains that the silos have added to the call. Silos
+        // would believe them, so they are left out, with the request context that follows them and that nobody reads.
+        // And a client that sends a response again after a failed connection names a gateway instead of the silo.
+        var isRewritten = header.Has(MessageHeader.HasCacheInvalidation)
+            || (silo is not null && !silo.Equals(header.ReadTargetSilo()))
+            || FindInContext(header) is not null;
+        if (FindInBody(body) is { } problem)
+        {
+            return new(problem, header.ToMessage(
+                MessageHeader.ErrorResponse, header.Sender, header.Target, silo, Error("client's answer", problem)));
+        }
+
+        return new(null, isRewritten ? header.ToMessage(header.Flags, header.Sender, header.Target, silo, body) : null);
     }
 
-    private string? FindProblem(
-        bool isResponse, ReadOnlySpan<byte> targetType, ReadOnlySpan<byte> targetKey, ReadOnlySpan<byte> silo)
+    private string? FindInNames(in MessageHeader header)
     {
-        if (targetType.Length > ClientValueCheck.TypeNameBytesMax)
-        {
-            return "the type name of its target is too long";
-        }
-
-        if (!targetType.StartsWith(GrainTypePrefix.SystemTargetPrefixBytes.Span))
-        {
-            var isForSilos = targetType.SequenceEqual(client.Type.AsSpan())
-                ? targetKey.StartsWith(GrainCallers.Silo)
-                : isResponse && targetType.StartsWith(Registers);
-            return isForSilos ? $"its target '{Text(targetType, targetKey)}' has not called the client" : null;
-        }
-
-        var isOpen = isResponse
-            ? targetType.SequenceEqual(StreamAgent)
-            : targetType.SequenceEqual(Manifest) || targetType.SequenceEqual(TestHooks);
-        return !isOpen ? $"its target '{Text(targetType, targetKey)}' is only for silos"
-            : silo.IsEmpty ? $"it does not name the silo of its target '{Text(targetType, targetKey)}'"
-            : ToSilo(silo) is var address && !isSilo(address)
-                ? $"its target silo {address.Endpoint} is not in the cluster"
-            : null;
+        var own = client.Key.AsSpan();
+        var key = header.SenderKey;
+        var isOwn = header.SenderType.SequenceEqual(client.Type.AsSpan())
+            && key.StartsWith(own)
+            && (key.Length == own.Length || key[own.Length] == ClientTargets.Separator);
+        return !isOwn ? $"it names another sender, '{Text(header.SenderType, key)}'"
+            : ClientValueCheck.FindInTypeName(header.TargetType)
+                ?? ClientValueCheck.FindInTypeName(header.InterfaceType);
     }
 
-    /// <summary>
-    /// Reads the rest of the header: the time to live, the interface, and the request context, whose values can be
-    /// nested.
-    /// </summary>
-    private bool HasBoundedContext(ref Reader<SpanReaderInput> reader, uint flags)
-    {
-        reader.Skip((flags & HasTimeToLive) != 0 ? sizeof(int) : 0);
-        if ((flags & HasInterfaceType) != 0 && ReadId(ref reader).Length > ClientValueCheck.TypeNameBytesMax)
-        {
-            return false;
-        }
+    private string? FindInCall(in MessageHeader header) =>
+        header.Has(MessageHeader.HasCacheInvalidation) ? "it contains locations of grains, which only silos may send"
+        : !ClientTargets.MayCall(header.TargetType, header.TargetKey)
+            ? $"its target '{Text(header.TargetType, header.TargetKey)}' is only for silos"
+        : !ClientTargets.IsService(header.TargetType) ? null
+        : header.ReadTargetSilo() is { } silo ? FindInSilo(silo)
+        : $"it does not name the silo of its target '{Text(header.TargetType, header.TargetKey)}'";
 
-        _ = (flags & HasInterfaceVersion) != 0 ? reader.ReadVarUInt32() : 0;
-        for (var left = (flags & HasRequestContext) != 0 ? reader.ReadVarUInt32() : 0; left > 0; left--)
+    private string? FindInSilo(SiloAddress silo) =>
+        isSilo(silo) ? null : $"its target silo {silo.Endpoint} is not in the cluster";
+
+    /// <summary>Checks the request context of a header that has no locations of grains.</summary>
+    private string? FindInContext(in MessageHeader header)
+    {
+        var reader = Reader.Create(header.Rest, null!);
+        for (var left = header.Has(MessageHeader.HasRequestContext) ? reader.ReadVarUInt32() : 0; left > 0; left--)
         {
             reader.Skip(Math.Max(reader.ReadVarUInt32(), 1) - 1); // The key. Its length is encoded plus one.
-            if (!values.TrySkip(ref reader))
+            if (values.Skip(ref reader) is { } problem)
             {
-                return false;
+                return problem;
             }
         }
 
-        return true;
+        return null;
     }
 
-    private bool IsOfClient(ReadOnlySpan<byte> key)
+    private string? FindInBody(ReadOnlySequence<byte> body)
     {
-        var own = client.Key.AsSpan();
-        return key.StartsWith(own) && (key.Length == own.Length || key[own.Length] == ObserverSeparator);
+        var reader = Reader.Create(body, null!);
+        return body.IsEmpty ? null : values.Skip(ref reader);
     }
 
-    /// <summary>Reads a part of an id. Orleans trusts the hash in the message, so it is verified here.</summary>
-    private static ReadOnlySpan<byte> ReadId(ref Reader<SpanReaderInput> reader)
-    {
-        var length = reader.ReadVarUInt32();
-        if (length == 0)
-        {
-            return default;
-        }
+    private ReadOnlySequence<byte> Error(string what, string problem) => new(serializer.SerializeToArray<object>(
+        Response.FromException(new UnauthorizedAccessException($"The gateway has refused the {what}: {problem}."))));
 
-        var hash = reader.ReadInt32();
-        return length <= int.MaxValue
-            && reader.TryReadBytes((int)length, out var id)
-            && StableHash.ComputeHash(id) == (uint)hash
-            ? id
-            : throw new FormatException("The header of a message has an id that is truncated or has a wrong hash.");
-    }
+    private static string Text(ReadOnlySpan<byte> type, ReadOnlySpan<byte> key) => $"{Text(type)}/{Text(key)}";
 
-    private static ReadOnlySpan<byte> ReadBytes(ref Reader<SpanReaderInput> reader)
-    {
-        var length = reader.ReadVarUInt32();
-        return length <= int.MaxValue && reader.TryReadBytes((int)length, out var bytes)
-            ? bytes
-            : throw new FormatException("The header of a message contains a truncated address.");
-    }
-
-    private static SiloAddress ToSilo(ReadOnlySpan<byte> bytes)
-    {
-        var reader = Reader.Create(bytes, null!);
-        _ = reader.ReadInt32(); // The hash of the address.
-        var address = ReadBytes(ref reader);
-        return SiloAddress.New(new IPAddress(address), (int)reader.ReadVarUInt32(), reader.ReadInt32());
-    }
-
-    private static string Text(ReadOnlySpan<byte> type, ReadOnlySpan<byte> key) =>
-        AuditLog.Printable($"{Encoding.UTF8.GetString(type)}/{Encoding.UTF8.GetString(key)}");
+    /// <summary>Shows the beginning of a name that a client has chosen.</summary>
+    internal static string Text(ReadOnlySpan<byte> name) =>
+        AuditLog.Printable(Encoding.UTF8.GetString(name[..Math.Min(name.Length, TextBytesMax)]));
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.WireProtocol;
@@ -14,26 +16,43 @@ namespace CasPaxos.Orleans.Connections;
 /// </param>
 internal sealed class ClientValueCheck(IEnumerable<string> types)
 {
-    /// <summary>The deepest nesting of objects. The stack is large enough for several thousand.</summary>
-    public const int DepthMax = 256;
+    /// <summary>The longest type name, in bytes.</summary>
+    public const int TypeNameBytesMax = 65_536;
 
-    /// <summary>The longest type name, in bytes. Names of generic types are nested too.</summary>
-    public const int TypeNameBytesMax = 2048;
+    /// <summary>The most brackets and other signs in a type name that make Orleans' parser recurse.</summary>
+    public const int TypeNamePartsMax = 1024;
 
     /// <summary>The prefix of the types of grain calls.</summary>
     public const string Calls = "(\"inv\",";
 
-    /// <summary>The reason for the refusal of a message.</summary>
-    public const string Problem = "its values are nested too deeply, or have a type that clients may not send";
-
     private const int TypeVersionAndHashBytes = 1 + sizeof(int);
+    private const int DepthFloor = 256;
+    private const int DepthCeiling = 4000;
+
+    /// <summary>Several times what Orleans' codecs need for one level, also before they are optimized.</summary>
+    private const int StackBytesPerLevel = 2000;
+
+    private static readonly SearchValues<byte> TypeNameParts = SearchValues.Create("[(*&+"u8);
 
     private readonly byte[][] _types = [.. types.Select(Encoding.UTF8.GetBytes)];
 
+    /// <summary>
+    /// The deepest nesting of objects. It depends on the stacks of threads, which have 8 MiB on most Linux systems, and
+    /// about 1 MiB elsewhere.
+    /// </summary>
+    public static int DepthMax { get; } = MeasureDepth();
+
+    /// <summary>Returns why Orleans must not parse a type name; null if it may.</summary>
+    public static string? FindInTypeName(ReadOnlySpan<byte> name) =>
+        name.Length > TypeNameBytesMax ? TooLong(name.Length)
+        : name.Length > TypeNamePartsMax && name.CountAny(TypeNameParts) > TypeNamePartsMax
+            ? $"the name of the type '{ClientFrameCheck.Text(name)}' has more than {TypeNamePartsMax} nested parts"
+        : null;
+
     /// <summary>Skips one value, without recursion and without creating objects.</summary>
-    /// <returns>False if Orleans must not read the value.</returns>
+    /// <returns>Why Orleans must not read the value; null if it may.</returns>
     /// <exception cref="FormatException">The value is not in Orleans' format.</exception>
-    public bool TrySkip<TInput>(ref Reader<TInput> reader)
+    public string? Skip<TInput>(ref Reader<TInput> reader)
     {
         var depth = 0;
         do
@@ -50,38 +69,71 @@ internal sealed class ClientValueCheck(IEnumerable<string> types)
                 reader.ReadVarUInt32();
             }
 
-            if (!TrySkipType(ref reader, tag))
+            if (SkipType(ref reader, tag) is { } problem)
             {
-                return false;
+                return problem;
             }
 
             depth += SkipContent(ref reader, tag.WireType);
         }
-        while (depth is > 0 and <= DepthMax);
+        while (depth > 0 && depth <= DepthMax);
 
-        return depth <= DepthMax;
+        return depth <= DepthMax ? null
+            : $"its values are nested more than {DepthMax} levels deep. Send a long chain of objects as a list";
     }
 
-    private bool TrySkipType<TInput>(ref Reader<TInput> reader, Tag tag)
+    private string? SkipType<TInput>(ref Reader<TInput> reader, Tag tag)
     {
+        const string OnlyCalls = "but this silo accepts only calls of registers";
         switch (tag.SchemaType)
         {
             case SchemaType.Expected:
-                return true;
+                return null;
             case SchemaType.Encoded:
                 reader.Skip(TypeVersionAndHashBytes);
                 var length = reader.ReadVarUInt32();
-                return length <= TypeNameBytesMax && IsOpen(reader.ReadBytes(length));
+                if (length > TypeNameBytesMax)
+                {
+                    return TooLong(length);
+                }
+
+                var name = reader.TryReadBytes((int)length, out var whole) ? whole : reader.ReadBytes(length);
+                return IsOpen(name) ? FindInTypeName(name)
+                    : $"it contains a value of the type '{ClientFrameCheck.Text(name)}', {OnlyCalls}";
             default:
                 reader.ReadVarUInt32(); // The number of a built-in type, or of one that was named before.
-                return _types.Length == 0
+                var isOpen = _types.Length == 0
                     || tag.SchemaType == SchemaType.Referenced
                     || tag.WireType != WireType.TagDelimited;
+                return isOpen ? null : $"it contains an object of a built-in type, {OnlyCalls}";
         }
     }
 
-    private bool IsOpen(byte[] name) =>
-        _types.Length == 0 || Array.Exists(_types, type => name.AsSpan().StartsWith(type));
+    private bool IsOpen(ReadOnlySpan<byte> name)
+    {
+        foreach (var type in _types)
+        {
+            if (name.StartsWith(type))
+            {
+                return true;
+            }
+        }
+
+        return _types.Length == 0;
+    }
+
+    private static string TooLong(long length) =>
+        $"the name of a type has {length} bytes, and the limit is {TypeNameBytesMax}";
+
+    /// <summary>Counts the levels that fit on the stack of a new thread. The thread pool has the same size.</summary>
+    private static int MeasureDepth()
+    {
+        var depth = new StrongBox<int>();
+        var thread = new Thread(StackProbe.Descend);
+        thread.Start(depth);
+        thread.Join();
+        return Math.Max(depth.Value, DepthFloor);
+    }
 
     /// <returns>1 if the value is an object, with its fields to follow; otherwise 0.</returns>
     private static int SkipContent<TInput>(ref Reader<TInput> reader, WireType type)
@@ -105,5 +157,25 @@ internal sealed class ClientValueCheck(IEnumerable<string> types)
             default:
                 throw new FormatException($"A message contains a value of the unknown wire type {type}.");
         }
+    }
+
+    /// <summary>A class of its own: the thread would otherwise wait for the initializer that has started it.</summary>
+    private static class StackProbe
+    {
+        public static void Descend(object? state)
+        {
+            var depth = (StrongBox<int>)state!;
+            Span<byte> level = stackalloc byte[StackBytesPerLevel];
+            if (depth.Value < DepthCeiling && RuntimeHelpers.TryEnsureSufficientExecutionStack())
+            {
+                depth.Value++;
+                Descend(depth);
+            }
+
+            Use(level);
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)] // Keeps the compiler from removing the allocation.
+        private static void Use(Span<byte> level) => level[0] = 1;
     }
 }

@@ -6,6 +6,7 @@ using CasPaxos.Orleans.Access;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Connections.Security;
 using Orleans.Runtime.Messaging;
 using Orleans.Serialization;
@@ -15,20 +16,22 @@ namespace CasPaxos.Orleans.Connections;
 /// <summary>
 /// Restricts the clients of a gateway to what clients may do (rule 25). Orleans accepts any id from a client, and sends
 /// the messages for this id to the client that used it last. It also accepts any sender that a message names. So this
-/// guard closes connections of clients whose id cannot be a client's. It drops messages that name another sender or are
-/// only for silos. Afterwards, the sender of a call can be trusted.
+/// guard closes connections of clients whose id cannot be a client's. It refuses messages that name another sender or
+/// are only for silos, and the caller gets the reason. Afterwards, the sender of a call can be trusted.
 /// </summary>
 internal sealed partial class GatewayGuard(
-    Serializer<GatewayPreamble> serializer,
+    Serializer serializer,
     IClusterMembershipService membership,
     ILocalSiloDetails silo,
     ClientConnections clients,
     IOptions<ConnectionGuardOptions> options,
+    IOptions<SiloMessagingOptions> messaging,
     ILogger<GatewayGuard> logger)
 {
     private const int LengthBytes = sizeof(int);
     private const int PreambleBytesMax = 1024; // Orleans has the same limit.
     private const int ClientKeyLength = 32;
+    private const int RefusalsLoggedEach = 16;
 
     private static readonly SearchValues<byte> Digits = SearchValues.Create("0123456789abcdef"u8);
 
@@ -72,9 +75,14 @@ internal sealed partial class GatewayGuard(
                 client,
                 (connection.RemoteEndPoint as IPEndPoint)?.Address,
                 connection.Features.Get<ITlsConnectionFeature>()?.RemoteCertificate);
-            var check = new ClientFrameCheck(client, IsSilo, _values);
-            var reader = new ClientFrameReader(connection.Transport.Input, preambleBytes, check);
-            reader.FirstRefused += problem => LogMessageRefused(client, remote, problem);
+            var check = new ClientFrameCheck(client, IsSilo, _values, serializer);
+            var refusals = 0L;
+            var reader = new ClientFrameReader(
+                connection.Transport.Input,
+                preambleBytes,
+                check,
+                messaging.Value,
+                problem => Report(client, remote, problem, ++refusals));
             connection.Transport = new GuardedTransport(reader, connection.Transport.Output);
         }
         catch (Exception failure)
@@ -89,6 +97,15 @@ internal sealed partial class GatewayGuard(
         using (known)
         {
             await next(connection);
+        }
+    }
+
+    /// <summary>Logs the first refusals of a connection, and then ever fewer: a client could fill the log.</summary>
+    private void Report(GrainId client, string? remote, string problem, long refusals)
+    {
+        if (refusals <= RefusalsLoggedEach || long.IsPow2(refusals))
+        {
+            LogMessageRefused(client, remote, problem, refusals);
         }
     }
 
@@ -117,7 +134,9 @@ internal sealed partial class GatewayGuard(
         membership.CurrentSnapshot.Members.ContainsKey(address)
         || (silo.GatewayAddress?.Endpoint is { } gateway
             && address.Endpoint.Port == gateway.Port
-            && (IPAddress.IsLoopback(address.Endpoint.Address) || address.Endpoint.Address.Equals(gateway.Address)));
+            && (address.Endpoint.Address.Equals(gateway.Address)
+                || (IPAddress.IsLoopback(address.Endpoint.Address)
+                    && address.Generation == silo.GatewayAddress.Generation)));
 
     /// <summary>Reads the preamble of a connection without consuming it.</summary>
     /// <returns>The client's id, and the number of bytes before the first message.</returns>
@@ -175,7 +194,7 @@ internal sealed partial class GatewayGuard(
         GatewayPreamble said;
         try
         {
-            said = serializer.Deserialize(preamble)!;
+            said = serializer.Deserialize<GatewayPreamble>(preamble)!;
         }
 #pragma warning disable CA1031 // Invalid bytes can cause any exception in the decoder.
         catch (Exception failure)
@@ -196,9 +215,9 @@ internal sealed partial class GatewayGuard(
     [LoggerMessage(6005, LogLevel.Warning, "A connection from {Remote} to the gateway is refused: {Problem}.")]
     private partial void LogRefused(string? remote, string problem);
 
-    [LoggerMessage(
-        6011, LogLevel.Warning, "A message of client {Client} at {Remote} is refused and not delivered: {Problem}.")]
-    private partial void LogMessageRefused(GrainId client, string? remote, string problem);
+    [LoggerMessage(6011, LogLevel.Warning,
+        "A message of client {Client} from {Remote} is refused: {Problem}. This is refusal {Count} of its connection.")]
+    private partial void LogMessageRefused(GrainId client, string? remote, string problem, long count);
 
     private sealed record GuardedTransport(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

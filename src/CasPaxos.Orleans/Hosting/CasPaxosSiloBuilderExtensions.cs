@@ -180,6 +180,9 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ClientConnections>();
         services.AddSingleton<IClientConnections>(provider => provider.GetRequiredService<ClientConnections>());
         services.AddSingleton<GatewayGuard>();
+        services.AddSingleton<OrleansWire>();
+        services.AddTransient<IConfigurationValidator, WireFormatCheck>();
+        ClientCallRelay.AddTo(services);
         services.AddSingleton<SiloHandshake>();
 
         // This runs last, so that it sees the data after TLS has decrypted it.

@@ -4,6 +4,9 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using CasPaxos.Orleans.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
 
 namespace CasPaxos.Orleans.Tests;
@@ -14,6 +17,7 @@ public sealed class ClientFrameTests
     private const string Me = "0123456789abcdef0123456789abcdef";
     private const uint Request = 1 << 16;
     private const uint Response = 2 << 16;
+    private const uint OneWay = 3 << 16;
     private const uint RequestContext = 1 << 4;
     private const uint CacheInvalidation = 1 << 7;
 
@@ -23,12 +27,19 @@ public sealed class ClientFrameTests
     private static readonly byte[] Preamble = [1, 2, 3, 4, 5];
     private static readonly SiloAddress Silo = SiloAddress.New(IPAddress.Parse("10.0.0.1"), 11_111, 1);
 
+    private static readonly Serializer Serializer =
+        new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
+
     [Theory]
     [InlineData(Request, "sys.client", Me, "basket", "ada")]
     [InlineData(Request, "sys.client", Me + "+an-observer", "basket", "ada")]
     [InlineData(Response, "sys.client", Me, "basket", "ada")]
     [InlineData(Response, "sys.client", Me, "sys.svc.stream.agent", "10.0.0.1:11111@1+one")]
     [InlineData(Request, "sys.client", Me, "sys.svc.manifest", "10.0.0.1:11111@1")]
+    [InlineData(Request, "sys.client", Me, "sys.svc.user.0BADCAFE", "10.0.0.1:11111@1")]
+    [InlineData(Request, "sys.client", Me, "sys.client", "hosted-10.0.0.1:11111@1+an-observer")]
+    [InlineData(OneWay, "sys.client", Me, "sys.client", "ffffffffffffffffffffffffffffffff+an-observer")]
+    [InlineData(Response, "sys.client", Me, "sys.svc.caspaxos.relay", "10.0.0.1:11111@1")]
     public async Task What_clients_send_is_delivered_as_it_came(
         uint flags, string senderType, string sender, string targetType, string target)
     {
@@ -48,10 +59,15 @@ public sealed class ClientFrameTests
     [InlineData(Request, "basket", Me, "basket", "ada", "another sender")]
     [InlineData(Request, "sys.client", Me, "sys.svc.clustering", "10.0.0.1:11111@1", "only for silos")]
     [InlineData(Request, "sys.client", Me, "sys.svc.stream.agent", "10.0.0.1:11111@1", "only for silos")]
-    [InlineData(Response, "sys.client", Me, "sys.svc.dir.grain.part", "10.0.0.1:11111@1", "only for silos")]
-    [InlineData(Response, "sys.client", Me, "sys.svc.manifest", "10.0.0.1:11111@1", "only for silos")]
+    [InlineData(Request, "sys.client", Me, "sys.svc.caspaxos.relay", "10.0.0.1:11111@1", "only for silos")]
+    [InlineData(OneWay, "sys.client", Me, "sys.svc.clustering", "10.0.0.1:11111@1", "only for silos")]
+    [InlineData(Response, "sys.client", "ffffffffffffffffffffffffffffffff", "basket", "ada", "another sender")]
+    [InlineData(Response, "sys.client", Me, "sys.svc.dir.grain.part", "10.0.0.1:11111@1", "has not called")]
+    [InlineData(Response, "sys.client", Me, "sys.svc.manifest", "10.0.0.1:11111@1", "has not called")]
+    [InlineData(Response, "sys.client", Me, "sys.svc.user.0BADCAFE", "10.0.0.1:11111@1", "has not called")]
+    [InlineData(Response, "sys.client", Me, "sys.svc.caspaxos.relay", "10.9.9.9:11111@1", "not in the cluster")]
     [InlineData(Request | CacheInvalidation, "sys.client", Me, "basket", "ada", "locations of grains")]
-    [InlineData(Request, "sys.client", Me, "sys.client", "hosted-10.0.0.1:11111@1", "has not called the client")]
+    [InlineData(Request, "sys.client", Me, "sys.client", "hosted-10.0.0.1:11111@1", "only for silos")]
     [InlineData(Response, "sys.client", Me, "sys.client", "hosted-10.0.0.1:11111@1", "has not called the client")]
     [InlineData(Response, "sys.client", Me, "caspaxos.register", "a-key", "has not called the client")]
     public async Task What_only_silos_send_is_left_out_and_all_else_is_delivered(
@@ -65,7 +81,8 @@ public sealed class ClientFrameTests
         {
             var (delivered, refused) = await PassAsync([honest, forged, forged, honest, forged, honest], chunk);
 
-            Assert.Equal([.. Preamble, .. honest, .. honest, .. honest], delivered);
+            var error = (flags & OneWay) == Request ? ErrorFor(forged) : [];
+            Assert.Equal([.. Preamble, .. honest, .. error, .. error, .. honest, .. error, .. honest], delivered);
             Assert.Contains(reason, refused, StringComparison.Ordinal);
         }
     }
@@ -81,7 +98,7 @@ public sealed class ClientFrameTests
 
         var (delivered, refused) = await PassAsync([forged], int.MaxValue);
 
-        Assert.Equal(Preamble, delivered);
+        Assert.Equal([.. Preamble, .. ErrorFor(forged)], delivered);
         Assert.Contains($"{host}:{port}", refused, StringComparison.Ordinal);
     }
 
@@ -98,30 +115,59 @@ public sealed class ClientFrameTests
 
     // Orleans uses the address without checking that there is one. Nobody catches the exception, so the silo's process
     // would end.
-    [Theory]
-    [InlineData(Request, "sys.svc.manifest")]
-    [InlineData(Response, "sys.svc.stream.agent")]
-    public async Task A_message_for_a_silo_s_service_that_names_no_silo_is_left_out(uint flags, string target)
+    [Fact]
+    public async Task A_call_of_a_silo_s_service_that_names_no_silo_is_refused()
     {
-        var forged = Frame(flags, ("sys.client", Me), (target, "10.0.0.1:11111@1"), silo: null);
+        var forged = Frame(Request, ("sys.client", Me), ("sys.svc.manifest", "10.0.0.1:11111@1"), silo: null);
 
         var (delivered, refused) = await PassAsync([forged], int.MaxValue);
 
-        Assert.Equal(Preamble, delivered);
+        Assert.Equal([.. Preamble, .. ErrorFor(forged)], delivered);
         Assert.Contains("does not name the silo", refused, StringComparison.Ordinal);
+    }
+
+    // After a failed connection, Orleans' client sends a response again with the address of a gateway.
+    [Theory]
+    [InlineData(null)]
+    [InlineData("10.9.9.9:3000@0")]
+    public async Task A_response_to_a_service_goes_to_its_silo_whatever_address_it_names(string? named)
+    {
+        var silo = named is null ? null : SiloAddress.FromParsableString(named);
+        var frame = Frame(Response, ("sys.client", Me), ("sys.svc.stream.agent", "10.0.0.1:11111@1+one"), silo);
+
+        var (delivered, refused) = await PassAsync([frame], int.MaxValue);
+
+        Assert.Equal(Silo, new MessageHeader(delivered.AsSpan(Preamble.Length + 8)).ReadTargetSilo());
+        Assert.Null(refused);
+    }
+
+    [Fact]
+    public async Task A_response_is_delivered_without_its_locations_of_grains()
+    {
+        var plain = Frame(Response, ("sys.client", Me), ("basket", "ada"), silo: null);
+        var forwarded = Frame(
+            Response | CacheInvalidation, ("sys.client", Me), ("basket", "ada"), Silo, context: [3, 32, End]);
+
+        var (delivered, refused) = await PassAsync([forwarded], int.MaxValue);
+
+        Assert.Equal([.. Preamble, .. plain], delivered);
+        Assert.Null(refused);
     }
 
     // Orleans reads nested values and nested type names by recursion. A deep one would overflow the stack, and end the
     // silo's process.
     [Theory]
-    [InlineData(ClientValueCheck.DepthMax, 1, true)]
-    [InlineData(ClientValueCheck.DepthMax + 1, 1, false)]
-    [InlineData(1_000_000, 1, false)]
-    [InlineData(1, ClientValueCheck.TypeNameBytesMax, true)]
-    [InlineData(1, ClientValueCheck.TypeNameBytesMax + 1, false)]
-    public async Task Values_that_are_nested_deeply_are_left_out(int depth, int typeNameBytes, bool passes)
+    [InlineData(0, 'a', 1, null)]
+    [InlineData(1, 'a', 1, "levels deep")]
+    [InlineData(1_000_000, 'a', 1, "levels deep")]
+    [InlineData(0, 'a', ClientValueCheck.TypeNameBytesMax, null)]
+    [InlineData(0, 'a', ClientValueCheck.TypeNameBytesMax + 1, "65537 bytes, and the limit is 65536")]
+    [InlineData(0, '[', ClientValueCheck.TypeNamePartsMax, null)]
+    [InlineData(0, '[', ClientValueCheck.TypeNamePartsMax + 1, "more than 1024 nested parts")]
+    [InlineData(0, '*', ClientValueCheck.TypeNamePartsMax + 1, "more than 1024 nested parts")]
+    public async Task Values_that_are_nested_deeply_are_refused(int beyond, char letter, int letters, string? reason)
     {
-        var value = Nested(depth, new byte[typeNameBytes]);
+        var value = Nested(ClientValueCheck.DepthMax + beyond, Encoding.UTF8.GetBytes(new string(letter, letters)));
         var inBody = Frame(Request, ("sys.client", Me), ("basket", "ada"), Silo, value);
         byte[] one = [3, 5, (byte)'k', .. value]; // One entry, whose key has one letter.
         var inContext = Frame(Request | RequestContext, ("sys.client", Me), ("basket", "ada"), Silo, context: one);
@@ -130,8 +176,9 @@ public sealed class ClientFrameTests
         {
             var (delivered, refused) = await PassAsync([frame], int.MaxValue);
 
-            Assert.Equal(passes ? [.. Preamble, .. frame] : Preamble, delivered);
-            Assert.Equal(passes ? null : ClientValueCheck.Problem, refused);
+            Assert.Equal([.. Preamble, .. reason is null ? frame : ErrorFor(frame)], delivered);
+            Assert.Equal(reason is null, refused is null);
+            Assert.Contains(reason ?? "", refused ?? "", StringComparison.Ordinal);
         }
     }
 
@@ -148,8 +195,8 @@ public sealed class ClientFrameTests
 
         var (delivered, refused) = await PassAsync([frame], int.MaxValue, "call");
 
-        Assert.Equal(passes ? [.. Preamble, .. frame] : Preamble, delivered);
-        Assert.Equal(passes ? null : ClientValueCheck.Problem, refused);
+        Assert.Equal([.. Preamble, .. passes ? frame : ErrorFor(frame, "call")], delivered);
+        Assert.Equal(passes ? null : true, refused?.Contains("accepts only calls", StringComparison.Ordinal));
     }
 
     // Orleans takes the hash of an id from the message. With a wrong hash, equal ids would count as different.
@@ -168,6 +215,8 @@ public sealed class ClientFrameTests
     [InlineData(-1, 0)]
     [InlineData(8, -1)]
     [InlineData(8, 0)]
+    [InlineData(int.MaxValue, 0)]
+    [InlineData(8, int.MaxValue)]
     public async Task A_message_that_is_none_ends_the_connection(int headerBytes, int bodyBytes)
     {
         var frame = new byte[16];
@@ -194,16 +243,31 @@ public sealed class ClientFrameTests
         }
     }
 
+    /// <summary>Returns what replaces a refused call, and checks that it is an error for the client alone.</summary>
+    private static byte[] ErrorFor(byte[] call, params string[] types)
+    {
+        var bytes = new ReadOnlySequence<byte>(call);
+        var length = MessageHeader.ReadLengths(bytes).Header;
+        var error = Check(types).Judge(bytes.Slice(8, length), bytes.Slice(8 + length)).Replacement!;
+        var header = new MessageHeader(error.AsSpan(8));
+        Assert.Equal((MessageHeader.ErrorResponse, 42), (header.Flags, header.Id));
+        Assert.Equal(GrainId.Create("sys.client", Me), header.Target);
+        return error;
+    }
+
+    private static ClientFrameCheck Check(string[] types) =>
+        new(GrainId.Create("sys.client", Me), Silo.Equals, new(types), Serializer);
+
     /// <summary>Reads as Orleans does: it uses only complete messages, and waits for the rest.</summary>
     private static async Task<(byte[] Delivered, string? Refused)> PassAsync(
         byte[][] frames, int chunk, params string[] types)
     {
         var pipe = new Pipe();
-        var check = new ClientFrameCheck(GrainId.Create("sys.client", Me), address => address.Equals(Silo), new(types));
-        var reader = new ClientFrameReader(pipe.Reader, Preamble.Length, check);
         string? refused = null;
-        reader.FirstRefused += problem => refused = problem;
-        var writing = WriteAsync(pipe.Writer, [.. Preamble, .. frames.SelectMany(frame => frame)], chunk);
+        var reader = new ClientFrameReader(
+            pipe.Reader, Preamble.Length, Check(types), new SiloMessagingOptions(), problem => refused = problem);
+        await pipe.Writer.WriteAsync(Preamble); // The guard has seen all of it before it creates the reader.
+        var writing = WriteAsync(pipe.Writer, [.. frames.SelectMany(frame => frame)], chunk);
         var delivered = new List<byte>();
         while (true)
         {
@@ -215,6 +279,7 @@ public sealed class ClientFrameTests
                 bytes = bytes.Slice(count);
             }
 
+            Assert.True(bytes.IsEmpty, "Orleans would wait for the rest of this message, even if it is left out.");
             reader.AdvanceTo(bytes.Start, bytes.End);
             if (read.IsCompleted)
             {

@@ -1,0 +1,205 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Concurrency;
+using Orleans.Services;
+
+namespace CasPaxos.Orleans.Tests;
+
+/// <summary>Two silos with guarded gateways. One client knows only the first gateway, and one only the second.</summary>
+public sealed class GatewayApplication : IAsyncLifetime
+{
+    /// <summary>With this key in the request context, a call seems to have been forwarded to the client.</summary>
+    public const string Forwarded = "forwarded";
+
+    /// <summary>With this key in the request context, a filter of the silo moves a call to the thread pool.</summary>
+    public const string Moved = "moved";
+
+    private readonly List<IHost> _hosts = [];
+
+    public IServiceProvider Silo(int number) => _hosts[number].Services;
+
+    public IClusterClient Client(int number) => _hosts[2 + number].Services.GetRequiredService<IClusterClient>();
+
+    public static IHost BuildSilo(int port, int gateway, int primary, Action<ISiloBuilder>? more = null) =>
+        Build(builder => builder.UseOrleans(silo =>
+        {
+            silo.UseLocalhostClustering(port, gateway, new IPEndPoint(IPAddress.Loopback, primary));
+            silo.UseConnectionGuard().AddGrainService<EchoService>().AddOutgoingGrainCallFilter(MoveAsync);
+            more?.Invoke(silo);
+        }));
+
+    public async Task InitializeAsync()
+    {
+        var (primary, gateways) = (FreePorts.Next(), new[] { FreePorts.Next(), FreePorts.Next() });
+        _hosts.Add(BuildSilo(primary, gateways[0], primary));
+        _hosts.Add(BuildSilo(FreePorts.Next(), gateways[1], primary));
+        _hosts.AddRange(gateways.Select(gateway => Build(builder => builder.UseOrleansClient(client =>
+            client.UseLocalhostClustering(gateway).AddIncomingGrainCallFilter(ForwardAsync)))));
+        foreach (var host in _hosts)
+        {
+            await host.StartAsync();
+        }
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var host in Enumerable.Reverse(_hosts))
+        {
+            await host.StopAsync();
+            host.Dispose();
+        }
+    }
+
+    private static IHost Build(Action<HostApplicationBuilder> configure)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.ClearProviders();
+        configure(builder);
+        return builder.Build();
+    }
+
+    private static async Task MoveAsync(IOutgoingGrainCallContext call)
+    {
+        if (RequestContext.Get(Moved) is not null)
+        {
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+
+        await call.Invoke();
+    }
+
+    /// <summary>Adds the header that a silo adds when it forwards a call. No test can time a real one.</summary>
+    private static Task ForwardAsync(IIncomingGrainCallContext call)
+    {
+        if (RequestContext.Get(Forwarded) is not null)
+        {
+            var message = call.GetType()
+                .GetFields(System.Reflection.BindingFlags.Instance | System.Reflection.BindingFlags.NonPublic)
+                .Single(field => field.FieldType.Name == "Message").GetValue(call)!;
+            List<GrainAddressCacheUpdate> locations = [new(new GrainAddress { GrainId = call.TargetId }, null)];
+            message.GetType().GetProperty("CacheInvalidationHeader")!.SetValue(message, locations);
+        }
+
+        return call.Invoke();
+    }
+}
+
+/// <summary>An observer.</summary>
+public interface IEchoObserver : IGrainObserver
+{
+    Task<object?> EchoAsync(object? value);
+
+    Task<object?> ContextAsync(string key);
+
+    Task<object> NestAsync(int depth);
+
+    Task FailAsync();
+
+    Task WaitAsync(CancellationToken cancellationToken);
+
+    [OneWay]
+    Task TellAsync(int number);
+}
+
+/// <summary>A grain.</summary>
+public interface IEchoGrain : IGrainWithIntegerKey
+{
+    Task<object?> EchoAsync(object? value);
+
+    Task<int> DepthAsync(object value);
+
+    Task<object?> ContextAsync(string key);
+
+    Task<object?> AskAsync(IEchoObserver observer, object value);
+
+    IAsyncEnumerable<int> CountAsync(int count, CancellationToken cancellationToken = default);
+}
+
+/// <summary>A grain service.</summary>
+public interface IEchoService : IGrainService
+{
+    Task<object?> AskAsync(IEchoObserver observer, object value);
+}
+
+public sealed class EchoObserver : IEchoObserver
+{
+    public System.Collections.Concurrent.ConcurrentQueue<int> Told { get; } = new();
+
+    public TaskCompletionSource Waits { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public TaskCompletionSource Cancelled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Returns arrays in arrays. Each has the type object, which takes Orleans the most stack.</summary>
+    public static object Nest(int depth) =>
+        Enumerable.Range(0, depth).Aggregate((object)"end", (inner, _) => new[] { inner });
+
+    public Task<object?> EchoAsync(object? value) => Task.FromResult(value);
+
+    public Task<object?> ContextAsync(string key) => Task.FromResult<object?>(RequestContext.Get(key));
+
+    public Task<object> NestAsync(int depth) => Task.FromResult(Nest(depth));
+
+    public Task FailAsync() => throw new InvalidOperationException("The observer fails.");
+
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        await using var registration = cancellationToken.Register(Cancelled.SetResult);
+        Waits.SetResult();
+        await Cancelled.Task;
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    public Task TellAsync(int number)
+    {
+        Told.Enqueue(number);
+        return Task.CompletedTask;
+    }
+}
+
+public sealed class EchoGrain : Grain, IEchoGrain
+{
+    public Task<object?> EchoAsync(object? value) => Task.FromResult(value);
+
+    public Task<int> DepthAsync(object value)
+    {
+        var depth = 0;
+        for (; value is object[] outer; depth++)
+        {
+            value = outer[0];
+        }
+
+        return Task.FromResult(depth);
+    }
+
+    public Task<object?> ContextAsync(string key) => Task.FromResult<object?>(RequestContext.Get(key));
+
+    public Task<object?> AskAsync(IEchoObserver observer, object value) => observer.EchoAsync(value);
+
+    public async IAsyncEnumerable<int> CountAsync(
+        int count, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        for (var number = 0; number < count; number++)
+        {
+            await Task.Yield();
+            yield return number;
+        }
+    }
+}
+
+public sealed class EchoService(GrainId id, Silo silo, ILoggerFactory loggers)
+    : GrainService(id, silo, loggers), IEchoService
+{
+    public Task<object?> AskAsync(IEchoObserver observer, object value) => observer.EchoAsync(value);
+}
+
+/// <summary>Has fields whose numbers do not fit into their tags.</summary>
+[GenerateSerializer]
+public sealed record WideValue([property: Id(0)] decimal First, [property: Id(9)] Guid Second)
+{
+    [Id(5000)]
+    public Int128 Last { get; init; }
+}
