@@ -15,7 +15,8 @@ public static class CasPaxosClientBuilderExtensions
 {
     /// <summary>
     /// Adds an <see cref="IRegisterClient"/> and a <see cref="Coordinator"/> to the services. They use the registers of
-    /// the cluster that the client is connected to.
+    /// the cluster that the client is connected to. The section <c>CasPaxos:Client</c> of the host's configuration
+    /// applies too. Options from code override it.
     /// </summary>
     /// <param name="builder">The client.</param>
     /// <param name="configure">Sets options; null for the defaults.</param>
@@ -25,7 +26,7 @@ public static class CasPaxosClientBuilderExtensions
 
     /// <summary>Does the same with options from a section such as <c>CasPaxos:Client</c>.</summary>
     public static IClientBuilder AddCasPaxos(this IClientBuilder builder, IConfiguration section) =>
-        builder.AddCasPaxos(options => options.Configure(section.BindTo));
+        builder.AddCasPaxos(options => options.BindSection(section, []));
 
     /// <summary>Does the same with options that depend on services.</summary>
     /// <param name="builder">The client.</param>
@@ -38,12 +39,21 @@ public static class CasPaxosClientBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-        configure(builder.Services
-            .AddProviderOptions<GrainRegisterClientOptions, GrainRegisterClientOptionsValidator>());
+        var options = builder.Services
+            .AddProviderOptions<GrainRegisterClientOptions, GrainRegisterClientOptionsValidator>();
+        configure(options);
+        if (builder.Services.Any(service => service.ServiceType == typeof(TokenReload)))
+        {
+            return builder; // The services were added by an earlier call. Only the options are new.
+        }
+
+        options.DefaultTo(builder.Configuration, $"{HostSettings.Root}:Client", []);
+        builder.Services.AddSingleton<TokenReload>();
+        RegisterGrainFactoryExtensions.ShareServices(builder.Services);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, ServiceHealth>());
         builder.Services.TryAddSingleton<IRegisterClient>(services => new GrainRegisterClient(
             services.GetRequiredService<IGrainFactory>(),
-            services.GetRequiredService<IOptions<GrainRegisterClientOptions>>().Value,
+            services.GetRequiredService<TokenReload>().Options,
             services.GetService<TimeProvider>()));
         builder.Services.TryAddSingleton(static services => new Coordinator(
             services.GetRequiredService<IRegisterClient>(),

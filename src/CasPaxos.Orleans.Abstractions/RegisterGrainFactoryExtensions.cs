@@ -13,6 +13,7 @@ namespace CasPaxos.Orleans;
 public static class RegisterGrainFactoryExtensions
 {
     private static readonly ConditionalWeakTable<IGrainFactory, IRegisterClient> Clients = new();
+    private static readonly ConditionalWeakTable<IGrainFactory, IServiceProvider> Services = new();
 
     /// <param name="grains">The cluster.</param>
     extension(IGrainFactory grains)
@@ -24,8 +25,7 @@ public static class RegisterGrainFactoryExtensions
         {
             ArgumentNullException.ThrowIfNull(grains);
             return Clients.GetValue(grains, static factory =>
-                (factory as IClusterClient)?.ServiceProvider.GetService<IRegisterClient>()
-                ?? new GrainRegisterClient(factory));
+                ServicesOf(factory)?.GetService<IRegisterClient>() ?? new GrainRegisterClient(factory));
         }
 
         /// <summary>Returns the register of a string, with values of one type.</summary>
@@ -43,4 +43,29 @@ public static class RegisterGrainFactoryExtensions
         public Register<T> GetRegister<T>(long id, IRegisterSerializer<T>? serializer = null) =>
             grains.GetRegister(id.ToString(CultureInfo.InvariantCulture), serializer);
     }
+
+    /// <summary>
+    /// Lets the <see cref="IGrainFactory"/> among a client's services find these services. It is another object than
+    /// the <see cref="IClusterClient"/>, and its registers would otherwise have no token and no settings.
+    /// </summary>
+    internal static void ShareServices(IServiceCollection services)
+    {
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainFactory))
+            is not { ImplementationFactory: { } create } orleans)
+        {
+            return;
+        }
+
+        services[services.IndexOf(orleans)] = new(typeof(IGrainFactory), Create, orleans.Lifetime);
+
+        object Create(IServiceProvider provider)
+        {
+            var factory = (IGrainFactory)create(provider);
+            Services.AddOrUpdate(factory, provider);
+            return factory;
+        }
+    }
+
+    private static IServiceProvider? ServicesOf(IGrainFactory grains) =>
+        (grains as IClusterClient)?.ServiceProvider ?? (Services.TryGetValue(grains, out var known) ? known : null);
 }

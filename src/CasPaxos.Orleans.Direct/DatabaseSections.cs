@@ -15,7 +15,7 @@ internal static class DatabaseSections
     /// </exception>
     public static void BindDatabases(this IConfiguration section, DirectRegisterOptions options)
     {
-        section.BindTo(options);
+        section.BindTo(options, "ProviderType", "SerializerKey", "ConnectionString", "ConnectionName", "ServiceKey");
         Add(section, "ConnectionString", options.ConnectionStrings);
         Add(section, "ConnectionName", options.ConnectionNames);
         Add(section, "ServiceKey", options.ServiceKeys);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Validation;
@@ -31,7 +32,13 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
 
     public override OptionsValidationException? Find(IServiceProvider services)
     {
-        var options = services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
+        // A monitor would build the options after each change of the configuration, and throw there if they are wrong.
+        // Providers with a name have one anyway, and share its options.
+        var options = name.Length == 0
+            ? services.GetRequiredService<IOptionsFactory<TOptions>>().Create(name)
+            : services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
+        SettingsWarnings.Log(
+            options, services.GetRequiredService<ILoggerFactory>().CreateLogger(SettingsWarnings.Category));
         var result = ActivatorUtilities.CreateInstance<TValidator>(services).Validate(name, options);
         return result.Failed ? new OptionsValidationException(name, typeof(TOptions), result.Failures) : null;
     }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -45,19 +44,5 @@ internal static class ProviderOptions
         }
 
         return services.AddOptions<TOptions>(name);
-    }
-
-    /// <summary>Sets options from a section.</summary>
-    /// <exception cref="OrleansConfigurationException">A value does not have the type of its setting.</exception>
-    public static void BindTo(this IConfiguration section, object options)
-    {
-        try
-        {
-            section.Bind(options);
-        }
-        catch (InvalidOperationException wrong)
-        {
-            throw new OrleansConfigurationException(wrong.Message, wrong);
-        }
     }
 }

@@ -15,8 +15,9 @@ public static class CasPaxosClusterExtensions
 {
     /// <summary>
     /// Stores the whole state of the cluster in registers on its own nodes: membership, grain state, reminders and the
-    /// grain directory. The cluster needs no database. This method also adds the register service. To set the options
-    /// of the service, call
+    /// grain directory. The cluster needs no database. This method also adds the register service. The section
+    /// <c>CasPaxos</c> of the host's configuration applies, with its access rules, and options from code override it.
+    /// To set the options of the service in code, call
     /// <see cref="CasPaxosSiloBuilderExtensions.AddCasPaxos(ISiloBuilder, Action{CasPaxosOptions})"/>.
     /// </summary>
     /// <param name="builder">The silo.</param>
@@ -40,16 +41,27 @@ public static class CasPaxosClusterExtensions
         this ISiloBuilder builder, Action<CasPaxosClusterOptions> configure) =>
         builder.UseCasPaxosCluster(options => options.Configure(configure));
 
-    /// <summary>The same with options from a section such as <c>CasPaxos:Cluster</c>.</summary>
+    /// <summary>
+    /// The same with options from a section such as <c>CasPaxos:Cluster</c>. The settings beside it apply too.
+    /// </summary>
     public static ISiloBuilder UseCasPaxosCluster(this ISiloBuilder builder, IConfiguration section) =>
-        builder.UseCasPaxosCluster(options => options.BindTo(section));
+        AddCluster(builder, options => options.BindCluster(section, builder.Configuration))
+            .AddCasPaxos(options => options.DefaultToParent(section, builder.Configuration));
 
     /// <summary>The same, with options that need services.</summary>
     public static ISiloBuilder UseCasPaxosCluster(
         this ISiloBuilder builder, Action<OptionsBuilder<CasPaxosClusterOptions>> configure)
     {
-        ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
+        return AddCluster(
+            builder,
+            options => configure(options.DefaultTo(builder.Configuration, ClusterSections.Path, ClusterSections.Keys)));
+    }
+
+    private static ISiloBuilder AddCluster(
+        ISiloBuilder builder, Action<OptionsBuilder<CasPaxosClusterOptions>> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
         var services = builder.Services;
         configure(services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>());
         if (services.Any(service => service.ServiceType == typeof(SiloNode)))
@@ -67,22 +79,34 @@ public static class CasPaxosClusterExtensions
         return builder
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
                 static (registers, cluster) => cluster.Value.ApplyTo(registers)))
-            .UseCasPaxosClustering(options => options.Configure<IOptions<CasPaxosOptions>>(
-                static (clustering, registers) =>
-                {
-                    clustering.Slots = [.. registers.Value.Slots.SelectMany((slot, number) => slot.Databases(number))];
-                    clustering.AllowSharedServer = registers.Value.AllowSharedServer;
-                    clustering.ClusterId = registers.Value.ClusterId;
-                    clustering.ConfigureDataSource = registers.Value.ConfigureDataSource;
-                }))
+            .UseCasPaxosClustering(options => options.Configure<IOptions<CasPaxosOptions>>(UseSlots))
             .AddCasPaxosGrainStorageAsDefault()
             .UseCasPaxosReminders()
             .UseCasPaxosGrainDirectoryAsDefault();
     }
 
+    /// <summary>Keeps the membership in the slots of the register service.</summary>
+    private static void UseSlots(CasPaxosClusteringOptions clustering, IOptions<CasPaxosOptions> service)
+    {
+        var registers = service.Value;
+        if (clustering.HasDatabases)
+        {
+            SettingsWarnings.Add(
+                clustering,
+                "The databases in the options of clustering have no effect, because UseCasPaxosCluster keeps the " +
+                "membership in the slots of the cluster. Remove them.");
+        }
+
+        clustering.Slots = [.. registers.Slots.SelectMany((slot, number) => slot.Databases(number))];
+        clustering.AllowSharedServer |= registers.AllowSharedServer;
+        clustering.ClusterId ??= registers.ClusterId;
+        clustering.ConfigureDataSource ??= registers.ConfigureDataSource;
+    }
+
     /// <summary>
     /// Connects a client to such a cluster. The client asks the nodes for the gateways. This method also adds an
-    /// <see cref="CasPaxos.Registers.IRegisterClient"/>.
+    /// <see cref="CasPaxos.Registers.IRegisterClient"/>. The sections <c>CasPaxos:Cluster</c> and
+    /// <c>CasPaxos:Client</c> of the host's configuration apply, and options from code override them.
     /// </summary>
     /// <param name="builder">The client.</param>
     /// <param name="configure">Sets the options. A node and a secret for clients are required.</param>
@@ -95,29 +119,30 @@ public static class CasPaxosClusterExtensions
         this IClientBuilder builder, Action<CasPaxosClientClusterOptions> configure) =>
         builder.UseCasPaxosCluster(options => options.Configure(configure));
 
-    /// <summary>The same with options from a section such as <c>CasPaxos:Cluster</c>.</summary>
+    /// <summary>
+    /// The same with options from a section such as <c>CasPaxos:Cluster</c>. The section <c>Client</c> beside it
+    /// applies too.
+    /// </summary>
     public static IClientBuilder UseCasPaxosCluster(this IClientBuilder builder, IConfiguration section) =>
-        builder.UseCasPaxosCluster(options => options.BindTo(section));
+        AddClient(builder, options => options.BindCluster(section, builder.Configuration))
+            .AddCasPaxos(options => options.DefaultToParent(section, builder.Configuration));
 
     /// <summary>The same, with options that need services.</summary>
     public static IClientBuilder UseCasPaxosCluster(
         this IClientBuilder builder, Action<OptionsBuilder<CasPaxosClientClusterOptions>> configure)
     {
-        ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-        configure(builder.Services.AddProviderOptions<CasPaxosClientClusterOptions, NodeClientOptionsValidator>());
-        builder.Services.AddSingleton<IGatewayListProvider, NodeGatewayList>();
-        return builder.AddCasPaxos();
+        return AddClient(
+            builder,
+            options => configure(options.DefaultTo(builder.Configuration, ClusterSections.Path, ClusterSections.Keys)));
     }
 
-    /// <summary>
-    /// Sets options from a section, and again when the section changes, so that secrets can be replaced.
-    /// </summary>
-    private static void BindTo<TOptions>(this OptionsBuilder<TOptions> options, IConfiguration section)
-        where TOptions : class
+    private static IClientBuilder AddClient(
+        IClientBuilder builder, Action<OptionsBuilder<CasPaxosClientClusterOptions>> configure)
     {
-        options.Configure(section.BindTo);
-        options.Services.AddSingleton<IOptionsChangeTokenSource<TOptions>>(
-            new ConfigurationChangeTokenSource<TOptions>(section));
+        ArgumentNullException.ThrowIfNull(builder);
+        configure(builder.Services.AddProviderOptions<CasPaxosClientClusterOptions, NodeClientOptionsValidator>());
+        builder.Services.AddSingleton<IGatewayListProvider, NodeGatewayList>();
+        return builder.AddCasPaxos(options => options.WarnOfUnknown(builder.Configuration));
     }
 }

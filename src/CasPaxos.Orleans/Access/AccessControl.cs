@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
@@ -28,7 +29,11 @@ internal sealed partial class AccessControl : IDisposable
     {
         (_audit, _logger, _throttle) = (audit, logger, new FailureThrottle(time ?? TimeProvider.System));
         _rules = new AccessRules(options.Value.Access);
-        _changes = [.. sources.Select(source => ChangeToken.OnChange(source.GetChangeToken, () => Replace(changed)))];
+        _changes =
+        [
+            .. sources.DistinctBy(source => source.GetChangeToken()) // Sections of one configuration change together.
+                .Select(source => ChangeToken.OnChange(source.GetChangeToken, () => Replace(changed))),
+        ];
     }
 
     /// <summary>True if there are no rules. Everybody who reaches the silo may then use the registers.</summary>
@@ -84,7 +89,9 @@ internal sealed partial class AccessControl : IDisposable
         IList<CasPaxosAccessRule> changed;
         try
         {
-            changed = options.Create(Options.DefaultName).Access;
+            var all = options.Create(Options.DefaultName);
+            SettingsWarnings.Log(all, _logger);
+            changed = all.Access;
         }
         catch (OrleansConfigurationException wrong)
         {
@@ -104,7 +111,7 @@ internal sealed partial class AccessControl : IDisposable
             // The file may be incomplete while it is written, and without rules every register would be open.
             LogWrong("All rules were removed. Restart the silo if everybody may use the registers.");
         }
-        else
+        else if (changed.Count > 0)
         {
             _rules = new AccessRules(changed);
             LogChanged(changed.Count);

@@ -34,6 +34,8 @@ public static class CasPaxosSiloBuilderExtensions
     /// <param name="builder">The silo.</param>
     /// <param name="configure">Sets options, at least the slots.</param>
     /// <remarks>
+    /// The section <c>CasPaxos</c> of the host's configuration applies too. Options from code override it, and access
+    /// rules from both places apply.
     /// A silo with invalid options does not start: an <see cref="OrleansConfigurationException"/> names them.
     /// </remarks>
     public static ISiloBuilder AddCasPaxos(this ISiloBuilder builder, Action<CasPaxosOptions> configure) =>
@@ -41,29 +43,7 @@ public static class CasPaxosSiloBuilderExtensions
 
     /// <summary>Does the same with options from a section such as <c>CasPaxos</c>.</summary>
     public static ISiloBuilder AddCasPaxos(this ISiloBuilder builder, IConfiguration section) =>
-        builder.AddCasPaxos(options =>
-        {
-            options.Configure(registers =>
-            {
-                section.BindTo(registers);
-
-                // The binder skips items with invalid values. If it skipped the only access rule, the silo would be
-                // open to everybody. Bound separately, each item reports its error.
-                foreach (var rule in section.GetSection(nameof(registers.Access)).GetChildren())
-                {
-                    rule.BindTo(new CasPaxosAccessRule());
-                }
-
-                foreach (var slot in section.GetSection(nameof(registers.Slots)).GetChildren())
-                {
-                    slot.BindTo(new CasPaxosSlotOptions());
-                }
-            });
-
-            // Access rules take effect when the configuration changes.
-            options.Services.AddSingleton<IOptionsChangeTokenSource<CasPaxosOptions>>(
-                new ConfigurationChangeTokenSource<CasPaxosOptions>(section));
-        });
+        builder.AddCasPaxos(options => options.BindSection(section, ServiceSettings.Others));
 
     /// <summary>Does the same with options that depend on services.</summary>
     /// <param name="builder">The silo.</param>
@@ -80,6 +60,7 @@ public static class CasPaxosSiloBuilderExtensions
             return builder; // The service was added before. These options are applied after the earlier ones.
         }
 
+        ServiceSettings.AddDefaults(builder);
         services.AddSingleton<SiloSlots>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloSlots>());

@@ -1,0 +1,32 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Validation;
+
+/// <summary>
+/// The settings that had no effect on an options object. They are logged when a silo or client starts, and do not stop
+/// it: a settings file may be shared with other versions and other programs.
+/// </summary>
+/// <remarks>They are kept beside the object, because the code that binds options has no logger.</remarks>
+internal static partial class SettingsWarnings
+{
+    /// <summary>The category of the log.</summary>
+    public const string Category = "CasPaxos.Settings";
+
+    private static readonly ConditionalWeakTable<object, SortedSet<string>> Warnings = [];
+
+    /// <summary>Adds a warning while the options are built. One that was added before has no effect.</summary>
+    public static void Add(object options, string warning) =>
+        Warnings.GetValue(options, static _ => new(StringComparer.Ordinal)).Add(warning);
+
+    public static void Log(object options, ILogger logger)
+    {
+        foreach (var warning in Warnings.TryGetValue(options, out var warnings) ? warnings : [])
+        {
+            LogIgnored(logger, warning);
+        }
+    }
+
+    [LoggerMessage(6100, LogLevel.Warning, "{Warning}")]
+    private static partial void LogIgnored(ILogger logger, string warning);
+}
