@@ -9,7 +9,7 @@ using Orleans.Services;
 
 namespace CasPaxos.Orleans.Tests;
 
-/// <summary>Two silos with guarded gateways. One client knows only the first gateway, and one only the second.</summary>
+/// <summary>Two silos with guarded gateways, and for each a client that knows only this gateway.</summary>
 public sealed class GatewayApplication : IAsyncLifetime
 {
     /// <summary>With this key in the request context, a call seems to have been forwarded to the client.</summary>
