@@ -63,6 +63,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has less than 1 GiB for its store. Free some space."
+      - alert: CasPaxosStoreFails
+        expr: caspaxos_store_failing > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} cannot write. Stop no other node. Run caspaxos status."
+      - alert: CasPaxosMemoryLow
+        expr: caspaxos_memory_free_bytes < 128 * 1024 ^ 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has less than 128 MiB of memory left. Give it more."
+      - alert: CasPaxosCertificateExpiresSoon
+        expr: caspaxos_certificate_expiry_days < 14
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} has less than 14 days left."
+      - alert: CasPaxosCertificateExpires
+        expr: caspaxos_certificate_expiry_days < 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Renew the certificate {{ $labels.certificate }} of {{ $labels.instance }} before any restart."
       - alert: CasPaxosStoreRefuses
         expr: caspaxos_store_refusals_total > 0 unless caspaxos_store_refusals_total == caspaxos_store_refusals_total offset 15m
         labels: {severity: critical}

@@ -2,21 +2,24 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Health;
 
 namespace CasPaxos.Client;
 
 /// <summary>Shows silos, slots and acceptors.</summary>
 internal static class StatusCommand
 {
-    public static Command Create()
+    private static readonly Option<bool> MayStop = new("--may-stop")
     {
-        var command = new Command(
-            "status",
-            "Shows the silos, the slots and the locations of their acceptors. If a slot does not serve, shows why. " +
-            "Exit code 0 if there is a quorum, otherwise 4.");
-        CommandLineProgram.SetAction(command, RunAsync);
-        return command;
-    }
+        Description = "Ends with exit code 9 unless one more node may stop. For rolling restarts.",
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "status",
+        "Shows the silos, the slots and the locations of their acceptors, and whether one more node may stop. If a " +
+        "slot does not serve, shows why. Exit code 0 if there is a quorum, otherwise 4.",
+        RunAsync,
+        MayStop);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -24,14 +27,23 @@ internal static class StatusCommand
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
         deadline.CancelAfter(context.Settings.Timeout);
         var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
-        var exitCode = status.HasQuorum ? ExitCodes.Applied : ExitCodes.Unavailable;
+        var exitCode = !status.HasQuorum ? ExitCodes.Unavailable
+            : context.Get(MayStop) && !status.MayStop ? ExitCodes.Problems
+            : ExitCodes.Applied;
+        var now = TimeProvider.System.GetUtcNow();
+        string[] warnings =
+        [
+            .. status.Slots.Where(slot => slot.Serves)
+                .Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now)).OfType<string>(),
+            .. service.Warnings,
+        ];
         if (context.Printer.Json)
         {
-            context.Printer.Object(json => Write(json, status, service.Warnings, exitCode));
+            context.Printer.Object(json => Write(json, status, warnings, exitCode));
         }
         else
         {
-            Print(context.Printer, status, service.Warnings);
+            Print(context.Printer, status, warnings);
         }
 
         if (!status.HasQuorum)
@@ -49,6 +61,7 @@ internal static class StatusCommand
             $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(status.HasQuorum ? "yes" : "NO")} " +
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum})"));
+        printer.Line(StopRule.Describe(status.StopObstacle));
         if (status.Silos.Count > 0)
         {
             printer.Line("");
@@ -129,23 +142,25 @@ internal static class StatusCommand
         return table;
     }
 
-    /// <summary>The store files of nodes. Problems like a long log or a slow disk appear here first.</summary>
+    /// <summary>The files and resources of nodes. Problems like a long log or a slow disk appear here first.</summary>
     private static TextTable StoreTable(IEnumerable<SlotStatusInfo> slots)
     {
-        var table = new TextTable("SLOT", "FILE (MiB)", "LOG (MiB)", "FREE DISK (MiB)", "LAST SYNC (ms)");
+        var table = new TextTable(
+            "SLOT", "FILE (MiB)", "LOG (MiB)", "FREE DISK (MiB)", "LAST SYNC (ms)", "MEMORY (MiB)", "FREE MEMORY (MiB)",
+            "CERTIFICATE (days)");
         foreach (var slot in slots)
         {
             if (slot.Store is { } store)
             {
                 table.Add(
                     Text(slot.Slot), Mebibytes(store.FileBytes), Mebibytes(store.LogBytes), Mebibytes(store.FreeBytes),
-                    store.LastSync.TotalMilliseconds.ToString("0.0", CultureInfo.InvariantCulture));
+                    store.LastSync.TotalMilliseconds.ToString("0.0", CultureInfo.InvariantCulture),
+                    Mebibytes(store.MemoryUsedBytes), Mebibytes(store.MemoryFreeBytes),
+                    Expiries.DaysLeft(store.CertificateExpiry, TimeProvider.System.GetUtcNow()) ?? "-");
             }
         }
 
         return table;
-
-        static string Mebibytes(long bytes) => (bytes / 1048576.0).ToString("0.0", CultureInfo.InvariantCulture);
     }
 
     private static void Write(
@@ -154,6 +169,8 @@ internal static class StatusCommand
         json.WriteString("command", "status");
         json.WriteNumber("exitCode", exitCode);
         json.WriteBoolean("quorum", status.HasQuorum);
+        json.WriteBoolean("mayStop", status.MayStop);
+        json.WriteString("stopObstacle", status.StopObstacle);
         json.WriteString("clusterId", status.ClusterId);
         json.WriteNumber("epoch", status.Epoch);
         json.WriteNumber("prepareQuorum", status.PrepareQuorum);
@@ -173,6 +190,8 @@ internal static class StatusCommand
             printer.Line(line);
         }
     }
+
+    private static string Mebibytes(long? bytes) => NodeTable.Mebibytes(bytes);
 
     private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using Spectre.Console;
 
@@ -66,12 +67,17 @@ internal static class TopCommand
     private static Rows Draw(Overview cluster) => new(
     [
         Cell(cluster.Summary, cluster.IsHealthy),
+        .. cluster.StopNote is { } note ? new[] { Cell(note, cluster.MayStop) } : [],
         .. cluster.Change is { } change ? new[] { Cell(Overview.Describe(change)) } : [],
         TableOf(SlotView.Columns, cluster.Slots.Select(static Text[] (slot) =>
             [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. slot.Figures().Select(one => Cell(one))])),
         .. from slot in cluster.Slots
            where slot.Problem is not null
            select Cell($"Slot {slot.Slot} is down. {slot.Problem}", isGood: false),
+        .. cluster.NodeRows.Any()
+            ? new[] { TableOf(NodeTable.Columns, cluster.NodeRows.Select(row => Array.ConvertAll(row, TextCell))) }
+            : [],
+        .. cluster.Warnings.Select(static warning => Cell(warning, isGood: false)),
         TableOf(
             ["Silo", "State", .. cluster.Slots.Select(static slot => $"To slot {slot.Slot}")],
             cluster.Silos.Select(Text[] (silo) =>
@@ -100,6 +106,8 @@ internal static class TopCommand
 
     private static Table TableOf(string[] columns, IEnumerable<Text[]> rows) =>
         rows.Aggregate(new Table().RoundedBorder().AddColumns(columns), static (table, row) => table.AddRow(row));
+
+    private static Text TextCell(string text) => Cell(text);
 
     private static Text Cell(object? content, bool? isGood = null) => new(
         ShellText.Escape($"{content ?? "–"}"),

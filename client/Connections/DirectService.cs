@@ -96,6 +96,7 @@ internal sealed class DirectService : IRegisterService
         Epoch = _registers.Configuration.Epoch,
         PrepareQuorum = _registers.Configuration.PrepareQuorum,
         AcceptQuorum = _registers.Configuration.AcceptQuorum,
+        IsChanging = _registers.Configuration.IsJoint,
         Silos = [],
         Slots =
         [
@@ -113,10 +114,7 @@ internal sealed class DirectService : IRegisterService
         [])
     {
         Version = slot.Version,
-        Store = slot.Store is { } store
-            ? new StoreStatusInfo(
-                store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
-            : null,
+        Store = StoreStatusInfo.Of(slot.Store),
     };
 
     private static List<ISlotStore> Find(ConnectionSettings.Direct settings)

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Health;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -17,7 +18,6 @@ internal static class Endpoints
         var access = application.Services.GetRequiredService<HttpAccess>();
         var api = application.Services.GetRequiredService<RegisterApi>();
         var coordination = application.Services.GetRequiredService<CoordinationApi>();
-        var health = application.Services.GetRequiredService<HealthCheckService>();
 
         var hosts = application.Services.GetRequiredService<IOptions<HostFilteringOptions>>().Value.AllowedHosts;
         var anyHost = hosts is null || hosts.Contains("*");
@@ -48,6 +48,14 @@ internal static class Endpoints
         application.Services.GetRequiredService<MaintenanceApi>().Map(application);
         MapDiagnostics(application, access);
         application.MapMethods(ApiDescription.Path, GetOrHead, ApiDescription.Get);
+        MapHealth(application, access);
+    }
+
+    private static void MapHealth(WebApplication application, HttpAccess access)
+    {
+        var health = application.Services.GetRequiredService<HealthCheckService>();
+        var readiness = application.Services.GetRequiredService<ReadinessCheck>();
+        var certificates = application.Services.GetServices<ICertificateSource>();
         application.MapMethods("/health/live", GetOrHead, async (HttpContext context) =>
         {
             var report = await health.CheckHealthAsync(
@@ -58,17 +66,27 @@ internal static class Endpoints
         });
         application.MapMethods("/health/ready", GetOrHead, async (HttpContext context) =>
         {
-            var report = ReadinessReport.Of(
-                await health.CheckHealthAsync(
-                    check => check.Tags.Contains(CasPaxosHealthChecksBuilderExtensions.ReadyTag),
-                    context.RequestAborted),
-                application.Lifetime.ApplicationStopping.IsCancellationRequested);
+            var obstacle = readiness.FindStopObstacleAsync(context.RequestAborted);
+            var checks = await health.CheckHealthAsync(
+                check => check.Tags.Contains(CasPaxosHealthChecksBuilderExtensions.ReadyTag), context.RequestAborted);
+            var draining = application.Lifetime.ApplicationStopping.IsCancellationRequested;
+            var report =
+                ReadinessReport.Of(checks, draining, certificates.FindFirst()) with { StopObstacle = await obstacle };
             var status = report.Ready ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
             var caller = access.Identify(context, count: false);
             return caller.Problem is not null
                 ? Results.Json(new { report.Ready }, statusCode: status) // A health probe needs no more.
                 : Results.Json(
                     caller.May(AccessRights.Admin) ? report : report.WithoutPlaces(), statusCode: status);
+        });
+        application.MapMethods("/health/may-stop", GetOrHead, async (HttpContext context) =>
+        {
+            var stopObstacle = await readiness.FindStopObstacleAsync(context.RequestAborted);
+            var mayStop = stopObstacle is null;
+            var status = mayStop ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+            return access.Identify(context, count: false).Problem is not null
+                ? Results.Json(new { mayStop }, statusCode: status)
+                : Results.Json(new { mayStop, stopObstacle }, statusCode: status);
         });
     }
 

@@ -21,7 +21,16 @@ internal sealed record ReadinessReport(
     long? Epoch,
     IReadOnlyList<SlotHealth>? Slots)
 {
-    private const string StoreProblem = "A store needs attention; the silos' logs say why.";
+    private const string StoreProblem = "A store or a certificate needs attention; the silos' logs say why.";
+
+    /// <summary>True if one more node may stop.</summary>
+    public bool MayStop => StopObstacle is null;
+
+    /// <summary>Why no node may stop; null if one may.</summary>
+    public string? StopObstacle { get; init; }
+
+    /// <summary>What needs attention soon: the disks and certificates of nodes, and those of this silo.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>The part for callers without rights: it contains no messages of databases or sockets.</summary>
     public ReadinessReport WithoutPlaces() => this with
@@ -33,8 +42,10 @@ internal sealed record ReadinessReport(
 
     /// <param name="report">The results of the checks that are tagged for readiness.</param>
     /// <param name="draining">True if the silo is about to stop.</param>
-    public static ReadinessReport Of(HealthReport report, bool draining)
+    /// <param name="certificate">The certificate of this silo that expires first; null for none.</param>
+    public static ReadinessReport Of(HealthReport report, bool draining, CertificateInUse? certificate)
     {
+        var now = TimeProvider.System.GetUtcNow();
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
         var service = report.Entries.Values
             .Select(entry => entry.Data.GetValueOrDefault(ServiceHealth.ServiceName))
@@ -48,7 +59,14 @@ internal sealed record ReadinessReport(
             problem == "" ? null : problem,
             service?.ClusterId,
             service?.Epoch,
-            service?.Slots);
+            service?.Slots)
+        {
+            Warnings =
+            [
+                .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
+                    .Append(certificate?.FindWarning(now)).OfType<string>(),
+            ],
+        };
     }
 
     private string? FindPublicProblem()
@@ -60,6 +78,8 @@ internal sealed record ReadinessReport(
 
         var lost = (Slots ?? []).Where(slot => !slot.Reachable)
             .Select(slot => $"Slot {slot.Slot}: {PublicProblems.NotServing}").ToList();
-        return lost.Count > 0 ? string.Join(' ', lost) : Ready ? StoreProblem : PublicProblems.NoQuorum;
+        return lost.Count > 0 ? string.Join(' ', lost)
+            : Ready || Slots is [_, ..] ? StoreProblem
+            : PublicProblems.NoQuorum;
     }
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Health;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>
@@ -33,6 +35,17 @@ public sealed record ServiceStatus
 
     /// <summary>True if enough slots serve for every operation.</summary>
     public bool HasQuorum => Slots.Count(slot => slot.Serves) >= Math.Max(PrepareQuorum, AcceptQuorum);
+
+    /// <summary>True while the members are being changed.</summary>
+    [Id(6)]
+    public bool IsChanging { get; init; }
+
+    /// <summary>True if any one node or database may stop, so that a quorum remains.</summary>
+    public bool MayStop => StopObstacle is null;
+
+    /// <summary>Why no further node or database may stop; null if one may.</summary>
+    public string? StopObstacle =>
+        StopRule.FindObstacle(Slots.Select(SlotHealth.Of), Math.Max(PrepareQuorum, AcceptQuorum), IsChanging);
 
     /// <summary>Removes what is not public: addresses, names, and messages of databases and sockets.</summary>
     internal ServiceStatus WithoutPlaces() => this with

@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Slots;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>The embedded store of a node.</summary>
@@ -14,4 +16,33 @@ public sealed record StoreStatusInfo(
     [property: Id(2)] long FreeBytes,
     [property: Id(3)] TimeSpan LastSync,
     [property: Id(4)] Guid Opening,
-    [property: Id(5)] long Mark);
+    [property: Id(5)] long Mark)
+{
+    /// <summary>
+    /// Why the node may soon stop serving, such as a disk that is almost full or an expired certificate; null if there
+    /// is no reason. The text names no paths or addresses.
+    /// </summary>
+    [Id(6)]
+    public string? Warning { get; init; }
+
+    /// <summary>The working set of the node's process, in bytes; null if not known.</summary>
+    [Id(7)]
+    public long? MemoryUsedBytes { get; init; }
+
+    /// <summary>The memory that the process can still take, in bytes; null if not known.</summary>
+    [Id(8)]
+    public long? MemoryFreeBytes { get; init; }
+
+    /// <summary>When the first of the node's certificates expires; null if it reports none.</summary>
+    [Id(9)]
+    public DateTimeOffset? CertificateExpiry { get; init; }
+
+    internal static StoreStatusInfo? Of(StoreFigures? store) => store is null ? null
+        : new(store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
+        {
+            Warning = store.Warning,
+            MemoryUsedBytes = store.MemoryUsedBytes,
+            MemoryFreeBytes = store.MemoryFreeBytes,
+            CertificateExpiry = store.CertificateExpiry,
+        };
+}

@@ -49,15 +49,7 @@ internal sealed partial class DirectRegisterClient(
     {
         await OpenAsync(cancellationToken);
         var configuration = _client!.Configuration;
-        var slots = await Task.WhenAll(_cluster!.Open(configuration).Index().Where(slot => slot.Item is not null)
-            .Select(async slot => (slot.Index, (await slot.Item!.StatusAsync(cancellationToken)).Problem)));
-        var well = slots.Where(slot => slot.Problem is null)
-            .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Index));
-        return new RegisterHealth(
-            configuration.IsReadQuorum(well),
-            [.. slots.Select(slot => new SlotHealth(slot.Index, slot.Problem is null, slot.Problem))],
-            ClusterId: configuration.ClusterId,
-            Epoch: configuration.Epoch);
+        return await SlotLooks.AskAsync(configuration, _cluster!.Open(configuration), cancellationToken);
     }
 
     /// <summary>Waits until a quorum of the databases agrees on the configuration.</summary>

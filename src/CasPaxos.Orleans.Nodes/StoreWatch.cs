@@ -48,8 +48,12 @@ internal sealed partial class StoreWatch(
     /// </summary>
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
     {
-        var problem = FindProblem(await statusAsync(cancellationToken));
-        return new RegisterHealth(HasQuorum: true, [new SlotHealth(slot, problem is null, problem)]);
+        var status = await statusAsync(cancellationToken);
+        var problem = FindProblem(status);
+        return new RegisterHealth(HasQuorum: true, [new SlotHealth(slot, problem is null, problem)])
+        {
+            OwnStoreFails = !status.Serves,
+        };
     }
 
     /// <summary>Stops monitoring the store.</summary>

@@ -122,26 +122,34 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     public async Task<SlotStatus> StatusAsync(CancellationToken cancellationToken)
     {
         Store? store = null;
+        SlotStatus status;
         try
         {
-            return await RunAsync(
+            status = await RunAsync(
                 async serving =>
                 {
                     store = serving;
                     var mark = serving.Serves ? await new StoreMarks(serving).RaiseAsync() : default;
-                    var state = serving.Recent.State;
-                    return new SlotStatus(Problem: null, state.Epoch, state.Floor, state.VersionFloor)
-                    {
-                        Store = Measure(serving, mark.Mark),
-                        Version = Versions.Software,
-                    };
+                    var (state, figures) = (serving.Recent.State, StoreCheck.Measure(serving, _options, mark.Mark));
+                    return StoreCheck.FindProblem(serving, figures) is { } problem
+                        ? throw new StoreException(problem)
+                        : new SlotStatus(Problem: null, state.Epoch, state.Floor, state.VersionFloor)
+                        {
+                            Store = figures,
+                            Version = Versions.Software,
+                        };
                 },
                 cancellationToken);
         }
         catch (AcceptorUnavailableException failure)
         {
-            return new SlotStatus(failure.Message) { Store = store is null ? null : Measure(store, mark: 0) };
+            status = new(failure.Message) { Store = store is null ? null : StoreCheck.Measure(store, _options, 0) };
         }
+
+        StoreTelemetry.Checked(status.Serves);
+        return status.Store is { } own && _options.CompleteFigures is { } complete
+            ? status with { Store = complete(own) }
+            : status;
     }
 
     /// <summary>
@@ -293,9 +301,6 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         AcceptorRequest.Erase => Lane.Erase,
         _ => Lane.Write,
     };
-
-    private static StoreFigures Measure(Store store, long mark) => new(
-        new FileInfo(store.Path).Length, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, mark);
 
     /// <summary>Runs an action on the store as soon as the store serves.</summary>
     private async Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken)

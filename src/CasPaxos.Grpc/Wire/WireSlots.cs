@@ -76,18 +76,7 @@ internal static class WireSlots
             message.RowsEstimate = rows;
         }
 
-        if (status.Store is { } store)
-        {
-            message.Store = new Wire.StoreFigures
-            {
-                FileBytes = store.FileBytes,
-                LogBytes = store.LogBytes,
-                FreeBytes = store.FreeBytes,
-                LastSyncMicroseconds = (long)store.LastSync.TotalMicroseconds,
-                Mark = new OpeningMark(store.Opening, store.Mark).ToWire(),
-            };
-        }
-
+        message.Store = status.Store?.ToWire();
         return message;
     }
 
@@ -99,15 +88,7 @@ internal static class WireSlots
         status.HasRowsEstimate ? status.RowsEstimate : null)
     {
         Version = NullIfEmpty(status.Version),
-        Store = status.Store is { Mark: { } mark } store && mark.ToMark() is var (opening, number)
-            ? new CasPaxos.Registers.Slots.StoreFigures(
-                store.FileBytes,
-                store.LogBytes,
-                store.FreeBytes,
-                TimeSpan.FromMicroseconds(store.LastSyncMicroseconds),
-                opening,
-                number)
-            : null,
+        Store = status.Store?.ToFigures(),
     };
 
     public static Mark ToWire(this OpeningMark mark) => new() { Opening = mark.Opening.ToWire(), Number = mark.Mark };

@@ -13,11 +13,15 @@ public static class CasPaxosHealthChecksBuilderExtensions
     /// <summary>The tag of the readiness check.</summary>
     public const string ReadyTag = "ready";
 
+    /// <summary>The tag of the check that tells whether one more node may stop.</summary>
+    public const string MayStopTag = "may-stop";
+
     /// <summary>
     /// Adds two checks, for silos and for clients. <c>{name}-live</c>, tagged <c>live</c>, is healthy while the process
     /// runs: a restart does not help if slots are down. <c>{name}-ready</c>, tagged <c>ready</c>, checks the slots of
     /// the register service and of every provider with databases of its own. It is healthy if all slots serve, degraded
-    /// if some do not but every quorum does, and unhealthy if a quorum is missing or the process is stopping.
+    /// if some do not or have a warning, or if a certificate has expired. It is unhealthy if a quorum is missing, if
+    /// the store of this node fails, or if the process is stopping.
     /// </summary>
     /// <param name="builder">The result of <c>services.AddHealthChecks()</c>.</param>
     /// <param name="name">The prefix of the checks' names. Default <c>caspaxos</c>.</param>
@@ -28,7 +32,8 @@ public static class CasPaxosHealthChecksBuilderExtensions
     /// <returns>The same builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     /// <remarks>
-    /// The readiness check asks the slots at most once a second, and waits up to 3 s. Its data contains a
+    /// The readiness check asks the slots at most once a second. If they need more than 0.4 s, it answers with the
+    /// previous result, which it keeps recent in the background. Its data contains a
     /// <see cref="RegisterHealth"/> for each use of registers, by its name; <c>service</c> is the register service.
     /// ASP.NET Core answers 200 if a check is degraded, so a silo with a quorum receives traffic.
     /// </remarks>
@@ -41,8 +46,7 @@ public static class CasPaxosHealthChecksBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         string[] shared = [.. tags ?? []];
-        builder.Services.TryAddSingleton<HealthSources>();
-        builder.Services.TryAddSingleton<ReadinessCheck>();
+        AddLooks(builder.Services);
         return builder
             .Add(new HealthCheckRegistration(
                 $"{name}-live", static _ => new LivenessCheck(), failureStatus, [.. shared, LiveTag]))
@@ -51,5 +55,35 @@ public static class CasPaxosHealthChecksBuilderExtensions
                 static services => services.GetRequiredService<ReadinessCheck>(),
                 failureStatus,
                 [.. shared, ReadyTag]));
+    }
+
+    /// <summary>
+    /// Adds a check, tagged <c>may-stop</c>, that is healthy if any one node or database may stop, so that a quorum
+    /// remains. Wait for it before each step of a rolling restart. Keep it out of the probes of load balancers: it
+    /// fails on all silos at once.
+    /// </summary>
+    /// <param name="builder">The result of <c>services.AddHealthChecks()</c>.</param>
+    /// <param name="name">The name of the check. Default <c>caspaxos-may-stop</c>.</param>
+    /// <returns>The same builder.</returns>
+    /// <exception cref="ArgumentException">The name is empty.</exception>
+    public static IHealthChecksBuilder AddCasPaxosMayStop(
+        this IHealthChecksBuilder builder, string name = "caspaxos-may-stop")
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        AddLooks(builder.Services);
+        return builder.Add(new HealthCheckRegistration(
+            name,
+            static services => new MayStopCheck(services.GetRequiredService<ReadinessCheck>()),
+            HealthStatus.Unhealthy,
+            [MayStopTag]));
+    }
+
+    private static void AddLooks(IServiceCollection services)
+    {
+        services.TryAddSingleton<HealthSources>();
+        services.TryAddSingleton<HealthLooks>();
+        services.AddHostedService(static provider => provider.GetRequiredService<HealthLooks>());
+        services.TryAddSingleton<ReadinessCheck>();
     }
 }

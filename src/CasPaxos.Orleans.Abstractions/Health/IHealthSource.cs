@@ -14,7 +14,7 @@ internal interface IHealthSource
     Task<RegisterHealth> AskAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>The register service of this silo, or of the cluster that this client is connected to.</summary>
+/// <summary>The register service of the cluster that this client is connected to.</summary>
 /// <param name="services">
 /// The source of the grain factory. It is resolved late: grains need the membership table, which may need this object.
 /// </param>
@@ -24,20 +24,18 @@ internal sealed class ServiceHealth(IServiceProvider services) : IHealthSource
 
     public string Name => ServiceName;
 
+    public static RegisterHealth Of(ServiceStatus status) =>
+        new(status.HasQuorum, [.. status.Slots.Select(SlotHealth.Of)], ClusterId: status.ClusterId, Epoch: status.Epoch)
+        {
+            StopObstacle = status.StopObstacle,
+        };
+
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
     {
-        // The register client of an Orleans client sends its token. A silo has another kind, and needs no token.
+        // An application may have replaced the register client, which sends the token.
         var client = services.GetService<IRegisterClient>() as GrainRegisterClient
             ?? new GrainRegisterClient(services.GetRequiredService<IGrainFactory>());
-        var status = await client.StatusAsync(cancellationToken);
-        return new RegisterHealth(
-            status.HasQuorum,
-            [
-                .. status.Slots.Select(
-                    slot => new SlotHealth(slot.Slot, slot.Serves, slot.Problem) { Store = slot.Store }),
-            ],
-            ClusterId: status.ClusterId,
-            Epoch: status.Epoch);
+        return Of(await client.StatusAsync(cancellationToken));
     }
 }
 

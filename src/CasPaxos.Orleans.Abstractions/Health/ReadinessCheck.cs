@@ -1,90 +1,67 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 
 namespace CasPaxos.Orleans.Health;
 
 /// <summary>
-/// Reports whether this process can use its registers: healthy if all slots serve, degraded if some do not but every
-/// quorum does, unhealthy if a quorum is missing or the process is stopping. Asks the slots at most once a second,
-/// however many callers there are.
+/// Reports whether this process can use its registers. It is unhealthy if a quorum is missing, if the store of this
+/// node fails, or if the process is stopping. Problems of other nodes only degrade it, and so does an expired
+/// certificate: they affect all silos alike, and a load balancer would be left with none.
 /// </summary>
 internal sealed class ReadinessCheck(
-    HealthSources sources, TimeProvider? time = null, IHostApplicationLifetime? lifetime = null)
-    : IHealthCheck
+    HealthLooks looks, IEnumerable<ICertificateSource> certificates, TimeProvider? time = null) : IHealthCheck
 {
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private const string NoLookYet = "The first check of the slots is under way.";
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
-    private readonly Lock _gate = new();
-    private Task<IReadOnlyDictionary<string, RegisterHealth>>? _look;
-    private long _lookedAt;
 
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var failure = context.Registration.FailureStatus;
-        if (lifetime?.ApplicationStopping.IsCancellationRequested == true)
+        if (looks.Refusal is not null || await looks.ReadAsync(cancellationToken) is not { } look)
         {
-            return new HealthCheckResult(failure, "The process is stopping.");
+            return new HealthCheckResult(failure, looks.Refusal ?? NoLookYet);
         }
 
-        if (sources.All.IsEmpty)
-        {
-            return new HealthCheckResult(
-                failure, "Nothing in this process uses registers: call AddCasPaxos or UseCasPaxos… on its builder.");
-        }
-
-        var found = await Look().WaitAsync(cancellationToken);
-        var status = found.Values.All(health => health.HasQuorum)
-            ? found.Values.Any(health => health.IsDegraded) ? HealthStatus.Degraded : HealthStatus.Healthy
-            : failure;
-        var problems = found.Where(health => health.Value.ToString() != "").Select(
-            health => $"{health.Key}: {health.Value}");
+        var (now, certificate) = (_time.GetUtcNow(), certificates.FindFirst());
+        var isReady = look.Found.Values.All(static health => health is { HasQuorum: true, OwnStoreFails: false });
+        var isWell = isReady && !look.Found.Values.Any(static health => health.IsDegraded)
+            && !(certificate?.NotAfter <= now);
+        string?[] sentences =
+        [
+            isWell ? "All slots serve." : null,
+            .. look.Found.Where(static health => $"{health.Value}" != "")
+                .Select(static health => $"{health.Key}: {health.Value}"),
+            certificate?.FindWarning(now),
+            isReady ? StopRule.Describe(FindStopObstacle(look)) : null,
+        ];
         return new HealthCheckResult(
-            status,
-            status == HealthStatus.Healthy ? "All slots serve." : string.Join(' ', problems),
-            data: found.ToDictionary(health => health.Key, object (health) => health.Value));
+            isWell ? HealthStatus.Healthy : isReady ? HealthStatus.Degraded : failure,
+            string.Join(' ', sentences.OfType<string>()),
+            data: look.Found.ToDictionary(static health => health.Key, static object (health) => health.Value));
     }
 
-    private Task<IReadOnlyDictionary<string, RegisterHealth>> Look()
-    {
-        lock (_gate)
-        {
-            if (_look is null || (_look.IsCompleted && _time.GetElapsedTime(_lookedAt) >= Fresh))
-            {
-                _lookedAt = _time.GetTimestamp();
-                _look = LookAsync();
-            }
+    /// <summary>Returns why no further node may stop; null if one may. The text names no places.</summary>
+    public async Task<string?> FindStopObstacleAsync(CancellationToken cancellationToken) =>
+        looks.Refusal ?? (await looks.ReadAsync(cancellationToken) is { } look ? FindStopObstacle(look) : NoLookYet);
 
-            return _look;
-        }
-    }
+    private string? FindStopObstacle(HealthLook look) =>
+        look.Found.Values.Select(static health => health.StopObstacle).OfType<string>().FirstOrDefault()
+        ?? (look.Found.Values.Any(static health => !health.HasQuorum) ? "No quorum is known to serve."
+            : look.IsInDoubt ? "A slot is slow to answer."
+            : certificates.FindFirst()?.NotAfter <= _time.GetUtcNow() ? "A certificate has expired."
+            : null);
+}
 
-    private async Task<IReadOnlyDictionary<string, RegisterHealth>> LookAsync()
+/// <summary>Healthy if any one node may stop, so that a quorum remains.</summary>
+internal sealed class MayStopCheck(ReadinessCheck readiness) : IHealthCheck
+{
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var all = sources.All;
-        var found = await Task.WhenAll(all.Select(AskAsync));
-        return all.Zip(found).ToDictionary(pair => pair.First.Name, pair => pair.Second);
-    }
-
-    private async Task<RegisterHealth> AskAsync(IHealthSource source)
-    {
-        using var limit = new CancellationTokenSource(Patience, _time);
-        try
-        {
-            return await source.AskAsync(limit.Token).WaitAsync(limit.Token);
-        }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
-        {
-            return new RegisterHealth(HasQuorum: false, [], $"No answer within {Patience.TotalSeconds:0} s.");
-        }
-#pragma warning disable CA1031 // Whatever the exception, the state of the slots is not known.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            return new RegisterHealth(HasQuorum: false, [], failure.Message);
-        }
+        var obstacle = await readiness.FindStopObstacleAsync(cancellationToken);
+        return new HealthCheckResult(
+            obstacle is null ? HealthStatus.Healthy : context.Registration.FailureStatus, StopRule.Describe(obstacle));
     }
 }
 

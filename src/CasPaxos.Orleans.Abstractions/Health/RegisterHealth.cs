@@ -17,11 +17,24 @@ public sealed record RegisterHealth(
     long? Epoch = null)
 {
     /// <summary>
-    /// True if a quorum serves but some slot does not. The loss of another slot may then stop all operations.
+    /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
+    /// operations.
     /// </summary>
-    public bool IsDegraded => HasQuorum && Slots.Any(slot => !slot.Reachable);
+    public bool IsDegraded => HasQuorum && Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null);
 
-    /// <summary>Describes the problems; empty if there are none.</summary>
-    public override string ToString() => Problem
-        ?? string.Join(' ', Slots.Where(slot => !slot.Reachable).Select(slot => $"Slot {slot.Slot}: {slot.Problem}"));
+    /// <summary>True in the entry <c>store</c> if the store of this node does not serve.</summary>
+    public bool OwnStoreFails { get; init; }
+
+    /// <summary>Why the quorum would be in danger if one more node or database stopped; null if it would not.</summary>
+    public string? StopObstacle { get; init; }
+
+    /// <summary>True if this use of registers keeps its quorum when any one node or database stops.</summary>
+    public bool MayStop => HasQuorum && StopObstacle is null;
+
+    /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
+    public override string ToString() => Problem ?? string.Join(' ', Slots
+        .Select(slot => slot.Reachable
+            ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
+            : $"Slot {slot.Slot}: {slot.Problem}")
+        .OfType<string>());
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Health;
 using CasPaxos.Registers.Membership;
 
 namespace CasPaxos.Orleans.Overviews;
@@ -21,13 +22,31 @@ internal sealed record Overview(
     MemberChangeProgress? Change,
     DateTimeOffset? VerifiedAt)
 {
-    public bool IsHealthy => Slots.All(static slot => slot.Problem is null)
+    /// <summary>True if one more node may stop; null if the silo that answered is too old to tell.</summary>
+    public bool? MayStop { get; init; }
+
+    /// <summary>Why no node may stop; null if one may.</summary>
+    public string? StopObstacle { get; init; }
+
+    public bool IsHealthy => Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
         && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
 
     public string Summary =>
         $"{(IsHealthy ? "Healthy" : HasQuorum ? "Degraded" : "No quorum answers in time")}: " +
         $"{Slots.Count(static slot => slot.Problem is null)} of {Slots.Count} slots serve, and " +
         $"{Silos.Count(static silo => silo.Ways is not null)} of {Silos.Count} silos answer. Epoch {Epoch}.";
+
+    internal string? StopNote => MayStop is null ? null : StopRule.Describe(StopObstacle);
+
+    /// <summary>The rows of the <see cref="NodeTable"/>.</summary>
+    internal IEnumerable<string[]> NodeRows =>
+        from slot in Slots
+        where slot.Store is not null
+        select NodeTable.Row(slot.Slot, slot.Store!, TimeProvider.System.GetUtcNow());
+
+    internal IEnumerable<string> Warnings => Slots.Where(static slot => slot.Problem is null)
+        .Select(static slot => NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow()))
+        .OfType<string>();
 
     internal string LagNote => VerifiedAt is { } at
         ? $"Behind: the registers that a slot lacked in the verification of {at:u}."
@@ -72,6 +91,9 @@ internal sealed record SlotView(
     int Slot, MemberState State, string? Address, string? Problem, long? Epoch, long? Rows, long? Behind, long? Bytes)
 {
     public static readonly string[] Columns = ["Slot", "Health", "Role", "Epoch", "Rows", "Behind", "Size", "Address"];
+
+    /// <summary>The store of a node; null for other slots, or if it did not answer.</summary>
+    public StoreStatusInfo? Store { get; init; }
 
     public string Health => Problem is null ? "serves" : "down";
 

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers.Membership;
@@ -21,9 +22,10 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         var cluster = await monitor.ReadAsync(visit.Caller, visit.Aborted);
         var body = H($"""
             <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy)}
+            {Notice(cluster.StopNote, cluster.MayStop == true)}
             <div>{Progress(visit, cluster.Change)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
-            {Slots(cluster)}{Silos(cluster)}
+            {Slots(cluster)}{Nodes(cluster)}{Silos(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
                 static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
@@ -91,6 +93,11 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         <div>{from slot in cluster.Slots
             where slot.Problem is not null
             select H($"""<p class="notice bad">Slot {slot.Slot} is down. {slot.Problem}</p>""")}</div>
+        """);
+
+    private static Html Nodes(Overview cluster) => H($"""
+        <div>{(cluster.NodeRows.Any() ? Table("Nodes", NodeTable.Columns, cluster.NodeRows) : (Html?)null)}
+        {cluster.Warnings.Select(static warning => H($"""<p class="notice bad">{warning}</p>"""))}</div>
         """);
 
     private static Html Silos(Overview cluster) => Table(

@@ -65,9 +65,6 @@ internal sealed record AcceptorDescription(
         status.Floor?.ToString(),
         status.VersionFloor,
         status.RowsEstimate,
-        status.Store is { } store
-            ? new StoreStatusInfo(
-                store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
-            : null,
+        StoreStatusInfo.Of(status.Store),
         status.Version);
 }

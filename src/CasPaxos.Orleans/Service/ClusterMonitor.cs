@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -108,6 +109,15 @@ internal sealed class ClusterMonitor(
             .Select(member => Describe(member, configuration.Incarnations[member.Slot], checks[member.Slot])).ToList();
         var serving = slots.Where(static slot => slot.Problem is null)
             .Aggregate(default(SlotSet), static (all, slot) => all.With(slot.Slot));
+
+        // A slot that one silo cannot use is no reserve for that silo.
+        var obstacle = StopRule.FindObstacle(
+            slots.Select(slot => new SlotHealth(
+                slot.Slot, slot.Problem is null && checks[slot.Slot].All(static check => check.Problem is null), null)
+            {
+                Store = slot.Store,
+            }),
+            configuration);
         return new Overview(
             configuration.Epoch,
             configuration.IsReadQuorum(serving),
@@ -116,7 +126,11 @@ internal sealed class ClusterMonitor(
             _load.Samples,
             _load.Busiest,
             await record is { } read ? ClusterMembers.Of(read).Change : null,
-            _lag?.Ended);
+            _lag?.Ended)
+        {
+            MayStop = obstacle is null,
+            StopObstacle = obstacle,
+        };
     }
 
     private SiloView Describe(global::Orleans.Runtime.ClusterMember silo, SiloReport? report) => new(
@@ -138,7 +152,10 @@ internal sealed class ClusterMonitor(
             store?.Epoch,
             store?.RowsEstimate ?? lag?.Rows,
             lag?.Behind,
-            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag?.Bytes);
+            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag?.Bytes)
+        {
+            Store = store?.Store,
+        };
     }
 
     private async Task UpdateLagAsync(bool measures)

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
@@ -30,18 +31,26 @@ internal sealed class ServiceReporter(
         }
     }
 
-    public async Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken)
+    public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) => StatusAsync(
+        options.Value.AcceptorTimeout > HealthLooks.SlotPatience
+            ? options.Value.AcceptorTimeout
+            : HealthLooks.SlotPatience,
+        cancellationToken);
+
+    /// <summary>Returns the status, in which a slot that has not answered within a time does not serve.</summary>
+    public async Task<ServiceStatus> StatusAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
         var configuration = registers.Configuration;
         var slots = await Task.WhenAll(Enumerable.Range(0, configuration.Members.Length)
             .Where(configuration.All.Contains)
-            .Select(slot => SlotAsync(configuration, slot, cancellationToken)));
+            .Select(slot => SlotAsync(configuration, slot, patience, cancellationToken)));
         return new ServiceStatus
         {
             ClusterId = configuration.ClusterId,
             Epoch = configuration.Epoch,
             PrepareQuorum = configuration.PrepareQuorum,
             AcceptQuorum = configuration.AcceptQuorum,
+            IsChanging = configuration.IsJoint,
             Silos =
             [
                 .. membership.CurrentSnapshot.Members.Values
@@ -61,10 +70,10 @@ internal sealed class ServiceReporter(
     }
 
     private async Task<SlotStatusInfo> SlotAsync(
-        Configuration configuration, int slot, CancellationToken cancellationToken)
+        Configuration configuration, int slot, TimeSpan patience, CancellationToken cancellationToken)
     {
         var described = await Task.WhenAll(Enumerable.Range(0, options.Value.Shards).Select(
-            shard => DescribeAsync(registers.FindAcceptor(configuration, slot, shard), cancellationToken)));
+            shard => DescribeAsync(registers.FindAcceptor(configuration, slot, shard), patience, cancellationToken)));
         var store = described.FirstOrDefault(one => one.Description is not null).Description;
         return new SlotStatusInfo(
             slot,
@@ -89,11 +98,17 @@ internal sealed class ServiceReporter(
     }
 
     private static async Task<(AcceptorDescription? Description, string? Problem)> DescribeAsync(
-        AcceptorGrainProxy acceptor, CancellationToken cancellationToken)
+        AcceptorGrainProxy acceptor, TimeSpan patience, CancellationToken cancellationToken)
     {
         try
         {
-            return (await acceptor.DescribeAsync(cancellationToken), null);
+            var call = acceptor.DescribeAsync(cancellationToken);
+            OperationSender.Forget(call);
+            return (await call.WaitAsync(patience, CancellationToken.None), null);
+        }
+        catch (TimeoutException)
+        {
+            return (null, $"No answer within {patience.TotalSeconds} s.");
         }
         catch (AcceptorUnavailableException failure)
         {

@@ -8,4 +8,20 @@ namespace CasPaxos.Registers.Slots;
 /// <param name="Opening">Names this opening of the store to the other slots.</param>
 /// <param name="Mark">How far this opening has come; 0 if the store does not serve.</param>
 public sealed record StoreFigures(
-    long FileBytes, long LogBytes, long FreeBytes, TimeSpan LastSync, Guid Opening, long Mark);
+    long FileBytes, long LogBytes, long FreeBytes, TimeSpan LastSync, Guid Opening, long Mark)
+{
+    /// <summary>
+    /// Why the node may soon stop serving, such as a disk that is almost full or an expired certificate; null if there
+    /// is no reason. The text names no paths or addresses.
+    /// </summary>
+    public string? Warning { get; init; }
+
+    /// <summary>The working set of the node's process, in bytes; null if not known.</summary>
+    public long? MemoryUsedBytes { get; init; }
+
+    /// <summary>The memory that the process can still take, in bytes; null if not known.</summary>
+    public long? MemoryFreeBytes { get; init; }
+
+    /// <summary>When the first of the node's certificates expires; null if it reports none.</summary>
+    public DateTimeOffset? CertificateExpiry { get; init; }
+}

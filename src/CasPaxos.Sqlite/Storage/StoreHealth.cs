@@ -15,7 +15,15 @@ internal sealed class StoreHealth(string path, CheckedFiles files)
     /// </summary>
     private static readonly ConcurrentDictionary<string, string> Doubtful = new(StringComparer.Ordinal);
 
+    /// <summary>A disk that fails only now and then must stay visible between two looks.</summary>
+    private static readonly TimeSpan FailureMemory = TimeSpan.FromSeconds(15);
+
     private volatile string? _end;
+    private volatile Tuple<string, long>? _lastFailure;
+
+    /// <summary>The kind of failure that the disk has had in the last seconds; null for none.</summary>
+    public string? RecentFailure =>
+        _lastFailure is var (kind, at) && TimeProvider.System.GetElapsedTime(at) < FailureMemory ? kind : null;
 
     /// <summary>Why the store must not be used any more; null if it may be used.</summary>
     public string? Refusal
@@ -57,9 +65,15 @@ internal sealed class StoreHealth(string path, CheckedFiles files)
         }
     }
 
-    /// <summary>Ends the use of the store if a failure shows that it is damaged.</summary>
+    /// <summary>Notes a failure of the disk. Ends the use of the store if it shows that it is damaged.</summary>
     public void Observe(StoreException failure)
     {
+        if (failure is { Code: not 0, IsBusy: false })
+        {
+            _lastFailure = new(
+                failure.IsFull ? "no space" : $"SQLite error {failure.Code}", TimeProvider.System.GetTimestamp());
+        }
+
         if (failure.IsDamage)
         {
             _end ??= $"{failure.Message} {CasPaxos.Registers.Slots.StoredIdentity.Remedy}";

@@ -22,6 +22,11 @@ internal static class StoreTelemetry
     private static readonly Counter<long> Refusals =
         Meter.CreateCounter<long>("caspaxos.store.refusals", null, "Groups of batches that failed.");
 
+    private static readonly Gauge<int> Failing =
+        Meter.CreateGauge<int>("caspaxos.store.failing", null, "1 if the store failed its last check, otherwise 0.");
+
+    public static void Checked(bool serves) => Failing.Record(serves ? 0 : 1);
+
     public static void Synced(TimeSpan took) => Sync.Record(took.TotalSeconds);
 
     public static void Committed(int batches) => Group.Record(batches);

@@ -84,9 +84,13 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
 
     private static List<Instrument> Instruments()
     {
-        new[] { typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator) }
-            .SelectMany(type => type.Assembly.GetTypes())
-                .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
+        Type[] parts =
+        [
+            typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
+            typeof(Orleans.CasPaxosOptions),
+        ];
+        parts.SelectMany(type => type.Assembly.GetTypes())
+            .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
             .ToList().ForEach(type => RuntimeHelpers.RunClassConstructor(type.TypeHandle));
         var all = new List<Instrument>();
         using var listener = new MeterListener { InstrumentPublished = (instrument, _) => all.Add(instrument) };
@@ -96,8 +100,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
 
     private static string[] NamesOf(Instrument instrument)
     {
-        var name =
-            instrument.Name.Replace('.', '_') + instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
+        var name = instrument.Name.Replace('.', '_')
+            + instrument.Unit switch { "s" => "_seconds", "d" => "_days", "By" => "_bytes", _ => "" };
         return instrument.GetType().Name switch
         {
             "Counter`1" => [$"{name}_total"],

@@ -28,13 +28,13 @@ public sealed class StoreWatchTests
         Assert.Contains("took 250 ms", Find(Well with { LastSync = TimeSpan.FromMilliseconds(250) }));
 
     [Fact]
-    public async Task A_store_that_does_not_serve_makes_the_health_worse_but_is_no_matter_of_the_quorum()
+    public async Task A_store_that_does_not_serve_makes_its_node_unready_but_is_no_matter_of_the_quorum()
     {
         await using var watch = Watch(new SlotStatus("it is damaged", null, null, null, null));
 
         var health = await watch.AskAsync(CancellationToken.None);
 
-        Assert.True(health is { HasQuorum: true, IsDegraded: true }, health.ToString());
+        Assert.True(health is { HasQuorum: true, IsDegraded: true, OwnStoreFails: true }, health.ToString());
         Assert.Contains("it is damaged", health.ToString());
     }
 

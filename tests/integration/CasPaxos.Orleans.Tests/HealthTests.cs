@@ -67,11 +67,67 @@ public sealed class HealthTests
         var time = new FakeTimeProvider();
         var failed = await Check([new Source("first") { Failure = new InvalidOperationException("no gateway") }]);
 
-        var silent = Check([new Source("first") { IsSilent = true }], time);
-        time.Advance(TimeSpan.FromSeconds(3));
+        var check = Make([new Source("first") { IsSilent = true }], time);
+        var early = AskAsync(check);
+        time.Advance(HealthLooks.CallerPatience);
+        await early;
+        var silent = await Eventually.ReachedAsync(
+            () =>
+            {
+                var asked = AskAsync(check);
+                time.Advance(TimeSpan.FromSeconds(3));
+                return asked;
+            },
+            result => result.Data.Count > 0);
 
         Assert.Equal((HealthStatus.Unhealthy, "first: no gateway"), (failed.Status, failed.Description));
-        Assert.Equal((HealthStatus.Unhealthy, "first: No answer within 3 s."), Of(await silent));
+        Assert.Equal((HealthStatus.Unhealthy, "The first check of the slots is under way."), Of(await early));
+        Assert.Equal((HealthStatus.Unhealthy, "first: No answer within 3 s."), Of(silent));
+    }
+
+    [Fact]
+    public async Task While_a_look_hangs_probes_get_the_previous_one_and_no_node_may_stop()
+    {
+        var time = new FakeTimeProvider();
+        var source = new Source("first") { Health = Healthy(3, true) };
+        var check = Make([source], time);
+        var before = await AskAsync(check);
+        source.IsSilent = true;
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        var asked = AskAsync(check);
+        time.Advance(TimeSpan.FromSeconds(0.5));
+
+        Assert.Equal((HealthStatus.Healthy, "All slots serve. One more node may stop."), Of(before));
+        Assert.Equal(HealthStatus.Healthy, (await asked).Status);
+        Assert.Equal("A slot is slow to answer.", await check.FindStopObstacleAsync(default));
+    }
+
+    [Fact]
+    public async Task The_previous_look_is_kept_recent_without_any_probe()
+    {
+        var time = new FakeTimeProvider();
+        var source = new Source("first") { Health = Healthy(3, true) };
+        using var looks = new HealthLooks(new HealthSources([source]), time);
+
+        await looks.StartAsync(default);
+
+        await Eventually.HoldsAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(10));
+            return Task.FromResult(source.Asked >= 2);
+        });
+        await looks.StopAsync(default);
+    }
+
+    [Fact]
+    public async Task A_node_whose_own_store_fails_is_not_ready_although_the_others_are_a_quorum()
+    {
+        var service = new Source("service") { Health = Healthy(2, true) };
+        var store = new Source("store") { Health = Healthy(0, true) with { OwnStoreFails = true } };
+
+        Assert.Equal(HealthStatus.Degraded, (await Check([service])).Status);
+        Assert.Equal(HealthStatus.Unhealthy, (await Check([service, store])).Status);
     }
 
     [Fact]
@@ -79,7 +135,7 @@ public sealed class HealthTests
     {
         var time = new FakeTimeProvider();
         var source = new Source("first") { Health = Healthy(3, true) };
-        var check = new ReadinessCheck(new HealthSources([source]), time);
+        var check = Make([source], time);
 
         await AskAsync(check);
         await AskAsync(check);
@@ -95,8 +151,7 @@ public sealed class HealthTests
     {
         using var stopping = new CancellationTokenSource();
         var lifetime = new Lifetime(stopping.Token);
-        var check = new ReadinessCheck(
-            new HealthSources([new Source("first") { Health = Healthy(3, true) }]), null, lifetime);
+        var check = Make([new Source("first") { Health = Healthy(3, true) }], new FakeTimeProvider(), lifetime);
 
         var none = await Check([]);
         var before = await AskAsync(check);
@@ -118,8 +173,10 @@ public sealed class HealthTests
                 slot => new SlotHealth(slot, slot < serving, slot < serving ? null : "away")),
         ]);
 
-    private static Task<HealthCheckResult> Check(Source[] sources, TimeProvider? time = null) =>
-        AskAsync(new ReadinessCheck(new HealthSources(sources), time));
+    private static Task<HealthCheckResult> Check(Source[] sources) => AskAsync(Make(sources, new FakeTimeProvider()));
+
+    private static ReadinessCheck Make(Source[] sources, TimeProvider time, Lifetime? lifetime = null) =>
+        new(new HealthLooks(new HealthSources(sources), time, lifetime), [], time);
 
     private static Task<HealthCheckResult> AskAsync(ReadinessCheck check) => check.CheckHealthAsync(
         new HealthCheckContext { Registration = new HealthCheckRegistration("ready", check, null, null) });
@@ -138,7 +195,7 @@ public sealed class HealthTests
 
         public Exception? Failure { get; init; }
 
-        public bool IsSilent { get; init; }
+        public bool IsSilent { get; set; }
 
         public int Asked { get; private set; }
 

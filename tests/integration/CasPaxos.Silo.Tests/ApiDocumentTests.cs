@@ -62,6 +62,16 @@ public sealed class ApiDocumentTests(SiloFixture silo)
             Assert.Equal("no-cache", answer.Headers.CacheControl?.ToString());
         }
 
+        foreach (var method in (HttpMethod[])[HttpMethod.Get, HttpMethod.Head])
+        {
+            // The answer is no while a database of an earlier test returns, or while the machine is busy.
+            await Testing.Eventually.HoldsAsync(async () =>
+            {
+                using var answer = await silo.SendAsync(method, "health/may-stop");
+                return answer.IsSuccessStatusCode;
+            });
+        }
+
         var reserved = ReservedKeys.Prefixes[0];
         foreach (var described in ApiDocument.Described.Where(one => one.EndsWith(" 403", StringComparison.Ordinal)))
         {

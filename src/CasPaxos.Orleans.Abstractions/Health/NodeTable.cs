@@ -1,0 +1,29 @@
+using System.Globalization;
+
+namespace CasPaxos.Orleans.Health;
+
+/// <summary>The resources of the nodes, as the console and the command line show them.</summary>
+internal static class NodeTable
+{
+    public static readonly string[] Columns =
+        ["Slot", "Free disk (MiB)", "Memory used (MiB)", "Memory free (MiB)", "Certificate (days left)"];
+
+    /// <summary>Returns the cells of the <see cref="Columns"/>.</summary>
+    public static string[] Row(int slot, StoreStatusInfo store, DateTimeOffset now) =>
+    [
+        slot.ToString(CultureInfo.InvariantCulture),
+        Mebibytes(store.FreeBytes),
+        Mebibytes(store.MemoryUsedBytes),
+        Mebibytes(store.MemoryFreeBytes),
+        Expiries.DaysLeft(store.CertificateExpiry, now) ?? "-",
+    ];
+
+    /// <summary>Returns what an operator should know about a node; null if there is nothing.</summary>
+    public static string? FindWarning(int slot, StoreStatusInfo? store, DateTimeOffset now) =>
+        (store?.Warning ?? Expiries.FindWarning("Its certificate", store?.CertificateExpiry, now)) is { } warning
+            ? $"Slot {slot}: {warning}"
+            : null;
+
+    public static string Mebibytes(long? bytes) =>
+        (bytes / 1048576.0)?.ToString("0.0", CultureInfo.InvariantCulture) ?? "-";
+}

@@ -1,0 +1,76 @@
+using System.Diagnostics.Metrics;
+using CasPaxos.Registers;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Health;
+
+/// <summary>Measures the memory and the certificates of a silo, and logs certificates that expire.</summary>
+internal sealed partial class ProcessWatch(IEnumerable<ICertificateSource> certificates, ILogger<ProcessWatch> logger)
+    : BackgroundService
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private (LogLevel Level, DateTime Day) _logged = (LogLevel.None, default);
+
+    /// <summary>Measures once. Logs when the state of the certificates changes, and a warning again each day.</summary>
+    internal void Look(DateTimeOffset now)
+    {
+        ProcessTelemetry.Measured(ProcessMemory.Measure(), certificates.SelectMany(one => one.Certificates), now);
+        var first = certificates.FindFirst();
+        var warning = first?.FindWarning(now);
+        var level = warning is null ? LogLevel.None : first?.NotAfter <= now ? LogLevel.Error : LogLevel.Warning;
+        if (warning is not null && _logged != (level, now.Date))
+        {
+            LogExpires(level, warning);
+        }
+        else if (warning is null && _logged.Level != LogLevel.None)
+        {
+            LogRenewed();
+        }
+
+        _logged = (level, now.Date);
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            Look(TimeProvider.System.GetUtcNow());
+            await Task.Delay(Interval, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [LoggerMessage(EventId = 2140, Message = "{Warning}")]
+    private partial void LogExpires(LogLevel level, string warning);
+
+    [LoggerMessage(2141, LogLevel.Information, "No certificate of this silo expires soon any more.")]
+    private partial void LogRenewed();
+}
+
+/// <summary>The metrics of a silo's process. They belong to the meter of <see cref="Telemetry"/>.</summary>
+internal static class ProcessTelemetry
+{
+    private static readonly Meter Meter = new(Telemetry.Name);
+
+    private static readonly Gauge<long> Used =
+        Meter.CreateGauge<long>("caspaxos.memory.used", "By", "The working set of the silo.");
+
+    private static readonly Gauge<long> Free =
+        Meter.CreateGauge<long>("caspaxos.memory.free", "By", "The memory that the silo can still take.");
+
+    private static readonly Gauge<double> Expiry =
+        Meter.CreateGauge<double>("caspaxos.certificate.expiry", "d", "Days until a certificate in use expires.");
+
+    public static void Measured(ProcessMemory memory, IEnumerable<CertificateInUse> certificates, DateTimeOffset now)
+    {
+        Used.Record(memory.UsedBytes);
+        Free.Record(memory.FreeBytes);
+        foreach (var named in certificates.GroupBy(static one => one.Name))
+        {
+            Expiry.Record(
+                (named.Min(static one => one.NotAfter) - now).TotalDays,
+                new KeyValuePair<string, object?>("certificate", named.Key));
+        }
+    }
+}

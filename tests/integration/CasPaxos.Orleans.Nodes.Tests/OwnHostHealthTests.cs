@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using System.Net;
+using CasPaxos.Orleans.Health;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>The health checks of the packages, in the host of an application that is the only node.</summary>
+public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, ILogger
+{
+    private readonly ConcurrentQueue<(int Id, LogLevel Level)> _events = new();
+
+    IReadOnlyList<CertificateInUse> ICertificateSource.Certificates => Certificates;
+
+    private IReadOnlyList<CertificateInUse> Certificates { get; set; } = [];
+
+    [Fact]
+    public async Task Certificates_warn_and_then_degrade_and_a_node_without_its_file_is_not_ready()
+    {
+        var folder = Directory.CreateTempSubdirectory("caspaxos-health-");
+        using (var host = Build(folder.FullName))
+        {
+            await host.Services.InitializeCasPaxosAsync();
+            await host.StartAsync();
+            var checks = host.Services.GetRequiredService<HealthCheckService>();
+            var alone = await UntilAsync(checks, HealthStatus.Healthy, "No node may stop. 1 of 1 slots");
+
+            Certificates = [new("node", DateTimeOffset.UtcNow.AddDays(3))];
+            var soon = await UntilAsync(checks, HealthStatus.Healthy, "service: Slot 0: Its certificate expires in 3");
+            await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Warning))));
+            Certificates = [.. Certificates, new("authority", DateTimeOffset.UtcNow.AddSeconds(-1))];
+            await UntilAsync(checks, HealthStatus.Degraded, "service: Slot 0: The certificate 'authority' expired");
+            await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Error))));
+            Certificates = [];
+            await UntilAsync(checks, HealthStatus.Healthy, "All slots serve.");
+            File.Delete(Path.Combine(folder.FullName, "registers.db"));
+            var dead = await UntilAsync(checks, HealthStatus.Unhealthy, "store: Slot 0");
+
+            var store = Data(soon, "service").Slots[0].Store!;
+            Assert.Equal(HealthStatus.Unhealthy, alone.Entries["caspaxos-may-stop"].Status);
+            Assert.True(store is { MemoryUsedBytes: > 0, MemoryFreeBytes: >= 0, FreeBytes: > 0 }, $"{store}");
+            Assert.True(Data(dead, "store").OwnStoreFails);
+            await Record.ExceptionAsync(() => host.StopAsync(new CancellationToken(canceled: true))); // No quorum.
+        }
+
+        folder.Delete(recursive: true);
+    }
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter) => _events.Enqueue((eventId.Id, logLevel));
+
+    public void Dispose() => _events.Clear();
+
+    private static RegisterHealth Data(HealthReport report, string name) =>
+        (RegisterHealth)report.Entries["caspaxos-ready"].Data[name];
+
+    private static async Task<HealthReport> UntilAsync(HealthCheckService checks, HealthStatus status, string text) =>
+        (await Eventually.ReachedAsync(
+            async () =>
+            {
+                var report = await checks.CheckHealthAsync();
+                var ready = report.Entries["caspaxos-ready"];
+                return (Report: report, ready.Status, Text: $"{ready.Description}");
+            },
+            seen => seen.Status == status && seen.Text.Contains(text, StringComparison.Ordinal))).Report;
+
+    private IHost Build(string folder)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Logging.ClearProviders().AddProvider(this);
+        builder.Services.AddSingleton<ICertificateSource>(this);
+        builder.Services.AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop();
+        var node = $"http://127.0.0.1:{FreePorts.Next()}";
+        builder.UseOrleans(silo => silo
+            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
+            .UseCasPaxosCluster(options =>
+            {
+                options.Nodes.Add(options.Node = node);
+                options.DataDirectory = folder;
+                options.ClusterSecrets.Add("a secret of nodes that are only tests");
+                options.AllowAnyFileSystem = true;
+            }));
+        return builder.Build();
+    }
+}

@@ -1,0 +1,58 @@
+using CasPaxos.Orleans.Health;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Orleans.Tests;
+
+/// <summary>The rule that tells whether one more node may stop.</summary>
+public sealed class MayStopTests
+{
+    /// <summary>A slot serves (s), serves with a warning (w), or is down (d).</summary>
+    [Theory]
+    [InlineData("s", 1, 1, false)]
+    [InlineData("sss", 2, 2, true)]
+    [InlineData("ssd", 2, 2, false)]
+    [InlineData("ssw", 2, 2, false)]
+    [InlineData("sss", 3, 1, false)]
+    [InlineData("ssssd", 3, 3, true)]
+    [InlineData("ssswd", 3, 3, false)]
+    [InlineData("ssssd", 2, 4, false)]
+    public void A_node_may_stop_if_a_quorum_without_warnings_remains(string slots, int prepare, int accept, bool may)
+    {
+        var status = new ServiceStatus
+        {
+            ClusterId = Guid.NewGuid(),
+            Epoch = 1,
+            PrepareQuorum = prepare,
+            AcceptQuorum = accept,
+            Silos = [],
+            Slots =
+            [
+                .. slots.Select(static (slot, i) => new SlotStatusInfo(i, slot == 'd' ? "away" : null, 1, "", 0, 0, [])
+                {
+                    Store = new(0, 0, 0, default, default, 1) { Warning = slot == 'w' ? "almost full" : null },
+                }),
+            ],
+        };
+
+        Assert.Equal((may, may), (status.MayStop, ServiceHealth.Of(status).MayStop));
+        Assert.Equal(may, status.WithoutPlaces().MayStop);
+        Assert.False((status with { IsChanging = true }).MayStop);
+    }
+
+    [Fact]
+    public async Task A_slot_that_never_answers_does_not_hide_the_quorum_of_the_others()
+    {
+        var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
+        var serving = Task.FromResult(new SlotStatus(Problem: null));
+        Task<SlotStatus>[] answers = [serving, new TaskCompletionSource<SlotStatus>().Task, serving];
+
+        var health = await SlotLooks.AskAsync(
+            configuration,
+            answers.Select(static answer => new OpenedSlot(new MemoryAcceptor(), Guid.Empty, true, _ => answer)),
+            CancellationToken.None);
+
+        Assert.True(health is { HasQuorum: true, IsDegraded: true, MayStop: false }, $"{health}");
+        Assert.Equal([true, false, true], health.Slots.Select(static slot => slot.Reachable));
+    }
+}
