@@ -40,7 +40,9 @@ spec:
   replicas: 3 # Scaling does not change the members. See "Change the members" in docs/operations.md.
   serviceName: caspaxos-nodes
   podManagementPolicy: Parallel # The first pod cannot become ready alone.
-  minReadySeconds: 30
+  # A rolling update of parallel pods deletes one even while another is down, and ignores the disruption budget.
+  # So a change restarts nothing by itself: run roll.sh after it.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels:
       app.kubernetes.io/name: caspaxos

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Console.Tests;
 
-/// <summary>The image and the manifests. No test runs them, so these read them as their tools would.</summary>
+/// <summary>The image and the manifests. These tests read them as their tools would.</summary>
 public sealed class DeployTests
 {
     private readonly List<object> _manifests =
@@ -47,6 +47,7 @@ public sealed class DeployTests
         var peers = _manifests.OfType<V1Service>().Single(service => service.Name() == Set.Spec.ServiceName).Spec;
 
         Assert.Equal((3, "Parallel"), (Set.Spec.Replicas, Set.Spec.PodManagementPolicy));
+        Assert.Equal("OnDelete", Set.Spec.UpdateStrategy?.Type); // RolloutTests shows why.
         Assert.Equal(("1", "kubernetes.io/hostname"), (budget.MaxUnavailable.Value, apart.TopologyKey));
         Assert.Equal(("None", true), (peers.ClusterIP, peers.PublishNotReadyAddresses));
         Assert.Equal(labels, peers.Selector);

@@ -1,0 +1,94 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Console.Tests;
+
+/// <summary>The real API server and controllers of Kubernetes, on loopback. There is no kubelet.</summary>
+internal sealed class ControlPlane : IAsyncDisposable
+{
+    private const string Token = "a-token-that-is-only-for-tests";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-kubernetes-");
+    private readonly List<LoggedProcess> _servers = [];
+
+    /// <summary>The folder with etcd, kube-apiserver, kube-controller-manager and kubectl; null for none.</summary>
+    public static string? Programs => Environment.GetEnvironmentVariable("CASPAXOS_KUBERNETES");
+
+    /// <summary>The command that reaches this control plane, and no other.</summary>
+    public string[] Kubectl =>
+        [Path.Combine(Programs!, "kubectl"), $"--kubeconfig={PathOf("config")}", $"--cache-dir={PathOf("cache")}"];
+
+    public string PathOf(string name) => Path.Combine(_folder.FullName, name);
+
+    public async Task StartAsync()
+    {
+        var (etcd, peer, api) = ($"http://127.0.0.1:{FreePorts.Next()}", FreePorts.Next(), FreePorts.Next());
+        using var key = RSA.Create(2048);
+        await File.WriteAllTextAsync(PathOf("key"), key.ExportRSAPrivateKeyPem());
+        await File.WriteAllTextAsync(PathOf("tokens"), $"{Token},tests,tests,system:masters");
+        await File.WriteAllTextAsync(PathOf("config"), $$"""
+            apiVersion: v1
+            kind: Config
+            current-context: a
+            contexts: [{name: a, context: {cluster: a, user: a} }]
+            users: [{name: a, user: {token: {{Token}} } }]
+            clusters: [{name: a, cluster: {server: "https://127.0.0.1:{{api}}", insecure-skip-tls-verify: true} }]
+            """);
+        Start(
+            "etcd", $"--data-dir={PathOf("etcd")}", $"--listen-client-urls={etcd}", $"--advertise-client-urls={etcd}",
+            $"--listen-peer-urls=http://127.0.0.1:{peer}", $"--initial-advertise-peer-urls=http://127.0.0.1:{peer}",
+            $"--initial-cluster=default=http://127.0.0.1:{peer}");
+        Start(
+            "kube-apiserver", $"--etcd-servers={etcd}", "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+            "--endpoint-reconciler-type=none", $"--secure-port={api}", $"--cert-dir={PathOf("certificates")}",
+            $"--token-auth-file={PathOf("tokens")}", "--service-account-issuer=tests",
+            $"--service-account-key-file={PathOf("key")}", $"--service-account-signing-key-file={PathOf("key")}",
+            "--service-cluster-ip-range=10.96.0.0/24", "--disable-admission-plugins=ServiceAccount");
+        await Eventually.HoldsAsync(async () => _servers.Find(server => server.Id is null) is { } ended
+            ? throw new InvalidOperationException(ended.ReadLog())
+            : (await TryAsync("get", "--raw", "/readyz")).ExitCode == 0);
+        Start(
+            "kube-controller-manager", $"--kubeconfig={PathOf("config")}", "--secure-port=0", "--leader-elect=false",
+            "--controllers=statefulset,disruption");
+    }
+
+    /// <summary>Runs kubectl, which must succeed.</summary>
+    public async Task<string> RunAsync(params string[] arguments)
+    {
+        var (exitCode, output) = await TryAsync(arguments);
+        Assert.True(exitCode == 0, output);
+        return output;
+    }
+
+    public async Task<(int ExitCode, string Output)> TryAsync(params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(Kubectl[0], [.. Kubectl[1..], .. arguments])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        return (process.ExitCode, texts[process.ExitCode == 0 ? 0 : 1]);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in _servers)
+        {
+            await server.DisposeAsync();
+        }
+
+        _folder.Delete(recursive: true);
+    }
+
+    private void Start(string program, params string[] arguments)
+    {
+        _servers.Add(new LoggedProcess(
+            PathOf($"{program}.log"),
+            [Path.Combine(Programs!, program), .. arguments],
+            new Dictionary<string, string>()));
+        _servers[^1].Start();
+    }
+}
