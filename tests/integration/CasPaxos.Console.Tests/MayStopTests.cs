@@ -10,6 +10,7 @@ namespace CasPaxos.Console.Tests;
 public sealed class MayStopTests(ConsoleCluster shared)
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_console_and_the_metrics_show_the_resources_of_nodes_and_that_one_may_stop()
     {
         await using var admin = await shared.OpenAsync("");
@@ -35,7 +36,7 @@ public sealed class MayStopTests(ConsoleCluster shared)
         await UntilAsync(cluster, 2, "ready", HttpStatusCode.ServiceUnavailable);
         var refused = await UntilAsync(
             cluster, 0, "may-stop", HttpStatusCode.ServiceUnavailable, "2 of 3 slots serve without a warning");
-        var ready = await UntilAsync(cluster, 1, "ready", HttpStatusCode.OK, "deleted");
+        var ready = await UntilAsync(cluster, 1, "ready", HttpStatusCode.OK, "Slot 2: It does not serve");
         var status = await Eventually.ReachedAsync(() => StatusAsync(cluster), static status => status.ExitCode == 9);
 
         Assert.False((bool)refused["mayStop"]!);
@@ -44,8 +45,9 @@ public sealed class MayStopTests(ConsoleCluster shared)
         Assert.Matches("Slot 2 does not serve: .*deleted", status.Output);
         Assert.Contains("FREE MEMORY", status.Output);
 
+        // The figures of the store are gone when a look has given up on the node.
         cluster.Silos[2].Pause();
-        var alone = await UntilAsync(cluster, 0, "ready", HttpStatusCode.OK, "clustering: Slot 2: No answer within");
+        var alone = await UntilAsync(cluster, 0, "ready", HttpStatusCode.OK, "\"store\":null");
         Assert.False((bool)alone["mayStop"]!);
     }
 

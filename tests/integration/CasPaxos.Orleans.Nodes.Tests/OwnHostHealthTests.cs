@@ -19,7 +19,7 @@ public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, IL
     private IReadOnlyList<CertificateInUse> Certificates { get; set; } = [];
 
     [Fact]
-    public async Task Certificates_warn_and_then_degrade_and_a_node_without_its_file_is_not_ready()
+    public async Task Certificates_warn_and_then_degrade_and_a_node_without_its_log_is_not_ready()
     {
         var folder = Directory.CreateTempSubdirectory("caspaxos-health-");
         using (var host = Build(folder.FullName))
@@ -37,14 +37,14 @@ public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, IL
             await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Error))));
             Certificates = [];
             await UntilAsync(checks, HealthStatus.Healthy, "All slots serve.");
-            File.Delete(Path.Combine(folder.FullName, "registers.db"));
+            File.Delete(Path.Combine(folder.FullName, "registers.db-wal"));
             var dead = await UntilAsync(checks, HealthStatus.Unhealthy, "store: Slot 0");
 
             var store = Data(soon, "service").Slots[0].Store!;
             Assert.Equal(HealthStatus.Unhealthy, alone.Entries["caspaxos-may-stop"].Status);
             Assert.True(store is { MemoryUsedBytes: > 0, MemoryFreeBytes: >= 0, FreeBytes: > 0 }, $"{store}");
             Assert.True(Data(dead, "store").OwnStoreFails);
-            await Record.ExceptionAsync(() => host.StopAsync(new CancellationToken(canceled: true))); // No quorum.
+            await host.StopAsync();
         }
 
         folder.Delete(recursive: true);
