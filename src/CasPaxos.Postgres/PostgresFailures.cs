@@ -107,8 +107,8 @@ internal static class PostgresFailures
             SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData }
                 => "; the host is unknown",
             AuthenticationException refusal when refusal.Message.Contains("Callback", StringComparison.Ordinal) =>
-                "; the server's certificate has expired, is not from the authority in 'Root Certificate', or lacks " +
-                "the name in 'Host'",
+                "; the server's certificate has expired, lacks the name in 'Host', or is from no trusted authority: " +
+                "set 'Root Certificate'",
             _ => "",
         };
     }

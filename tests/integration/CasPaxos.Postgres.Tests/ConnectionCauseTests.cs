@@ -43,7 +43,7 @@ public sealed class ConnectionCauseTests(SharedServer shared)
         var other = Path.Combine(server.DataFolder, "other.crt");
         await File.WriteAllTextAsync(other, TestCertificate.Root("other").Pem);
 
-        await AssertNamedAsync($"{server.ConnectionString()};SSL Mode=VerifyFull", "PartialChain");
+        await AssertNamedAsync($"{server.ConnectionString()};SSL Mode=VerifyFull", "no trusted authority");
         await AssertNamedAsync(
             $"{server.ConnectionString()};SSL Mode=VerifyFull;Root Certificate={other}", "the server's certificate");
     }
