@@ -69,7 +69,7 @@ internal sealed partial class SiloNode
     {
         var node = NodeAddress.Of(new Uri(address));
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
-            ? new SqliteSlotStore(_cluster.Store, slot, node)
+            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services), slot, node)
             : new GrpcSlotStore(new Uri(node), slot, _peers.Value);
     }
 

@@ -84,7 +84,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloCluster>());
         services.TryAddSingleton<IRegisterClient, SiloRegisterClient>();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, ServiceHealth>());
+        SiloHealth.AddTo(services);
         AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();
         ServiceGrains.AddTo(services);
