@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Orleans.Storage;
 using Orleans.Configuration;
@@ -29,8 +30,7 @@ internal sealed class DirectoryKeys(string serviceId, string clusterId, string n
         $"{ReservedKeys.Directory}{Uri.EscapeDataString(serviceId)}/{Uri.EscapeDataString(clusterId)}/" +
         $"{Uri.EscapeDataString(name)}/";
 
-    /// <summary>Returns the register of a grain.</summary>
-    /// <exception cref="ArgumentException">The grain's id is too long for a key.</exception>
+    /// <summary>Returns the register of a grain. If its id is too long for a key, its hash replaces it.</summary>
     public RegisterKey Of(GrainId grain)
     {
         var text = new StringBuilder(Prefix);
@@ -39,14 +39,10 @@ internal sealed class DirectoryKeys(string serviceId, string clusterId, string n
         GrainStateKey.Escape(text, grain.Type.AsSpan());
         GrainStateKey.Escape(text.Append('/'), grain.Key.AsSpan());
         var key = text.ToString();
-        var bytes = Encoding.UTF8.GetByteCount(key);
-        return bytes <= RegisterKey.BytesMax
-            ? new RegisterKey(key)
-            : throw new ArgumentException(
-                $"The id of grain '{key.AsSpan(Prefix.Length, Math.Min(64, key.Length - Prefix.Length))}…' takes " +
-                $"{bytes - Prefix.Length} bytes in a register's key, and the limit in directory '{name}' is " +
-                $"{RegisterKey.BytesMax - Prefix.Length} ({RegisterKey.BytesMax} less the names of service, " +
-                "cluster and directory). Give the grain a shorter key, or its type another directory.",
-                nameof(grain));
+        var utf8 = Encoding.UTF8.GetBytes(key);
+
+        // A key with a hash has one slash less than an ordinary one, so they never collide.
+        return new RegisterKey(
+            utf8.Length <= RegisterKey.BytesMax ? key : $"{Prefix}#{Convert.ToHexStringLower(SHA256.HashData(utf8))}");
     }
 }

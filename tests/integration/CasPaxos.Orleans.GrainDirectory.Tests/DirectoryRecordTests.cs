@@ -49,17 +49,17 @@ public sealed class DirectoryRecordTests(DirectoryDatabasesFixture databases)
     }
 
     [Fact]
-    public void A_grain_whose_id_is_too_long_is_refused_with_the_limit()
+    public void A_grain_whose_id_is_too_long_for_a_key_has_a_register_of_its_own()
     {
         var keys = new DirectoryKeys("s", "c", "d");
         var fits = RegisterKey.BytesMax - keys.Prefix.Length - "kind/".Length;
 
         Assert.Equal(RegisterKey.BytesMax, keys.Of(Make.Grain(new string('x', fits))).Text.Length);
-        var failure = Assert.Throws<ArgumentException>(() => keys.Of(Make.Grain(new string('x', fits + 1))));
+        var hashed = ((string[])["y", "z", new('語', 10_000)])
+            .Select(end => keys.Of(Make.Grain(new string('x', fits) + end)).Text).ToList();
 
-        Assert.Contains($"takes {fits + 6} bytes", failure.Message, StringComparison.Ordinal);
-        Assert.Contains($"is {fits + 5} (1024", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("'d'", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(3, hashed.Distinct().Count());
+        Assert.All(hashed, key => Assert.Matches("^directory/s/c/d/#[0-9a-f]{64}$", key));
     }
 
     [SkippableTheory]
