@@ -49,7 +49,9 @@ public sealed class ChangeCatalog
         if (bytes > PayloadBytesMax)
         {
             throw new ArgumentException(
-                $"A value of {bytes} bytes is over the limit of {PayloadBytesMax} bytes.", nameof(change));
+                $"A value of {bytes} bytes is over the limit of {PayloadBytesMax} bytes. Store less, or raise the " +
+                "limit. On Orleans, it is the setting ValueBytesMax, such as CasPaxos:ValueBytesMax, on every silo.",
+                nameof(change));
         }
 
         if (change is Change.Custom { Name: var name } && Find(name) is null)

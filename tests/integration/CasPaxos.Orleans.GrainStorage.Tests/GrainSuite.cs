@@ -126,6 +126,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => grain.SetAsync(new string('y', 1_100_000)));
 
         Assert.Contains("over the limit of 1048576 bytes", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("CasPaxos:ValueBytesMax", failure.Message, StringComparison.Ordinal);
         await Cluster.DeactivateAsync(grain);
         Assert.Equal(new string('x', 1_000_000), await grain.GetAsync());
     }
