@@ -1,0 +1,92 @@
+using System.Net;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace CasPaxos.Parity.Tests;
+
+/// <summary>
+/// The silos and clients of the application. With the setting <c>Database</c> they use Orleans' ADO.NET providers, and
+/// otherwise the one line of the README. Nothing else in this folder knows which it is.
+/// </summary>
+internal static class Hosts
+{
+    public const string Streams = "streams";
+    public const string Channels = "channels";
+
+    private const string Npgsql = "Npgsql";
+
+    public static Task Main(string[] arguments) => BuildSilo(arguments).RunAsync();
+
+    public static IHost BuildSilo(string[] arguments)
+    {
+        var builder = Create(arguments);
+        var settings = builder.Configuration;
+        builder.UseOrleans(silo =>
+        {
+            if (settings["Database"] is { } database)
+            {
+                UseAdoNet(silo, database);
+            }
+            else
+            {
+                silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"));
+            }
+
+            silo.ConfigureEndpoints(
+                IPAddress.Loopback, settings.GetValue("SiloPort", 11111), settings.GetValue("GatewayPort", 30000));
+            silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
+            silo.AddMemoryStreams(Streams, streams => streams.ConfigurePartitioning(2));
+            silo.AddBroadcastChannel(Channels);
+            silo.UseTransactions();
+            silo.AddGrainService<Courier>();
+            silo.Services.AddSingleton<CourierClient>();
+            silo.Services.AddSingleton<Worker>().AddHostedService(services => services.GetRequiredService<Worker>());
+
+            // As if the two kinds of silos were built from different assemblies.
+            var absent = settings.GetValue<bool>("BackOffice") ? typeof(FrontOfficeGrain) : typeof(BackOfficeGrain);
+            silo.Services.PostConfigure<GrainTypeOptions>(options => options.Classes.Remove(absent));
+        });
+        return builder.Build();
+    }
+
+    public static IHost BuildClient(string[] arguments)
+    {
+        var builder = Create(arguments);
+        builder.UseOrleansClient(client =>
+        {
+            if (builder.Configuration["Database"] is { } database)
+            {
+                client.UseAdoNetClustering(
+                    options => (options.Invariant, options.ConnectionString) = (Npgsql, database));
+            }
+            else
+            {
+                client.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"));
+            }
+
+            client.AddMemoryStreams(Streams, streams => streams.ConfigurePartitioning(2));
+            client.AddBroadcastChannel(Channels);
+            client.UseTransactions();
+        });
+        return builder.Build();
+    }
+
+    private static HostApplicationBuilder Create(string[] arguments)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { Args = arguments });
+        builder.Logging.AddSimpleConsole(console => console.TimestampFormat = "HH:mm:ss ")
+            .SetMinimumLevel(LogLevel.Warning)
+            .AddFilter("Microsoft.Hosting.Lifetime", LogLevel.Information);
+        return builder;
+    }
+
+    private static void UseAdoNet(ISiloBuilder silo, string database) => silo
+        .UseAdoNetClustering(options => (options.Invariant, options.ConnectionString) = (Npgsql, database))
+        .UseAdoNetReminderService(options => (options.Invariant, options.ConnectionString) = (Npgsql, database))
+        .AddAdoNetGrainStorageAsDefault(options => (options.Invariant, options.ConnectionString) = (Npgsql, database))
+        .AddAdoNetGrainStorage(
+            "PubSubStore", options => (options.Invariant, options.ConnectionString) = (Npgsql, database));
+}

@@ -1,0 +1,103 @@
+using System.Net.Sockets;
+using CasPaxos.Orleans;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Parity.Tests;
+
+/// <summary>Where the application keeps its state. This is all that differs between the two runs of a test.</summary>
+public interface IProviders : IAsyncDisposable
+{
+    string[] ClientSettings { get; }
+
+    string[] SettingsOf(int silo);
+
+    /// <summary>Does what an operator does once, after starting the silos for the first time.</summary>
+    Task InitializeAsync();
+}
+
+/// <summary>The first silos are nodes. Further silos have no slot.</summary>
+internal sealed class NodeProviders(int count) : IProviders
+{
+    private const string Section = "--CasPaxos:Cluster:";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-parity-");
+    private readonly int[] _ports = [.. Enumerable.Range(0, count).Select(_ => FreePorts.Next())];
+
+    public string[] ClientSettings =>
+    [
+        .. _ports.Select((port, node) => $"{Section}Nodes:{node}=http://127.0.0.1:{port}"),
+        $"{Section}ClientSecrets:0=a secret of clients that are only tests",
+    ];
+
+    private string[] SiloSettings =>
+    [
+        .. ClientSettings,
+        $"{Section}ClusterSecrets:0=a secret of silos that are only tests",
+        $"{Section}AllowSharedServer=true",
+        $"{Section}AllowAnyFileSystem=true",
+    ];
+
+    public string[] SettingsOf(int silo) => silo >= count
+        ? SiloSettings
+        :
+        [
+            .. SiloSettings,
+            $"{Section}Node=http://127.0.0.1:{_ports[silo]}",
+            $"{Section}DataDirectory={Path.Combine(_folder.FullName, $"node{silo}")}",
+        ];
+
+    public async Task InitializeAsync()
+    {
+        await Task.WhenAll(_ports.Select(port => Eventually.HoldsAsync(() => ListensAsync(port))));
+        using var host = Hosts.BuildSilo(SiloSettings);
+        await host.Services.InitializeCasPaxosAsync();
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _folder.Delete(recursive: true);
+        return ValueTask.CompletedTask;
+    }
+
+    private static async Task<bool> ListensAsync(int port)
+    {
+        try
+        {
+            using var connection = new TcpClient();
+            await connection.ConnectAsync("127.0.0.1", port);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}
+
+/// <summary>The control: Orleans' own clustering, storage and reminders on one PostgreSQL server.</summary>
+internal sealed class AdoNetProviders(PostgresServer server) : IProviders
+{
+    /// <summary>Orleans' packages contain no scripts. The first one creates the table that the others add to.</summary>
+    private static readonly string[] Scripts =
+        ["bench/orleans/reminders.sql", "sql/orleans-storage/postgresql.sql", "sql/orleans/clustering.sql"];
+
+    public string[] ClientSettings => [$"--Database={server.ConnectionString()};Maximum Pool Size=8;Timeout=120"];
+
+    public static async Task<IProviders> StartAsync()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
+        foreach (var script in Scripts)
+        {
+            await server.ExecuteAsync(await File.ReadAllTextAsync(Checkout.PathOf(script)));
+        }
+
+        return new AdoNetProviders(server);
+    }
+
+    public string[] SettingsOf(int silo) => ClientSettings;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public ValueTask DisposeAsync() => server.DisposeAsync();
+}

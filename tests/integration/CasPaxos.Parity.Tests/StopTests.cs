@@ -1,0 +1,114 @@
+namespace CasPaxos.Parity.Tests;
+
+/// <summary>Every way to stop. Grains write states and register reminders while they are deactivated.</summary>
+public abstract class StopTests
+{
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_single_silo_stops_and_starts_again()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(1), silos: 1);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await cluster.Silos[0].StopAsync();
+        await cluster.RestartAsync(cluster.Silos);
+
+        await belongings.AssertAllAsync(0);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Silos_stop_one_after_the_other_down_to_the_last_quorum()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 4);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await cluster.Silos[Cluster.BackOffice].StopAsync();
+        await cluster.Silos[2].StopAsync();
+        await cluster.ConnectAsync(silos: 2);
+        await belongings.AssertAllAsync(Cluster.BackOffice, 2);
+
+        await Task.WhenAll(cluster.Silos[1].StopAsync(), cluster.Silos[0].StopAsync());
+        await cluster.RestartAsync(cluster.Silos);
+        await belongings.AssertAllAsync(0, 1, 2, Cluster.BackOffice);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Processes_get_SIGTERM_first_one_and_then_all()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 3, inProcesses: true);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await cluster.Silos[1].StopAsync();
+        await cluster.RestartAsync([cluster.Silos[1]]);
+        await belongings.AssertAllAsync(1);
+
+        belongings = await Belongings.CreateAsync(cluster);
+        await Task.WhenAll(cluster.Silos.Select(silo => silo.StopAsync()));
+        await cluster.RestartAsync(cluster.Silos);
+        await belongings.AssertAllAsync(0, 1, 2);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Processes_are_killed_first_one_and_then_all()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 3, inProcesses: true);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await ((ProcessSilo)cluster.Silos[1]).KillAsync();
+        await cluster.RestartAsync([cluster.Silos[1]]);
+        await belongings.AssertAfterKillAsync();
+
+        belongings = await Belongings.CreateAsync(cluster);
+        await Task.WhenAll(cluster.Silos.Cast<ProcessSilo>().Select(silo => silo.KillAsync()));
+        await cluster.RestartAsync(cluster.Silos);
+        await belongings.AssertAfterKillAsync();
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Silos_end_together_when_their_time_to_stop_is_over()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 3);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await Task.WhenAll(cluster.Silos.Cast<HostedSilo>().Select(silo => silo.AbortAsync()))
+            .WaitAsync(TimeSpan.FromSeconds(90));
+        await cluster.RestartAsync(cluster.Silos);
+
+        await belongings.AssertAfterKillAsync();
+    }
+
+    protected abstract Task<IProviders> ProvidersAsync(int nodes);
+
+    private async Task StopTogetherAsync()
+    {
+        await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 3);
+        var belongings = await Belongings.CreateAsync(cluster);
+
+        await Task.WhenAll(cluster.Silos.Select(silo => silo.StopAsync()));
+        await cluster.RestartAsync(cluster.Silos);
+
+        await belongings.AssertAllAsync(0, 1, 2);
+    }
+
+    public sealed class OnNodes : StopTests
+    {
+        [Fact]
+        public Task All_silos_stop_together_and_start_again() => StopTogetherAsync();
+
+        protected override Task<IProviders> ProvidersAsync(int nodes) =>
+            Task.FromResult<IProviders>(new NodeProviders(nodes));
+    }
+
+    public sealed class OnAdoNet : StopTests
+    {
+        [SkippableFact]
+        [Trait("Category", "Slow")]
+        public Task All_silos_stop_together_and_start_again() => StopTogetherAsync();
+
+        protected override Task<IProviders> ProvidersAsync(int nodes) => AdoNetProviders.StartAsync();
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Concurrent;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.BroadcastChannel;
+using Orleans.Streams;
+
+namespace CasPaxos.Parity.Tests;
+
+/// <summary>Memory streams and broadcast channels.</summary>
+public abstract class StreamTests(SharedCluster shared)
+{
+    public static TheoryData<Caller> Callers => [.. Enum.GetValues<Caller>()];
+
+    [SkippableTheory]
+    [MemberData(nameof(Callers))]
+    public async Task The_subscription_of_a_grain_outlives_its_activation(Caller producer)
+    {
+        var client = (await shared.GetAsync()).ClientOf(producer);
+        var key = Cluster.NewKey();
+        var stream = client.GetStreamProvider(Hosts.Streams).GetStream<string>(SubscriberGrain.Namespace, key);
+        var reader = client.GetGrain<ISubscriberGrain>(key);
+        await reader.SubscribeAsync();
+        await stream.OnNextAsync("first");
+        await ReceivesAsync(reader, "first");
+
+        await Cluster.ReactivateAsync(reader);
+        await stream.OnNextAsync("second");
+
+        await ReceivesAsync(reader, "first", "second");
+        await reader.UnsubscribeAsync();
+        Assert.Equal(0, await reader.SubscriptionsAsync());
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Callers))]
+    public async Task An_event_activates_an_implicit_subscriber(Caller producer)
+    {
+        var client = (await shared.GetAsync()).ClientOf(producer);
+        var key = Cluster.NewKey();
+
+        await client.GetStreamProvider(Hosts.Streams).GetStream<string>(ImplicitReaderGrain.Namespace, key)
+            .OnNextBatchAsync(["first", "second"]);
+
+        await ReceivesAsync(client.GetGrain<IImplicitReaderGrain>(key), "first", "second");
+    }
+
+    [SkippableTheory]
+    [InlineData(Caller.ExternalClient, Caller.CoHostedClient)]
+    [InlineData(Caller.CoHostedClient, Caller.ExternalClient)]
+    public async Task A_client_receives_the_events_of_another(Caller producer, Caller consumer)
+    {
+        var cluster = await shared.GetAsync();
+        var id = StreamId.Create("clients", Cluster.NewKey());
+        var received = new ConcurrentQueue<string>();
+        var subscription = await cluster.ClientOf(consumer).GetStreamProvider(Hosts.Streams).GetStream<string>(id)
+            .SubscribeAsync((text, _) =>
+            {
+                received.Enqueue(text);
+                return Task.CompletedTask;
+            });
+
+        await cluster.ClientOf(producer).GetStreamProvider(Hosts.Streams).GetStream<string>(id)
+            .OnNextBatchAsync(["first", "second"]);
+
+        await Eventually.HoldsAsync(() => Task.FromResult(received.Count >= 2));
+        Assert.Equal(["first", "second"], received);
+        await subscription.UnsubscribeAsync();
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Callers))]
+    public async Task A_broadcast_activates_its_subscriber(Caller producer)
+    {
+        var cluster = await shared.GetAsync();
+        var key = Cluster.NewKey();
+
+        await cluster.ServicesOf(producer).GetRequiredKeyedService<IBroadcastChannelProvider>(Hosts.Channels)
+            .GetChannelWriter<string>(ChannelId.Create(ChannelReaderGrain.Namespace, key)).Publish("news");
+
+        await ReceivesAsync(cluster.Client.GetGrain<IChannelReaderGrain>(key), "news");
+    }
+
+    /// <summary>Streams deliver at least once, so an event may be repeated.</summary>
+    private static async Task ReceivesAsync(IReader reader, params string[] expected) => Assert.Equal(
+        expected,
+        (await Eventually.ReachedAsync(reader.ReceivedAsync, seen => seen.Contains(expected[^1]))).Distinct());
+
+    [Collection(nameof(Nodes))]
+    public sealed class OnNodes(Nodes nodes) : StreamTests(nodes);
+
+    [Collection(nameof(AdoNet))]
+    public sealed class OnAdoNet(AdoNet adoNet) : StreamTests(adoNet);
+}
