@@ -36,51 +36,70 @@ internal sealed partial class StopGate(
     /// <summary>Waits until no other silo needs this node, or the host's time limit is over.</summary>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        var began = time.GetTimestamp();
+        var (began, answeredAt) = (time.GetTimestamp(), time.GetTimestamp());
+        var others = new Others(Running: [], AreLeaving: true);
         try
         {
-            // A slow read is no reason to leave: the stores are busiest when all grains write their last states.
-            while (IsNeeded(await membership.ReadAllAsync(cancellationToken), time.GetElapsedTime(began)))
+            while (true)
             {
+                // A failed read is no reason to leave at once: the stores are busiest when all grains write their last
+                // states. But if there is no quorum any more, this node cannot help the others.
+                if (await ReadAsync(cancellationToken) is { } read)
+                {
+                    (others, answeredAt) = (read, time.GetTimestamp());
+                }
+
+                if (time.GetElapsedTime(began) >= StayFor(others) || time.GetElapsedTime(answeredAt) >= StayForQuorum)
+                {
+                    break;
+                }
+
                 await Task.Delay(LookAgain, time, cancellationToken);
             }
 
             await Task.Delay(StayForNodes, time, cancellationToken);
         }
-        catch (Exception over)
-            when (over is OperationCanceledException or RegisterGrainException or InvalidDataException)
+        catch (OperationCanceledException)
         {
-            // The time limit is over. Or there is no quorum any more, so this node cannot help the others.
+            // The host's time limit is over.
+        }
+
+        if (others.Running.Count > 0 && !haveQuorum(others.Running))
+        {
+            LogQuorumLost(others.Running.Count);
         }
     }
 
-    private bool IsNeeded(MembershipTableData table, TimeSpan waited)
+    private TimeSpan StayFor(Others others) =>
+        others.AreLeaving ? StayMax
+        : others.Running.Count == 0 ? TimeSpan.Zero
+        : haveQuorum(others.Running) ? StayForOthers
+        : StayForQuorum;
+
+    private async Task<Others?> ReadAsync(CancellationToken cancellationToken)
     {
-        var silos = table.Members.Select(static row => row.Item1).ToLookup(
-            static silo => silo.Status, static silo => silo.SiloAddress);
-        if (silos.Contains(SiloStatus.ShuttingDown) || silos.Contains(SiloStatus.Stopping))
+        try
         {
-            return waited < StayMax;
+            var silos = (await membership.ReadAllAsync(cancellationToken)).Members.Select(static row => row.Item1)
+                .Where(static silo => silo.Status != SiloStatus.Dead).ToList();
+            return new Others(
+                silos.ConvertAll(static silo => silo.SiloAddress),
+                silos.Exists(static silo => silo.Status.IsTerminating()));
         }
-
-        List<SiloAddress> others = [.. silos[SiloStatus.Active], .. silos[SiloStatus.Joining]];
-        if (others.Count == 0 || haveQuorum(others))
+        catch (Exception failure) when (failure is RegisterGrainException or InvalidDataException)
         {
-            return others.Count > 0 && waited < StayForOthers;
+            return null;
         }
-
-        if (waited >= StayForQuorum)
-        {
-            LogQuorumLost(others.Count);
-        }
-
-        return waited < StayForQuorum;
     }
+
+    /// <summary>The silos that are not dead, and whether some of them are leaving.</summary>
+    private sealed record Others(List<SiloAddress> Running, bool AreLeaving);
 
     [LoggerMessage(
         2034,
         LogLevel.Warning,
         "This node stops, and leaves {Silos} running silos without a quorum. They can store nothing until a node " +
-        "returns, not even when they stop. To stop a whole cluster, stop all silos at the same time.")]
+        "returns, not even when they stop. To stop a whole cluster, stop all silos at the same time, with a " +
+        "shutdown timeout in which all grains can end.")]
     private partial void LogQuorumLost(int silos);
 }

@@ -33,6 +33,26 @@ public sealed class StopGateTests
         Assert.Equal(seconds, lastLook.TotalSeconds, tolerance: 0.01);
     }
 
+    [Theory]
+    [InlineData(3, 10)]
+    [InlineData(100, 4)]
+    public async Task A_node_outlasts_a_few_failed_reads_while_a_silo_is_leaving_but_not_a_lost_quorum(
+        int failures, int looks)
+    {
+        var (silo, looked) = (_table.Add(port: 1, SiloStatus.ShuttingDown), -1);
+        _table.Reading = () =>
+        {
+            _time.Advance(TimeSpan.FromSeconds(5));
+            silo.Status = ++looked < 10 ? SiloStatus.ShuttingDown : SiloStatus.Dead;
+            _ = looked > 0 && looked <= failures ? throw new RegisterGrainUnavailableException("slow") : 0;
+        };
+
+        await new StopGate(_table, _ => true, new PausesTakeNoTime(_time), NullLogger.Instance)
+            .WaitAsync(CancellationToken.None);
+
+        Assert.Equal(looks, looked);
+    }
+
     /// <summary>A clock whose timers advance it, and are due at once.</summary>
     private sealed class PausesTakeNoTime(FakeTimeProvider clock) : TimeProvider
     {
