@@ -14,14 +14,14 @@ internal sealed class ScanQueue(int scansMax, TimeProvider time)
 {
     private readonly SemaphoreSlim _turns = new(scansMax);
 
-    /// <summary>Why the latest scan has failed; null if it has succeeded.</summary>
-    private volatile AcceptorUnavailableException? _failure;
+    /// <summary>The failures since the last scan that has succeeded; null if there are none.</summary>
+    private volatile Outage? _outage;
 
     /// <summary>Runs a scan when its turn has come.</summary>
     /// <param name="scanAsync">The scan. It has a time limit of its own.</param>
     /// <param name="patience">
-    /// A scan that has waited longer fails with the one before it. Otherwise, without a quorum, the last of many would
-    /// wait for the time limits of all others.
+    /// If scans have only failed for so long while this one has waited, it fails with them. Otherwise, without a
+    /// quorum, the last of many would wait for the time limits of all others.
     /// </param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<FoundPage> RunAsync(
@@ -31,24 +31,35 @@ internal sealed class ScanQueue(int scansMax, TimeProvider time)
         await _turns.WaitAsync(cancellationToken);
         try
         {
-            if (_failure is { } before && time.GetElapsedTime(began) >= patience)
+            if (_outage is { } outage && time.GetElapsedTime(Math.Max(began, outage.First), outage.Last) >= patience)
             {
-                throw new AcceptorUnavailableException(
-                    before.Message, mayHaveTakenEffect: false, before.InnerException);
+                throw new AcceptorUnavailableException(outage.Reason, mayHaveTakenEffect: false);
             }
 
-            var page = await scanAsync();
-            _failure = null;
-            return page;
-        }
-        catch (AcceptorUnavailableException failure)
-        {
-            _failure = failure;
-            throw;
+            return await ScanAsync(scanAsync);
         }
         finally
         {
             _turns.Release();
         }
     }
+
+    private async Task<FoundPage> ScanAsync(Func<Task<FoundPage>> scanAsync)
+    {
+        try
+        {
+            var page = await scanAsync();
+            _outage = null;
+            return page;
+        }
+        catch (AcceptorUnavailableException failure)
+        {
+            var now = time.GetTimestamp();
+            _outage = new Outage(_outage?.First ?? now, now, failure.Message);
+            throw;
+        }
+    }
+
+    /// <summary>When the first and the last of the failures happened, and why the last one did.</summary>
+    private sealed record Outage(long First, long Last, string Reason);
 }
