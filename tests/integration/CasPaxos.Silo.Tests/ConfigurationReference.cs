@@ -59,6 +59,18 @@ internal static class ConfigurationReference
             configuration a list's items are numbered (`ConnectionStrings:0`), and times are written `00:00:05`. A wrong
             setting stops the start, with its name, its value and what it may be.
 
+            `UseCasPaxosCluster` and `AddCasPaxos` read the section `CasPaxos` of the host's configuration, in silos and
+            in clients, also if they are given a delegate.
+
+            - Options from code, and from a section that is passed to these methods, override it. A list from code
+              replaces the configured one. Access rules from both places apply.
+            - `UseCasPaxosCluster(section)` also reads the parent of its section. If the parent is not named `CasPaxos`,
+              it takes only `Access` and `Client:Token` from there. Pass the parent to `AddCasPaxos` for the others.
+            - The sections under `Orleans` also apply to the providers that `UseCasPaxosCluster` adds to a silo.
+            - A key that has no effect, such as a misspelt one, is logged as a warning (event 6100). `caspaxos-silo`
+              refuses it.
+            - Access rules and a client's `Token` follow the settings files without a restart.
+
             """);
         foreach (var (title, options, where) in Pages)
         {
