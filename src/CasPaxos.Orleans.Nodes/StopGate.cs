@@ -33,9 +33,16 @@ internal sealed partial class StopGate(
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Waits until no other silo needs this node, or the host's time limit is over.</summary>
-    public async Task WaitAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until no other silo needs this node.</summary>
+    /// <param name="hostLimit">
+    /// Ends the wait after <see cref="StayForQuorum"/>, and not at once. The other silos are late too. Orleans updates
+    /// the membership whatever the limit is, and without a quorum it would try for minutes.
+    /// </param>
+    public async Task WaitAsync(CancellationToken hostLimit)
     {
+        using var limit = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        using var late = hostLimit.Register(() => limit.CancelAfter(StayForQuorum));
+        var cancellationToken = limit.Token;
         var (began, answeredAt) = (time.GetTimestamp(), time.GetTimestamp());
         var others = new Others(Running: [], AreLeaving: true);
         try
@@ -61,7 +68,7 @@ internal sealed partial class StopGate(
         }
         catch (OperationCanceledException)
         {
-            // The host's time limit is over.
+            // The time is over.
         }
 
         if (others.Running.Count > 0 && !haveQuorum(others.Running))

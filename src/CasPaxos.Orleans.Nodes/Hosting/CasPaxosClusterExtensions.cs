@@ -30,7 +30,8 @@ public static class CasPaxosClusterExtensions
     /// </para>
     /// <para>
     /// When a node stops, it continues to serve its slot for 5 s after its silo has left, for 20 s if the other silos
-    /// have no quorum without it, and as long as other silos are leaving. The host's shutdown timeout limits this.
+    /// have no quorum without it, and as long as other silos are leaving. This ends at most 20 s after the host's
+    /// shutdown timeout.
     /// </para>
     /// <para>
     /// Streams get a <c>PubSubStore</c> in registers, unless the application adds its own. If options are invalid, the

@@ -53,6 +53,20 @@ public sealed class StopGateTests
         Assert.Equal(looks, looked);
     }
 
+    [Fact]
+    public async Task A_node_stays_for_a_leaving_silo_for_twenty_seconds_after_the_limit_of_its_host()
+    {
+        _table.Add(port: 1, SiloStatus.ShuttingDown);
+        var waiting = new StopGate(_table, _ => true, _time, NullLogger.Instance)
+            .WaitAsync(new CancellationToken(canceled: true));
+
+        _time.Advance(TimeSpan.FromSeconds(19));
+        Assert.False(waiting.IsCompleted);
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await waiting.WaitAsync(TimeSpan.FromMinutes(3));
+    }
+
     /// <summary>A clock whose timers advance it, and are due at once.</summary>
     private sealed class PausesTakeNoTime(FakeTimeProvider clock) : TimeProvider
     {
@@ -62,8 +76,9 @@ public sealed class StopGateTests
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            clock.Advance(dueTime);
-            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
+            var isPause = dueTime != Timeout.InfiniteTimeSpan;
+            clock.Advance(isPause ? dueTime : TimeSpan.Zero);
+            return System.CreateTimer(callback, state, isPause ? TimeSpan.Zero : dueTime, period);
         }
     }
 }
