@@ -15,7 +15,9 @@ namespace CasPaxos.Registers;
 /// <see cref="ArgumentException"/> before anything is sent. Cancelling throws <see cref="RegisterCanceledException"/>.
 /// It does not undo an accept in flight.
 /// </remarks>
+#pragma warning disable CA1001 // The semaphore needs no disposal, because its wait handle is never used.
 public sealed partial class RegisterClient : IRegisterClient
+#pragma warning restore CA1001
 {
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
