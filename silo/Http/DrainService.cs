@@ -8,6 +8,7 @@ namespace CasPaxos.Silo;
 internal sealed partial class DrainService(
     IHostApplicationLifetime lifetime,
     SiloHostOptions options,
+    IServiceProvider services,
     TimeProvider time,
     ILoggerFactory loggers,
     ILogger<DrainService> logger)
@@ -47,7 +48,10 @@ internal sealed partial class DrainService(
     {
         await Task.Delay(options.ShutdownTimeout + LeaveTime, time, lifetime.ApplicationStopped)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!lifetime.ApplicationStopped.IsCancellationRequested)
+
+        // A node that has left may still serve its store to other silos. That wait has a limit of its own.
+        if (!lifetime.ApplicationStopped.IsCancellationRequested
+            && services.GetRequiredService<ISiloStatusOracle>().CurrentStatus != SiloStatus.Dead)
         {
             LogOverdue(options.EffectiveName);
             loggers.Dispose(); // Loggers write in the background. Without this, the message could be lost.
