@@ -5,7 +5,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Console.Tests;
 
-/// <summary>What the console, the metrics and the command line say about the nodes.</summary>
+/// <summary>What the console and the metrics say about the nodes.</summary>
 [Collection(nameof(ConsoleCluster))]
 public sealed class MayStopTests(ConsoleCluster shared)
 {
@@ -23,7 +23,11 @@ public sealed class MayStopTests(ConsoleCluster shared)
         await Eventually.ReachedAsync(
             () => http.GetStringAsync("metrics"), text => names.All(name => text.Contains($"\ncaspaxos_{name}")));
     }
+}
 
+/// <summary>What HTTP and the command line say while a node fails. This needs a cluster of its own.</summary>
+public sealed class FailingNodeTests
+{
     [Fact]
     [Trait("Category", "Slow")]
     public async Task A_paused_node_and_a_deleted_store_forbid_a_stop_and_only_the_broken_node_is_not_ready()
@@ -73,7 +77,11 @@ public sealed class MayStopTests(ConsoleCluster shared)
                 "dotnet", "exec", $"{AppContext.BaseDirectory}caspaxos-cli.dll", "status", "--may-stop",
                 "--allow-shared-server", "--direct", $"{cluster.Nodes[0]}",
             ],
-            new Dictionary<string, string> { ["CASPAXOS_SECRET"] = SiloProcessCluster.ClusterSecret });
+            new Dictionary<string, string>
+            {
+                ["CASPAXOS_SECRET"] = SiloProcessCluster.ClusterSecret,
+                ["CASPAXOS_TIMEOUT"] = "60",
+            });
         command.Start();
         var result = (await command.WaitForExitAsync(), command.ReadLog());
         File.Delete(command.Log);
