@@ -43,7 +43,7 @@ internal static class ExportCommand
     public static Command Salvage() => CommandLineProgram.Of(
         "salvage",
         "After a majority of the slots is lost for good: exports what the surviving ones hold, and does not change " +
-        "them. The values are NOT AGREED. Acknowledged changes may be missing.",
+        "them. The values are NOT AGREED. Acknowledged changes may be missing. Exit code 9 if a store is damaged.",
         SalvageAsync,
         Target, From, Job.Prefix, Job.After, Job.Rate, Resume);
 
@@ -71,14 +71,18 @@ internal static class ExportCommand
             }
 
             var salvage = new Salvage(stores);
-            if (!salvage.HasFullMember)
+            if (!salvage.MayHaveFullMember)
             {
                 context.Printer.Note("Warning: this store was only joining, or had left. It may lack many changes.");
             }
 
             var header = salvage.Describe(prefix, TimeProvider.System.GetUtcNow());
             return await WriteAsync(
-                context, header, pace, after => salvage.ReadAsync(prefix, after ?? Job.ReadAfter(context), pace));
+                context,
+                header,
+                pace,
+                after => salvage.ReadAsync(prefix, after ?? Job.ReadAfter(context), pace),
+                salvage.Damage);
         }
         finally
         {
@@ -87,8 +91,9 @@ internal static class ExportCommand
     }
 
     private static async Task<ISurvivingStore> OpenAsync(string source, CancellationToken cancellationToken) =>
-        Directory.Exists(source) ? await SurvivingFile.OpenAsync(Path.Combine(source, SqliteAcceptorOptions.FileOfNode))
-        : File.Exists(source) ? await SurvivingFile.OpenAsync(source)
+        Directory.Exists(source)
+            ? await SurvivingFile.OpenAsync(Path.Combine(source, SqliteAcceptorOptions.FileOfNode), cancellationToken)
+        : File.Exists(source) ? await SurvivingFile.OpenAsync(source, cancellationToken)
         : source.Contains('=', StringComparison.Ordinal) ? await SurvivingDatabase.OpenAsync(source, cancellationToken)
         : throw CommandFailedException.Usage(
             "--from is neither a directory nor a connection string. For a node, stop its silo, and name its data " +
@@ -98,7 +103,8 @@ internal static class ExportCommand
         CommandContext context,
         ExportHeader header,
         Pace pace,
-        Func<RegisterKey?, IAsyncEnumerable<IReadOnlyList<ExportLine>>> readAfter)
+        Func<RegisterKey?, IAsyncEnumerable<IReadOnlyList<ExportLine>>> readAfter,
+        IReadOnlyList<string>? damage = null)
     {
         var path = context.Get(Target);
         using var file = new ExportFile(path, header, context.Get(Resume));
@@ -116,9 +122,14 @@ internal static class ExportCommand
         var end = file.Tally.Trailer;
         var unreadable = end.Unreadable == 0 ? "" : $" UNREADABLE: {end.Unreadable:N0}; the file names them.";
         return context.Finish(
-            end.Unreadable == 0 ? ExitCodes.Applied : ExitCodes.Problems,
-            Documents.Join(new { file = path, header.ClusterId, header.Note }, end),
-            [$"Wrote {path}. Registers: {end.Registers:N0}.{unreadable}", header.Note]);
+            end.Unreadable == 0 && damage is null or [] ? ExitCodes.Applied : ExitCodes.Problems,
+            Documents.Join(
+                new { file = path, header.ClusterId, header.Note }, end, damage is null ? new { } : new { damage }),
+            [
+                $"Wrote {path}. Registers: {end.Registers:N0}.{unreadable}",
+                .. (damage ?? []).Select(static one => $"DAMAGED: {ShellText.Escape(one)}"),
+                header.Note,
+            ]);
 
         IReadOnlyList<ExportLine> Warn(IReadOnlyList<ExportLine> page)
         {

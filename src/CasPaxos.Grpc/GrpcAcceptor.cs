@@ -117,6 +117,15 @@ public sealed class GrpcAcceptor : IAcceptor
         try
         {
             var described = await DescribeAsync(withStatus: true, cancellationToken);
+
+            // The node reports the status of whatever store it has, even if this is not the store of the slot.
+            if (described.Identity?.ToIdentity() is { } found && found.Incarnation != Incarnation)
+            {
+                var problem = StoredIdentity.FindProblem(
+                    found, _servers.Configuration?.ClusterId ?? found.ClusterId, Incarnation);
+                return new SlotStatus($"slot {_slot}, {_peer.Place} does not serve: {problem}");
+            }
+
             return described.Status?.ToStatus() ?? throw new MalformedException("The node did not return its status.");
         }
         catch (Exception failure) when (failure is AcceptorUnavailableException or MalformedException)

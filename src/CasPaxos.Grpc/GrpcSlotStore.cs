@@ -28,7 +28,7 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
         {
             var replies = await AskAsync(new Request { Describe = new Describe() }, cancellationToken);
             return replies[0].Description is { } description
-                ? description.ToFacts(slot, _place)
+                ? description.ToFacts(slot, _place) with { IsFromOtherNode = true }
                 : new SlotFacts(slot, _place) { Problem = $"{_place} did not return its description." };
         }
         catch (Exception failure) when (failure is AcceptorUnavailableException or MalformedException)

@@ -38,13 +38,13 @@ internal sealed class SqliteSlotStore : ISlotStore
             Store = FileLocation.Of(path),
             HowToClear = $"delete {path} and the files beside it whose names begin with its name",
         };
-        if (!File.Exists(path))
-        {
-            return facts;
-        }
-
         try
         {
+            if (!StoreFiles.Exist(path))
+            {
+                return facts;
+            }
+
             var (identity, problem) = await SharedStore.UseAsync(
                 _options,
                 static store => Task.FromResult((store.Identity, store.Health.Refusal ?? store.PutBack)))
@@ -53,7 +53,12 @@ internal sealed class SqliteSlotStore : ISlotStore
         }
         catch (StoreException failure)
         {
-            return facts with { Problem = $"{_place}: {failure.Message}", ProblemMayPass = failure.MayPass };
+            return facts with
+            {
+                Problem = $"{_place}: {failure.Message}",
+                ProblemMayPass = failure.MayPass,
+                IsDamaged = failure.IsDamage,
+            };
         }
     }
 
@@ -94,6 +99,11 @@ internal sealed class SqliteSlotStore : ISlotStore
         {
             throw new AcceptorUnavailableException(
                 $"{_place}: {failure.Message}", failure.MayHaveTakenEffect, failure);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new AcceptorUnavailableException(
+                $"{_place}: its files cannot be made: {failure.Message}", mayHaveTakenEffect: true, failure);
         }
     }
 }

@@ -1,95 +1,134 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Salvaging;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite;
 
 /// <summary>
-/// The store of a stopped node, for a salvage. Opening a store recovers its log, which writes. The files may be the
-/// last ones of their cluster, so only a copy of them is opened.
+/// The store of a stopped node, for a salvage. SQLite never gets its files: it would write to them, and would stop at
+/// the first damage. Their pages are read directly, and the rows are sorted in a table in the temporary folder.
 /// </summary>
 internal sealed class SurvivingFile : ISurvivingStore
 {
-    private readonly DirectoryInfo _copy;
-    private readonly Store _store;
+    private const int KeysNamedMax = 20;
 
-    private SurvivingFile(DirectoryInfo copy, Store store) => (_copy, _store) = (copy, store);
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-salvage-");
+    private readonly List<string> _damage = [];
+    private Connection? _connection;
+    private RegisterTable? _table;
 
-    public StoredIdentity Identity => _store.Identity;
-
-    public long RowsEstimate { get; private init; }
-
-    /// <summary>Copies a store into the temporary folder, and opens the copy.</summary>
-    /// <param name="path">The file of the store.</param>
-    /// <param name="counts">False to leave out the count of the rows, which reads every page.</param>
-    /// <exception cref="ClusterException">The store is in use, or cannot be read.</exception>
-    public static async Task<SurvivingFile> OpenAsync(string path, bool counts = true)
+    private SurvivingFile()
     {
-        var copy = Directory.CreateTempSubdirectory("caspaxos-salvage-");
-        Store? store = null;
+    }
+
+    public StoredIdentity? Identity { get; private set; }
+
+    public long RowsEstimate { get; private set; }
+
+    public IReadOnlyList<string> Damage => _damage;
+
+    /// <summary>Reads all that is intact in a store.</summary>
+    /// <param name="path">The file of the store.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <exception cref="ClusterException">The store is in use, has another format, or cannot be opened.</exception>
+    public static async Task<SurvivingFile> OpenAsync(string path, CancellationToken cancellationToken = default)
+    {
+        SurvivingFile? file = null;
         try
         {
-            var target = Path.Combine(copy.FullName, Path.GetFileName(path));
-            Copy(path, target);
-            store = Store.Open(new SqliteAcceptorOptions { Path = target, AllowAnyFileSystem = true });
-            return new SurvivingFile(copy, store) { RowsEstimate = counts ? await store.ReadAsync(CountRows) : 0 };
+            file = new SurvivingFile();
+            await Task.Run(() => file.Read(path, cancellationToken), cancellationToken);
+            return file;
         }
-        catch (Exception failure) when (failure is StoreException or IOException or UnauthorizedAccessException)
+        catch (Exception failure)
         {
-            store?.Dispose();
-            copy.Delete(recursive: true);
+            await (file?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (failure is not (StoreException or IOException or UnauthorizedAccessException))
+            {
+                throw;
+            }
 
-            // If the count has met a damaged page, a new copy can still give the rows before this page.
-            return store is not null && counts ? await OpenAsync(path, counts: false) : throw new ClusterException(
-                $"{path} cannot be read: {failure.Message} Its silo must be stopped, and {Path.GetTempPath()} needs " +
-                "room for a copy.");
+            throw new ClusterException(
+                $"{path} cannot be read: {failure.Message}" + (failure is StoreException { Code: 0 }
+                    ? ""
+                    : $" Its silo must be stopped, its files must be readable, and {Path.GetTempPath()} needs room " +
+                        "for a copy."));
         }
     }
 
-    public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
+    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
     {
         try
         {
-            return await _store.ScanAsync(request with { Epoch = _store.Recent.State.Epoch });
+            return Task.FromResult(_table!.Scan(request));
         }
         catch (StoreException failure)
         {
-            throw new ClusterException($"The store cannot be read after the key '{request.After}': {failure.Message}");
+            return Task.FromException<ScanPage>(new ClusterException(
+                $"The copy in {_folder} cannot be read after the key '{request.After}': {failure.Message}"));
         }
     }
 
     public ValueTask DisposeAsync()
     {
-        _store.Dispose();
-        _copy.Delete(recursive: true);
+        _connection?.Dispose();
+        _folder.Delete(recursive: true);
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>
-    /// Copies the file and its log. Without the note of the lock file, a damaged log is used as far as it is intact.
-    /// </summary>
-    private static void Copy(string path, string target)
+    private static void CheckOwner(SurvivingPages pages, StoredIdentity? identity)
     {
-        // This fails while a silo has the store, and keeps a silo from opening it meanwhile.
-        using var held = File.Exists($"{path}.lock") ? File.OpenRead($"{path}.lock") : null;
-        foreach (var suffix in File.Exists($"{path}-wal") ? ["", "-wal"] : (string[])[""])
+        var (bytes, isIntact) = pages.ReadFromFile(StoreFiles.IdentityPage);
+        if (isIntact && identity is not null && !StoreFiles.Names(bytes, identity))
         {
-            File.Copy(path + suffix, target + suffix);
-            new FileInfo(target + suffix).IsReadOnly = false;
+            throw new StoreException(
+                "the file and its log belong to different stores. Put each of them into a directory of its own, and " +
+                "salvage them into two files.");
         }
     }
 
-    private static long CountRows(StoreSession session)
+    private void Read(string path, CancellationToken cancellationToken)
     {
-        var count = session.Connection.Prepare("SELECT count(*) FROM register");
-        try
+        if (!StoreFiles.Exist(path))
         {
-            return count.Step() ? count.Number(0) : 0;
+            throw new StoreException("there is no such file. Name the data directory of a node.");
         }
-        finally
+
+        // This fails while a silo has the store, and keeps a silo from opening it meanwhile.
+        using var held = File.Exists($"{path}.lock") ? File.OpenHandle($"{path}.lock") : null;
+        using var log = new SurvivingLog($"{path}-wal", held is null ? LogPosition.None : StoreLock.ReadNote(held));
+        using var pages = new SurvivingPages(path, log);
+        _connection = Connection.CreateScratch(Path.Combine(_folder.FullName, "rows.db"));
+        _connection.Execute($"{RegisterTable.Schema} BEGIN");
+        var rows = new SurvivingRows(_table = new RegisterTable(_connection));
+        foreach (var page in pages.ReadAll())
         {
-            count.Reset();
+            cancellationToken.ThrowIfCancellationRequested();
+            foreach (var row in PageRow.FindAll(page, pages))
+            {
+                rows.Add(row, page);
+            }
         }
+
+        CheckOwner(pages, rows.Identity);
+        Note(log.Damage is not null, $"{log.Damage}. Registers may be missing, or lack their latest changes.");
+        Note(
+            pages.Damaged > 0,
+            $"{pages.Damaged:N0} of its {pages.Count:N0} pages are damaged or missing. Registers that were stored " +
+            "there may be missing, or have an earlier value.");
+        Note(_damage.Count == 0 && rows.HasDamagedEntry, "some of its latest changes fail their checksum.");
+        rows.ApplyRecent(isDamaged: _damage.Count > 0);
+        _connection.Execute("COMMIT");
+        (Identity, RowsEstimate) = (rows.Identity, rows.Count);
+        Note(
+            rows.Outdated.Count > 0,
+            $"the latest values of {rows.Outdated.Count:N0} registers are damaged, so it gives earlier ones: " +
+            string.Join(", ", rows.Outdated.Take(KeysNamedMax)) + (rows.Outdated.Count > KeysNamedMax ? ", …" : "."));
+        Note(Identity is null, "its identity is lost, so nothing shows to which cluster its registers belong.");
+
+        void Note(bool applies, string what) => _damage.AddRange(applies ? [$"{path}: {what}"] : []);
     }
 }

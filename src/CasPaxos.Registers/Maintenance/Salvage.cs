@@ -8,7 +8,11 @@ namespace CasPaxos.Registers.Maintenance;
 /// <summary>The store of a slot, opened only to read its rows. It needs no other slot, and serves nobody.</summary>
 internal interface ISurvivingStore : IAsyncDisposable
 {
-    StoredIdentity Identity { get; }
+    /// <summary>The identity of the store; null if it is damaged.</summary>
+    StoredIdentity? Identity { get; }
+
+    /// <summary>Each finding of damage, with the store, and what may be missing or old because of it.</summary>
+    IReadOnlyList<string> Damage => [];
 
     /// <summary>About how many rows it has; 0 if this is not known.</summary>
     long RowsEstimate { get; }
@@ -26,36 +30,52 @@ internal sealed class Salvage
 {
     private readonly IReadOnlyList<ISurvivingStore> _stores;
     private readonly Configuration _configuration;
+    private readonly bool _isClusterKnown;
 
-    /// <exception cref="ClusterException">The stores are not members of one cluster.</exception>
+    /// <exception cref="ClusterException">The stores are not members of one cluster, or hold nothing.</exception>
     public Salvage(IReadOnlyList<ISurvivingStore> stores)
     {
         _stores = stores;
-        _configuration = stores.Select(static store => store.Identity.Configuration).MaxBy(static one => one?.Epoch)
-            ?? throw new ClusterException("The store has never been a member of a cluster, so it holds nothing.");
+        var newest = stores.Select(static store => store.Identity?.Configuration).OfType<Configuration>()
+            .GroupBy(static one => one.ClusterId).MaxBy(static cluster => cluster.Count())
+            ?.MaxBy(static one => one.Epoch);
+        if (newest is null && stores.All(static store => store.RowsEstimate == 0))
+        {
+            throw new ClusterException(Damage.Count > 0
+                ? $"No register is left. {string.Join(' ', Damage)} Name other stores, or restore a backup."
+                : "The store has never been a member of a cluster, so it holds nothing.");
+        }
+
+        _isClusterKnown = newest is not null;
+        _configuration = newest ?? Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]);
         foreach (var (index, store) in stores.Index())
         {
             // The rows of a former member would bring erased registers back. Alone, it is still better than nothing.
-            if (stores.Count > 1 && _configuration.FindSlot(store.Identity.Incarnation) is null)
+            if (stores.Count > 1 && store.Identity is { } identity
+                && _configuration.FindSlot(identity.Incarnation) is null)
             {
                 throw new ClusterException(
-                    $"Store {index + 1} is no member of cluster {_configuration.ClusterId} in epoch " +
+                    $"Store {index + 1} is no member of cluster {newest?.ClusterId ?? identity.ClusterId} in epoch " +
                     $"{_configuration.Epoch}. Leave it out.");
             }
         }
     }
 
+    /// <summary>The damage of all stores.</summary>
+    public IReadOnlyList<string> Damage => [.. _stores.SelectMany(static store => store.Damage)];
+
     /// <summary>
     /// False if the stores were only joining, or had left. Many registers may then be missing or old.
     /// </summary>
-    public bool HasFullMember => _stores.Any(store =>
-        _configuration.FindSlot(store.Identity.Incarnation) is { } slot
-        && _configuration.Halves[0].Slots.Contains(slot));
+    public bool MayHaveFullMember => _stores.Any(store => store.Identity is not { } identity
+        || (_configuration.FindSlot(identity.Incarnation) is { } slot
+            && _configuration.Halves[0].Slots.Contains(slot)));
 
+    /// <summary>Describes the file. The id of the cluster is empty if no store has kept it.</summary>
     public ExportHeader Describe(string prefix, DateTimeOffset now) => new(
         ExportHeader.FormatNow,
         ExportKind.Salvage,
-        _configuration.ClusterId,
+        _isClusterKnown ? _configuration.ClusterId : Guid.Empty,
         now,
         prefix,
         _configuration.Floors.Version);

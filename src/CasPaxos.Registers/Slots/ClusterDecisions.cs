@@ -36,7 +36,8 @@ internal static class ClusterDecisions
             if ((slot.Problem ?? slot.Identity?.Unreadable) is { } problem)
             {
                 var named = slot.Problem is null ? $"{slot.Place}: {problem}" : problem;
-                throw new ClusterException($"An init needs every slot. {named}", slot.ProblemMayPass);
+                var mayPass = slot is { ProblemMayPass: true, IsFromOtherNode: false }; // That node has started.
+                throw new ClusterException($"An init needs every slot. {named}", mayPass);
             }
         }
 
@@ -79,10 +80,16 @@ internal static class ClusterDecisions
     }
 
     /// <summary>Finds the newest configuration that the stores know, of a certain cluster or of any.</summary>
+    /// <param name="stores">The facts about the stores.</param>
+    /// <param name="clusterId">The cluster that is meant; null for that of most stores.</param>
+    /// <param name="listed">
+    /// The addresses in the options. Of clusters with equally many stores, the one with more of them is meant.
+    /// </param>
     /// <exception cref="ClusterException">
     /// No store knows one, or two of them contradict each other.
     /// </exception>
-    public static Configuration FindNewest(IReadOnlyList<SlotFacts> stores, Guid? clusterId = null)
+    public static Configuration FindNewest(
+        IReadOnlyList<SlotFacts> stores, Guid? clusterId = null, IReadOnlyList<string>? listed = null)
     {
         var known = stores.Select(store => store.Identity)
             .Where(identity => identity is { Complete: true, Unreadable: null })
@@ -109,7 +116,9 @@ internal static class ClusterDecisions
         }
 
         // A store of another cluster may be listed by mistake. It must not decide which cluster is meant.
-        var cluster = known.GroupBy(configuration => configuration.ClusterId).MaxBy(group => group.Count())!;
+        var cluster = known.GroupBy(configuration => configuration.ClusterId).MaxBy(group => (
+            group.Count(),
+            group.Max(one => one.Members.Count(member => listed?.Contains(member.Address) == true))))!;
         var newest = cluster.MaxBy(configuration => configuration.Epoch)!;
         return cluster.All(configuration => configuration.Epoch != newest.Epoch || configuration.IsSameAs(newest))
             ? newest
@@ -123,14 +132,19 @@ internal static class ClusterDecisions
     public static int? FindStore(
         Configuration configuration, Member member, IEnumerable<(string Address, SlotFacts Facts)> stores)
     {
-        int? atAddress = null;
+        int? elsewhere = null, atAddress = null;
         foreach (var (index, (address, facts)) in stores.Index())
         {
             if (facts.Incarnation == member.Incarnation
                 || (facts.Identity?.Incarnation == member.Incarnation
                     && facts.Identity.ClusterId == configuration.ClusterId))
             {
-                return index;
+                if (address == member.Address)
+                {
+                    return index;
+                }
+
+                elsewhere ??= index; // It has moved. Or it is a copy, and the original comes later.
             }
 
             // A store that does not answer now, or that was put there by mistake.
@@ -138,7 +152,7 @@ internal static class ClusterDecisions
             atAddress ??= isThere && !IsAnother(configuration, facts.Identity) ? index : null;
         }
 
-        return atAddress;
+        return elsewhere ?? atAddress;
     }
 
     /// <summary>
@@ -210,7 +224,8 @@ internal static class ClusterDecisions
     /// </summary>
     private static void ThrowIfUnfit(IEnumerable<SlotFacts> stores)
     {
-        if (stores.FirstOrDefault(store => store is { Problem: not null, ProblemMayPass: false }) is { } unfit)
+        if (stores.Where(store => !store.IsFromOtherNode)
+            .FirstOrDefault(store => store is { Problem: not null, ProblemMayPass: false }) is { } unfit)
         {
             throw new ClusterException(unfit.Problem!);
         }

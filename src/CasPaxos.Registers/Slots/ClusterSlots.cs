@@ -84,7 +84,7 @@ internal static class ClusterSlots
         do
         {
             await stores.ProbeAsync(cancellationToken);
-            configuration = ClusterDecisions.FindNewest(stores.Facts, clusterId);
+            configuration = ClusterDecisions.FindNewest(stores.Facts, clusterId, stores.Listed);
             members = stores.FindMembers(configuration);
         }
         while (stores.HasNew); // A store that was found by its address may know a newer configuration.

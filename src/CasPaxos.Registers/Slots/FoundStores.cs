@@ -23,6 +23,9 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     /// <summary>What is known about the stores that were probed.</summary>
     public IReadOnlyList<SlotFacts> Facts => _facts;
 
+    /// <summary>The addresses in the options.</summary>
+    public IReadOnlyList<string> Listed { get; } = [.. given.Select(store => store.Address)];
+
     /// <summary>True if stores were found that were not probed yet.</summary>
     public bool HasNew => _stores.Count > _facts.Count;
 
@@ -50,7 +53,7 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
             var member = configuration.Members[slot];
             members[slot] = FindIndex(configuration, member, slot) is { } index && index < _facts.Count
                 ? _facts[index].In(slot)
-                : NotProbed(slot, member);
+                : FindMisplaced(configuration, member)?.In(slot) ?? NotProbed(slot, member);
         }
 
         return members;
@@ -144,6 +147,12 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
             ? Add(find(given, member.Address, slot))
             : null;
     }
+
+    /// <summary>Returns the facts about another member's store at the address of a member, for the message.</summary>
+    private SlotFacts? FindMisplaced(Configuration configuration, Member member) => _facts
+        .Where((_, index) => _stores[index].Address == member.Address)
+        .FirstOrDefault(facts => facts.Identity is { } held && configuration.FindSlot(held.Incarnation) is { } slot
+            && configuration.Members[slot].Address != member.Address);
 
     private int? Add(ISlotStore? found)
     {

@@ -18,9 +18,18 @@ internal sealed record SlotFacts(int Slot, string Place)
 
     /// <summary>
     /// False if the store can never be used as it is. A silo then does not start, because a quorum of the other slots
-    /// would otherwise hide a mistake in the setup of the cluster.
+    /// would otherwise hide a mistake in the setup of the cluster. But see <see cref="IsFromOtherNode"/>.
     /// </summary>
     public bool ProblemMayPass { get; init; } = true;
+
+    /// <summary>
+    /// True if another node has reported these facts. That node refuses its store and tells its operator, so the
+    /// problem keeps nobody else from starting.
+    /// </summary>
+    public bool IsFromOtherNode { get; init; }
+
+    /// <summary>True if the store is a file of this process, and is too damaged to be opened.</summary>
+    public bool IsDamaged { get; init; }
 
     /// <summary>Identifies the server, for all kinds of stores; null if it is unknown.</summary>
     public string? Server { get; init; }
@@ -126,7 +135,8 @@ internal sealed record StoredIdentity
             { Complete: false } =>
                 "its initialisation was interrupted. Run the init again with the option Resume.",
             _ when identity.ClusterId != clusterId =>
-                $"it belongs to cluster {identity.ClusterId}, not {clusterId}.",
+                $"it belongs to cluster {identity.ClusterId}, not {clusterId}. Put the store of this slot back, or " +
+                "replace the slot by a new member with an empty store.",
             { Configuration: { } known } when known.FindSlot(incarnation) is { } meant
                 && known.FindSlot(identity.Incarnation) is { } held && held != meant =>
                 $"it is slot {held}, not slot {meant}. Put the store of slot {meant} back in its place.",

@@ -16,6 +16,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     public const int ReservedBytes = sizeof(ulong);
 
     private const int DamagedPage = IoError | (32 << 8); // SQLITE_IOERR_DATA
+    private const int ShortRead = IoError | (2 << 8); // SQLITE_IOERR_SHORT_READ
     private const int SmallestPage = 512;
 
     private readonly FrameBuffer _frames = new();
@@ -49,11 +50,18 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     /// </summary>
     public long CommitSyncs { get; private set; }
 
+    /// <summary>Returns true if a page of the database was written at this offset, and has not changed since.</summary>
+    public static bool HasChecksum(ReadOnlySpan<byte> page, long offset) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(page[^ReservedBytes..]) == ChecksumOf(page, offset);
+
     /// <inheritdoc/>
     protected override int Read(FileBelow file, Span<byte> buffer, long offset)
     {
         var code = file.Read(buffer, offset);
-        if (code != Ok || buffer.Length < SmallestPage)
+
+        // If the file ends within a page, SQLite fills the rest with zeros and goes on. So this page is checked too.
+        var isCut = code == ShortRead && file.Kind == FileKind.Main;
+        if ((code != Ok && !isCut) || buffer.Length < SmallestPage)
         {
             return code; // A part of the file's header. SQLite also reads the whole first page, which is then checked.
         }
@@ -66,7 +74,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         };
         if (intact)
         {
-            return Ok;
+            return code;
         }
 
         _damage ??= $"the {buffer.Length} bytes at {offset} of its {(file.Kind == FileKind.Log ? "log" : "file")} " +
@@ -145,7 +153,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     }
 
     private static bool IsIntact(ReadOnlySpan<byte> page, long offset) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(page[^ReservedBytes..]) == ChecksumOf(page, offset)
+        HasChecksum(page, offset)
         || !page.ContainsAnyExcept((byte)0); // The page was never written. If SQLite needs it, it reports damage.
 
     /// <summary>Includes the offset, so that a page in the wrong place fails the check.</summary>

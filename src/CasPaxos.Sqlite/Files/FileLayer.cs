@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace CasPaxos.Sqlite.Files;
@@ -99,7 +100,11 @@ internal abstract unsafe class FileLayer : IDisposable
     /// <returns>SQLite's result code.</returns>
     protected virtual int Sync(FileBelow file, int flags) => file.Sync(flags);
 
-    [UnmanagedCallersOnly]
+    /// <summary>Answers a "file control": a question or a hint that only some operating systems know.</summary>
+    /// <returns>SQLite's result code.</returns>
+    protected virtual int Control(FileBelow file, int operation, nint argument) => file.Control(operation, argument);
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Open(NativeVfs* vfs, byte* name, void* opened, int flags, int* flagsOut)
     {
         var file = (LayeredFile*)opened;
@@ -118,6 +123,13 @@ internal abstract unsafe class FileLayer : IDisposable
             }
 
             return code;
+        }
+
+        // On macOS, SQLite has no shared memory for files on some network drives. A log cannot work without it.
+        if ((flags & OpenMain) != 0 && (MethodsBelow(opened)->Version < 2 || MethodsBelow(opened)->ShmMap == null))
+        {
+            MethodsBelow(opened)->Close(below);
+            return SQLitePCL.raw.SQLITE_CANTOPEN;
         }
 
         file->Methods = Methods;
@@ -162,59 +174,59 @@ internal abstract unsafe class FileLayer : IDisposable
 
     private static FileBelow FileOf(void* file) => new(Below(file), (FileKind)((LayeredFile*)file)->Kind);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Read(void* file, byte* buffer, int amount, long offset) =>
         LayerOf(file).Read(FileOf(file), new Span<byte>(buffer, amount), offset);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Write(void* file, byte* bytes, int amount, long offset) =>
         LayerOf(file).Write(FileOf(file), new Span<byte>(bytes, amount), offset);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Truncate(void* file, long size) => LayerOf(file).Truncate(FileOf(file), size);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Sync(void* file, int flags) => LayerOf(file).Sync(FileOf(file), flags);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int DeviceCharacteristics(void* file) =>
         MethodsBelow(file)->DeviceCharacteristics(Below(file)) & ~SubpageReads;
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Close(void* file) => MethodsBelow(file)->Close(Below(file));
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int FileSize(void* file, long* size) => MethodsBelow(file)->FileSize(Below(file), size);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Lock(void* file, int level) => MethodsBelow(file)->Lock(Below(file), level);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Unlock(void* file, int level) => MethodsBelow(file)->Unlock(Below(file), level);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int CheckReservedLock(void* file, int* reserved) =>
         MethodsBelow(file)->CheckReservedLock(Below(file), reserved);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int FileControl(void* file, int operation, void* argument) =>
-        MethodsBelow(file)->FileControl(Below(file), operation, argument);
+        LayerOf(file).Control(FileOf(file), operation, (nint)argument);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int SectorSize(void* file) => MethodsBelow(file)->SectorSize(Below(file));
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int ShmMap(void* file, int page, int pageBytes, int extend, void** mapped) =>
         MethodsBelow(file)->ShmMap(Below(file), page, pageBytes, extend, mapped);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int ShmLock(void* file, int offset, int count, int flags) =>
         MethodsBelow(file)->ShmLock(Below(file), offset, count, flags);
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void ShmBarrier(void* file) => MethodsBelow(file)->ShmBarrier(Below(file));
 
-    [UnmanagedCallersOnly]
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int ShmUnmap(void* file, int delete) => MethodsBelow(file)->ShmUnmap(Below(file), delete);
 
     /// <summary>The file in the layer below.</summary>
@@ -248,5 +260,7 @@ internal abstract unsafe class FileLayer : IDisposable
         public int Truncate(long size) => Methods->Truncate(_file, size);
 
         public int Sync(int flags) => Methods->Sync(_file, flags);
+
+        public int Control(int operation, nint argument) => Methods->FileControl(_file, operation, (void*)argument);
     }
 }

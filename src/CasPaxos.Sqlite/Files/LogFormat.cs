@@ -5,6 +5,9 @@ namespace CasPaxos.Sqlite.Files;
 /// <summary>The format of SQLite's write-ahead log (https://sqlite.org/fileformat2.html#walformat).</summary>
 internal static class LogFormat
 {
+    /// <summary>The first number of a log. Its lowest bit is the byte order of the checksums.</summary>
+    public const uint Magic = 0x377F0682;
+
     /// <summary>The size of a page, in bytes. The store uses no other size.</summary>
     public const int PageBytes = 4096;
 
@@ -20,6 +23,9 @@ internal static class LogFormat
     /// <summary>Returns the offset of a frame in the log, in bytes.</summary>
     /// <param name="frame">The number of the frame. The first one is 0.</param>
     public static long OffsetOf(int frame) => HeadBytes + ((long)frame * FrameBytes);
+
+    /// <summary>Returns the offset of a page in the database, in bytes. The first page is 1.</summary>
+    public static long OffsetOfPage(uint page) => (page - 1L) * PageBytes;
 
     /// <summary>Returns the number of the frame whose page begins at an offset; null if no page begins there.</summary>
     public static int? FrameWithPageAt(long offset)
@@ -44,6 +50,10 @@ internal readonly record struct LogChecksum(uint First, uint Second)
     /// <summary>Reads a checksum from a header.</summary>
     public static LogChecksum Read(ReadOnlySpan<byte> stored) => new(
         BinaryPrimitives.ReadUInt32BigEndian(stored), BinaryPrimitives.ReadUInt32BigEndian(stored[4..]));
+
+    /// <summary>Continues the checksum over a frame. Its salts and its own checksum are left out.</summary>
+    public LogChecksum AddFrame(ReadOnlySpan<byte> frame, bool bigEndian) =>
+        Add(frame[..8], bigEndian).Add(frame[LogFormat.FrameHeadBytes..], bigEndian);
 
     /// <summary>Continues the checksum over more bytes. Their number must be a multiple of 8.</summary>
     public LogChecksum Add(ReadOnlySpan<byte> bytes, bool bigEndian)

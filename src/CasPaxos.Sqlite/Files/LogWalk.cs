@@ -10,8 +10,6 @@ namespace CasPaxos.Sqlite.Files;
 /// </summary>
 internal static class LogWalk
 {
-    private const uint Magic = 0x377F0682; // The lowest bit is the byte order of the checksums.
-
     /// <summary>Detects whether SQLite would ignore commits that were durable.</summary>
     /// <param name="path">The log.</param>
     /// <param name="durable">The last note of how far the log was durable.</param>
@@ -25,7 +23,7 @@ internal static class LogWalk
                 : null;
         }
 
-        using var log = File.OpenHandle(path, options: FileOptions.SequentialScan);
+        using var log = File.OpenHandle(path, share: FileShare.ReadWrite, options: FileOptions.SequentialScan);
         Span<byte> head = stackalloc byte[LogFormat.HeadBytes];
         if (Read(log, head, 0) && head.ContainsAnyExcept((byte)0))
         {
@@ -43,7 +41,7 @@ internal static class LogWalk
         var magic = BinaryPrimitives.ReadUInt32BigEndian(head);
         var bigEndian = (magic & 1) != 0;
         var checksum = default(LogChecksum).Add(head[..24], bigEndian);
-        if ((magic & ~1u) != Magic
+        if ((magic & ~1u) != LogFormat.Magic
             || checksum != LogChecksum.Read(head[24..])
             || BinaryPrimitives.ReadUInt32BigEndian(head[8..]) != LogFormat.PageBytes)
         {
@@ -109,7 +107,7 @@ internal static class LogWalk
 
     private static bool IsGood(ReadOnlySpan<byte> frame, ulong salts, ref LogChecksum checksum, bool bigEndian)
     {
-        var next = checksum.Add(frame[..8], bigEndian).Add(frame[LogFormat.FrameHeadBytes..], bigEndian);
+        var next = checksum.AddFrame(frame, bigEndian);
         if (BinaryPrimitives.ReadUInt64BigEndian(frame[8..]) != salts || next != LogChecksum.Read(frame[16..]))
         {
             return false;

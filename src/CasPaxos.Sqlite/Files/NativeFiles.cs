@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace CasPaxos.Sqlite.Files;
@@ -14,7 +15,7 @@ internal unsafe struct NativeVfs
     public NativeVfs* Next;
     public byte* Name;
     public void* AppData;
-    public delegate* unmanaged<NativeVfs*, byte*, void*, int, int*, int> Open;
+    public delegate* unmanaged[Cdecl]<NativeVfs*, byte*, void*, int, int*, int> Open;
     public void* Delete;
     public void* Access;
     public void* FullPathname;
@@ -39,22 +40,22 @@ internal unsafe struct NativeVfs
 internal unsafe struct NativeMethods
 {
     public int Version;
-    public delegate* unmanaged<void*, int> Close;
-    public delegate* unmanaged<void*, byte*, int, long, int> Read;
-    public delegate* unmanaged<void*, byte*, int, long, int> Write;
-    public delegate* unmanaged<void*, long, int> Truncate;
-    public delegate* unmanaged<void*, int, int> Sync;
-    public delegate* unmanaged<void*, long*, int> FileSize;
-    public delegate* unmanaged<void*, int, int> Lock;
-    public delegate* unmanaged<void*, int, int> Unlock;
-    public delegate* unmanaged<void*, int*, int> CheckReservedLock;
-    public delegate* unmanaged<void*, int, void*, int> FileControl;
-    public delegate* unmanaged<void*, int> SectorSize;
-    public delegate* unmanaged<void*, int> DeviceCharacteristics;
-    public delegate* unmanaged<void*, int, int, int, void**, int> ShmMap;
-    public delegate* unmanaged<void*, int, int, int, int> ShmLock;
-    public delegate* unmanaged<void*, void> ShmBarrier;
-    public delegate* unmanaged<void*, int, int> ShmUnmap;
+    public delegate* unmanaged[Cdecl]<void*, int> Close;
+    public delegate* unmanaged[Cdecl]<void*, byte*, int, long, int> Read;
+    public delegate* unmanaged[Cdecl]<void*, byte*, int, long, int> Write;
+    public delegate* unmanaged[Cdecl]<void*, long, int> Truncate;
+    public delegate* unmanaged[Cdecl]<void*, int, int> Sync;
+    public delegate* unmanaged[Cdecl]<void*, long*, int> FileSize;
+    public delegate* unmanaged[Cdecl]<void*, int, int> Lock;
+    public delegate* unmanaged[Cdecl]<void*, int, int> Unlock;
+    public delegate* unmanaged[Cdecl]<void*, int*, int> CheckReservedLock;
+    public delegate* unmanaged[Cdecl]<void*, int, void*, int> FileControl;
+    public delegate* unmanaged[Cdecl]<void*, int> SectorSize;
+    public delegate* unmanaged[Cdecl]<void*, int> DeviceCharacteristics;
+    public delegate* unmanaged[Cdecl]<void*, int, int, int, void**, int> ShmMap;
+    public delegate* unmanaged[Cdecl]<void*, int, int, int, int> ShmLock;
+    public delegate* unmanaged[Cdecl]<void*, void> ShmBarrier;
+    public delegate* unmanaged[Cdecl]<void*, int, int> ShmUnmap;
 }
 
 /// <summary>
@@ -69,19 +70,24 @@ internal unsafe struct LayeredFile
 }
 
 /// <summary>The functions of SQLite that SQLitePCLRaw does not offer.</summary>
+/// <remarks>SQLite uses the calling convention of C, which is not .NET's default on 32-bit Windows.</remarks>
 internal static unsafe partial class NativeSqlite
 {
     private const string Library = "e_sqlite3";
 
     [LibraryImport(Library, EntryPoint = "sqlite3_vfs_find", StringMarshalling = StringMarshalling.Utf8)]
+    [UnmanagedCallConv(CallConvs = [typeof(CallConvCdecl)])]
     public static partial NativeVfs* FindVfs(string? name);
 
     [LibraryImport(Library, EntryPoint = "sqlite3_vfs_register")]
+    [UnmanagedCallConv(CallConvs = [typeof(CallConvCdecl)])]
     public static partial int RegisterVfs(NativeVfs* vfs, int makeDefault);
 
     [LibraryImport(Library, EntryPoint = "sqlite3_vfs_unregister")]
+    [UnmanagedCallConv(CallConvs = [typeof(CallConvCdecl)])]
     public static partial int UnregisterVfs(NativeVfs* vfs);
 
     [LibraryImport(Library, EntryPoint = "sqlite3_file_control", StringMarshalling = StringMarshalling.Utf8)]
+    [UnmanagedCallConv(CallConvs = [typeof(CallConvCdecl)])]
     public static partial int FileControl(nint connection, string database, int operation, int* argument);
 }

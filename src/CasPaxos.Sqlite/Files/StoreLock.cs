@@ -46,17 +46,20 @@ internal sealed class StoreLock : IDisposable
         }
         catch (UnauthorizedAccessException failure)
         {
-            throw new StoreException($"{path} cannot be opened: {failure.Message}", failure);
+            throw new StoreException($"{path} cannot be opened: {failure.Message} {StoreFiles.AccessRemedy}", failure);
         }
     }
 
     /// <summary>
     /// Reads how far the log is durable. Returns <see cref="LogPosition.None"/> if there is no valid note.
     /// </summary>
-    public LogPosition ReadNote()
+    public LogPosition ReadNote() => ReadNote(_file);
+
+    /// <inheritdoc cref="ReadNote()"/>
+    public static LogPosition ReadNote(SafeFileHandle file)
     {
         Span<byte> note = stackalloc byte[NoteBytes];
-        return RandomAccess.Read(_file, note, 0) == NoteBytes
+        return RandomAccess.Read(file, note, 0) == NoteBytes
             && BinaryPrimitives.ReadUInt64LittleEndian(note[16..]) == XxHash3.HashToUInt64(note[..16])
                 ? new(BinaryPrimitives.ReadUInt64LittleEndian(note), BinaryPrimitives.ReadInt64LittleEndian(note[8..]))
                 : LogPosition.None;

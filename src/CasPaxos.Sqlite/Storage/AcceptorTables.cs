@@ -112,13 +112,7 @@ internal sealed class AcceptorTables(Connection connection)
             var version = _identity.Number(0);
             if (version != FormatVersion)
             {
-                return (
-                    new StoredIdentity
-                    {
-                        Unreadable = $"it has the format {version}, but this library reads only the format " +
-                            $"{FormatVersion}. Use the version of the library that wrote it.",
-                    },
-                    null);
+                return (new StoredIdentity { Unreadable = DescribeFormat(version) }, null);
             }
 
             var (configuration, putBack) = (_identity.Text(4), _identity.Text(5));
@@ -128,9 +122,9 @@ internal sealed class AcceptorTables(Connection connection)
                 ClusterId = _identity.Id(2),
                 Incarnation = _identity.Id(3),
             };
-            return _identity.Number(6) == ChecksumOf(identity, configuration, putBack)
-                ? (identity with { Configuration = Decode(configuration) }, putBack)
-                : throw Damaged("the identity");
+            return (
+                Verify(identity, configuration, putBack, _identity.Number(6)) ?? throw Damaged("the identity"),
+                putBack);
         }
         finally
         {
@@ -183,10 +177,17 @@ internal sealed class AcceptorTables(Connection connection)
     }
 
     public static StoreException Damaged(string what) =>
-        new($"{what} of the acceptor cannot be read. {StoredIdentity.Remedy}")
-        {
-            Code = SQLitePCL.raw.SQLITE_CORRUPT, MayPass = false,
-        };
+        StoreException.Damaged($"{what} of the acceptor cannot be read.");
+
+    /// <summary>Completes an identity from the other columns of its row; null if the row is damaged.</summary>
+    /// <exception cref="StoreException">The configuration has an unknown format.</exception>
+    public static StoredIdentity? Verify(StoredIdentity ids, string? configuration, string? putBack, long checksum) =>
+        checksum == ChecksumOf(ids, configuration, putBack) ? ids with { Configuration = Decode(configuration) } : null;
+
+    /// <summary>Says what to do about a store with another format.</summary>
+    public static string DescribeFormat(long version) =>
+        $"it has the format {version}, but this library reads only the format {FormatVersion}. Use the version of " +
+        "the library that wrote it.";
 
     private static Configuration? Decode(string? configuration)
     {

@@ -96,11 +96,22 @@ internal sealed class Connection : IDisposable
     /// <summary>Opens a copy of a store, which no other program uses.</summary>
     public static Connection OpenCopy(string path) => new(Open(path, raw.SQLITE_OPEN_READWRITE, layer: null));
 
+    /// <summary>Makes a temporary database, which need not survive a crash.</summary>
+    public static Connection CreateScratch(string path)
+    {
+        Batteries_V2.Init();
+        var connection = new Connection(Open(path, raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE, layer: null));
+        connection.Execute("PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; PRAGMA cache_size=-65536");
+        return connection;
+    }
+
     /// <summary>Returns true if the path now names another file, or no file.</summary>
+    /// <remarks>SQLite does not answer this on Windows, where an open file cannot be moved or deleted.</remarks>
     public unsafe bool IsMoved()
     {
         var moved = 0;
-        Check(NativeSqlite.FileControl(_handle.DangerousGetHandle(), "main", HasMoved, &moved));
+        var code = NativeSqlite.FileControl(_handle.DangerousGetHandle(), "main", HasMoved, &moved);
+        Check(code == raw.SQLITE_NOTFOUND ? raw.SQLITE_OK : code);
         return moved != 0;
     }
 
@@ -177,12 +188,8 @@ internal sealed class Connection : IDisposable
         Set("journal_mode", "wal");
         Set("synchronous", "2"); // FULL: each commit is synced.
         Set("wal_autocheckpoint", "0");
-        if (OperatingSystem.IsMacOS())
-        {
-            Set("fullfsync", "1"); // On macOS, a normal sync leaves data in the cache of the disk.
-            Set("checkpoint_fullfsync", "1");
-        }
-
+        Set("fullfsync", "1"); // On macOS, a normal sync leaves data in the cache of the disk. Others ignore this.
+        Set("checkpoint_fullfsync", "1");
         Expect("page_size", LogFormat.PageBytes.ToString(CultureInfo.InvariantCulture));
         Expect("auto_vacuum", "2"); // INCREMENTAL
     }
@@ -199,7 +206,7 @@ internal sealed class Connection : IDisposable
         {
             throw new StoreException(
                 $"the SQLite setting {name} is {found}, but must be {value}. Otherwise confirmed changes could be " +
-                "lost. If another program has changed the file, the store cannot be used.");
+                "lost. If another program has changed the file, replace the slot by a new member with an empty store.");
         }
     }
 

@@ -73,16 +73,14 @@ internal sealed class RecentTable(Connection connection)
             {
                 last = _all.Number(0);
                 var entry = _all.Bytes(1);
-                if (entry.Length < ChecksumBytes
-                    || XxHash3.HashToUInt64(entry[..^ChecksumBytes], last)
-                        != BinaryPrimitives.ReadUInt64LittleEndian(entry[^ChecksumBytes..]))
+                if (!IsIntact(last, entry))
                 {
                     throw AcceptorTables.Damaged("the recent rows");
                 }
 
                 for (entry = entry[..^ChecksumBytes]; !entry.IsEmpty;)
                 {
-                    var (key, row) = Read(ref entry, rows);
+                    var (key, row) = Read(ref entry, rows, isSalvage: false);
                     rows[key] = row;
                 }
             }
@@ -93,6 +91,37 @@ internal sealed class RecentTable(Connection connection)
         }
 
         return (rows, last);
+    }
+
+    /// <summary>Returns true if an entry passes its checksum.</summary>
+    public static bool IsIntact(long id, ReadOnlySpan<byte> entry) => entry.Length >= ChecksumBytes
+        && XxHash3.HashToUInt64(entry[..^ChecksumBytes], id)
+            == BinaryPrimitives.ReadUInt64LittleEndian(entry[^ChecksumBytes..]);
+
+    /// <summary>
+    /// Reads the rows of an entry for a salvage. The entry may be damaged, and earlier ones may be missing. So only the
+    /// checksum of a value shows whether it is right.
+    /// </summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="before">The rows of the earlier entries. The rows of this one are added.</param>
+    public static List<(RegisterKey Key, AcceptorRow? Row)> ReadWhatIsLeft(
+        ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before)
+    {
+        var rows = new List<(RegisterKey Key, AcceptorRow? Row)>();
+        try
+        {
+            while (entry.Length > ChecksumBytes)
+            {
+                rows.Add(Read(ref entry, before, isSalvage: true));
+                before[rows[^1].Key] = rows[^1].Row;
+            }
+        }
+        catch (ArgumentException)
+        {
+            // A key or a length is damaged, so the next row cannot be found.
+        }
+
+        return rows;
     }
 
     /// <summary>
@@ -134,7 +163,7 @@ internal sealed class RecentTable(Connection connection)
             : default;
 
     private static (RegisterKey Key, AcceptorRow? Row) Read(
-        ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before)
+        ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before, bool isSalvage)
     {
         var key = RegisterKey.FromUtf8(Take(ref entry, BinaryPrimitives.ReadUInt16LittleEndian(Take(ref entry, 2))));
         if (Take(ref entry, 1)[0] == 0)
@@ -146,13 +175,15 @@ internal sealed class RecentTable(Connection connection)
         var accepted = ReadBallot(Take(ref entry, BallotBytes));
         var (length, offset, repeated) = (TakeNumber(ref entry), TakeNumber(ref entry), TakeNumber(ref entry));
         var previous = before.GetValueOrDefault(key)?.Value ?? default;
-        if (offset + repeated > previous.Length)
-        {
-            throw AcceptorTables.Damaged("the recent rows");
-        }
-
         var head = Take(ref entry, Math.Min(length, RepeatAt));
         var rest = Take(ref entry, length - head.Length - repeated);
+        if (offset + repeated > previous.Length)
+        {
+            return isSalvage
+                ? (key, new AcceptorRow(promised, accepted, default))
+                : throw AcceptorTables.Damaged("the recent rows");
+        }
+
         byte[] value = [.. head, .. previous.Span.Slice(offset, repeated), .. rest];
         return (key, new AcceptorRow(promised, accepted, value));
     }

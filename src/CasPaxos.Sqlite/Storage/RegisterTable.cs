@@ -149,7 +149,7 @@ internal sealed class RegisterTable(Connection connection)
     }
 
     /// <summary>Returns the checksum over key, promise, accepted ballot and value (rule 21).</summary>
-    private static long ChecksumOf(ReadOnlySpan<byte> key, Ballot promised, Ballot accepted, ReadOnlySpan<byte> value)
+    public static long ChecksumOf(ReadOnlySpan<byte> key, Ballot promised, Ballot accepted, ReadOnlySpan<byte> value)
     {
         Span<byte> head = stackalloc byte[(2 * BallotBytes) + RegisterKey.BytesMax];
         Write(promised, head);

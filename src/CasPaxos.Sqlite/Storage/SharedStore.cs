@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
@@ -6,12 +8,16 @@ namespace CasPaxos.Sqlite.Storage;
 /// </summary>
 internal sealed class SharedStore
 {
+    /// <summary>How long a damaged store is not examined again. Each examination reads its whole log.</summary>
+    private static readonly TimeSpan DamageAge = TimeSpan.FromSeconds(2);
+
     private static readonly Lock Registry = new();
     private static readonly Dictionary<string, SharedStore> Known = new(StringComparer.Ordinal);
 
     private SqliteAcceptorOptions _options;
     private Task<Store>? _opening;
     private Task _closing = Task.CompletedTask;
+    private long _openedAt;
     private int _users;
 
     private SharedStore(SqliteAcceptorOptions options) => _options = options;
@@ -51,7 +57,7 @@ internal sealed class SharedStore
         }
     }
 
-    /// <summary>Returns the opened store. If opening it fails, the next call tries again.</summary>
+    /// <summary>Returns the opened store. If opening it fails, a later call tries again.</summary>
     /// <exception cref="StoreException">The store cannot be used.</exception>
     public Task<Store> OpenAsync()
     {
@@ -62,7 +68,12 @@ internal sealed class SharedStore
                 return Task.FromException<Store>(new StoreException("it was closed."));
             }
 
-            return _opening is null or { IsFaulted: true } ? _opening = OpenAsync(_closing, _options) : _opening;
+            if (_opening is null || (_opening.IsFaulted && !IsRecentDamage(_opening)))
+            {
+                (_opening, _openedAt) = (OpenAsync(_closing, _options), Stopwatch.GetTimestamp());
+            }
+
+            return _opening;
         }
     }
 
@@ -81,6 +92,10 @@ internal sealed class SharedStore
             return Task.CompletedTask;
         }
     }
+
+    private bool IsRecentDamage(Task opening) =>
+        opening.Exception?.InnerException is StoreException { IsDamage: true }
+        && Stopwatch.GetElapsedTime(_openedAt) < DamageAge;
 
     /// <summary>Opens the store after the previous opening has released the file.</summary>
     private static async Task<Store> OpenAsync(Task closing, SqliteAcceptorOptions options)

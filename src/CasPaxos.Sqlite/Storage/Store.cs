@@ -1,6 +1,7 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
+using SQLitePCL;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -25,6 +26,7 @@ internal sealed class Store : IDisposable
     {
         Path = path;
         _lock = held;
+        var identityPage = StoreFiles.Check(path, held);
         _files = new CheckedFiles(held, options.Files);
         Health = new StoreHealth(path, _files);
         StoreSession Open() => new(Connection.Open(path, _files, ReaderCacheBytes));
@@ -33,9 +35,6 @@ internal sealed class Store : IDisposable
         try
         {
             connection = Connection.Open(path, _files, options.CacheBytes);
-
-            // An earlier process may have left data that was written but not synced. This writes and syncs it again.
-            _log.Empty(connection);
             var session = new StoreSession(connection);
             (var identity, PutBack) = session.Acceptor.ReadIdentity();
             if (identity.Unreadable is { } reason)
@@ -43,6 +42,10 @@ internal sealed class Store : IDisposable
                 throw new StoreException(reason) { MayPass = false }; // Another format may have other tables.
             }
 
+            StoreFiles.CheckOwner(identityPage, identity);
+
+            // An earlier process may have left data that was written but not synced. This writes and syncs it again.
+            _log.Empty(connection);
             var transaction = new StoreTransaction(session, identity, options.GenerationBytes);
             Recent = transaction.Recent;
             _writer = new StoreWriter(transaction, _files, _log, options.WaitingMax, Health);
@@ -53,7 +56,9 @@ internal sealed class Store : IDisposable
             _log.Dispose();
             var refusal = Health.Refusal; // If the file is damaged, this gives more details.
             _files.Dispose();
-            throw refusal is null ? failure : new StoreException(refusal, failure) { MayPass = failure.MayPass };
+            throw refusal is null
+                ? StoreFiles.Explain(failure)
+                : new StoreException(refusal, failure) { Code = _files.Damage is null ? 0 : raw.SQLITE_CORRUPT };
         }
 
         _readers = new StoreReaders(Open, ReadersMax);
@@ -101,7 +106,7 @@ internal sealed class Store : IDisposable
     {
         var path = System.IO.Path.GetFullPath(options.Path);
         CheckPlace(path, options);
-        if (!File.Exists(path))
+        if (!StoreFiles.Exist(path))
         {
             throw new StoreException($"there is no store: it was wiped, or never initialised. {StoredIdentity.Remedy}");
         }
@@ -110,10 +115,7 @@ internal sealed class Store : IDisposable
         var held = StoreLock.Take(path);
         try
         {
-            return LogWalk.FindDamage($"{path}-wal", held.ReadNote()) is { } damage
-                ? throw new StoreException($"{damage}. Changes that were confirmed are lost. {StoredIdentity.Remedy}")
-                    { MayPass = false }
-                : new Store(path, options, held);
+            return new Store(path, options, held);
         }
         catch
         {
@@ -156,6 +158,11 @@ internal sealed class Store : IDisposable
         File.Delete($"{made}-wal");
         File.Delete($"{made}-shm");
         File.Move(made, path);
+        using (var named = File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite))
+        {
+            RandomAccess.FlushToDisk(named); // On Windows, only this makes the new name durable.
+        }
+
         StorePlace.Sync(folder);
     }
 

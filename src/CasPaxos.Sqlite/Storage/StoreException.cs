@@ -28,4 +28,10 @@ internal sealed class StoreException(string message, Exception? innerException =
 
     /// <summary>True if the file is damaged.</summary>
     public bool IsDamage => (Code & 0xFF) is SQLitePCL.raw.SQLITE_CORRUPT or SQLitePCL.raw.SQLITE_NOTADB;
+
+    /// <summary>
+    /// Reports damage, with its remedy. It counts as a failure that may pass, so that the other slots go on.
+    /// </summary>
+    public static StoreException Damaged(string what, Exception? cause = null) =>
+        new($"{what} {Registers.Slots.StoredIdentity.Remedy}", cause) { Code = SQLitePCL.raw.SQLITE_CORRUPT };
 }

@@ -70,7 +70,7 @@ internal sealed class StoreLog(
             catch (StoreException failure) when (failure.IsFull && File.Exists(_reserve))
             {
                 HasReserve = false;
-                File.Delete(_reserve);
+                DeleteReserve(failure);
                 connection.Checkpoint(Checkpoint.Truncate);
             }
             catch (StoreException failure) when (failure.IsBusy)
@@ -119,6 +119,23 @@ internal sealed class StoreLog(
         {
             _disposed = true;
             _session?.Dispose();
+        }
+    }
+
+    /// <summary>On Windows, this fails while another program, such as a virus scanner, has the file open.</summary>
+    private void DeleteReserve(StoreException full)
+    {
+        try
+        {
+            File.Delete(_reserve);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new StoreException(
+                $"the disk is full, and the reserve cannot be deleted ({failure.Message}). Free some space.", failure)
+            {
+                Code = full.Code,
+            };
         }
     }
 

@@ -1,12 +1,8 @@
-using System.Runtime.InteropServices;
-
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>The folder of a store. Checks that its file system makes syncs durable and supports locks.</summary>
-internal static partial class StorePlace
+internal static class StorePlace
 {
-    private const int ReadOnly = 0;
-
     /// <summary>Local file systems with reliable syncs and locks, under their names in .NET.</summary>
     private static readonly HashSet<string> Trusted = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -14,9 +10,22 @@ internal static partial class StorePlace
     };
 
     /// <summary>Returns why a folder's file system is not safe for a store; null if it is safe.</summary>
-    public static string? FindProblem(string folder)
+    public static string? FindProblem(string folder) => FindProblem(
+        folder,
+        OperatingSystem.IsWindows()
+            ? WindowsVolume.Of(folder)
+            : new Volume(Ask(folder, static drive => drive.DriveFormat)));
+
+    /// <summary>Does the same with what the operating system has said.</summary>
+    public static string? FindProblem(string folder, Volume volume)
     {
-        var system = SystemOf(folder);
+        // Windows reports the file system of the server for a share, and a usual one for a disk in memory.
+        var system = volume.Kind switch
+        {
+            DriveType.Network => $"{volume.Format ?? "unknown"} on a network",
+            DriveType.Ram => $"{volume.Format ?? "unknown"} in memory",
+            _ => volume.Format,
+        };
         return system is not null && Trusted.Contains(system)
             ? null
             : $"{folder} is on a file system of the type {system ?? "unknown"}. A store on a network, in memory or " +
@@ -46,53 +55,23 @@ internal static partial class StorePlace
         }
     }
 
-    /// <summary>Makes the names of the files in a folder durable.</summary>
-    /// <exception cref="StoreException">The folder could not be synced.</exception>
-    public static void Sync(string folder)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            return; // Folders cannot be synced on Windows. NTFS keeps file names in its journal.
-        }
-
-        var file = OpenFolder(folder, ReadOnly);
-        var synced = file >= 0 && SyncFolder(file) == 0;
-        var error = Marshal.GetLastPInvokeErrorMessage();
-        if (file >= 0)
-        {
-            _ = CloseFolder(file);
-        }
-
-        if (!synced)
-        {
-            throw new StoreException($"the folder {folder} could not be synced to the disk: {error}.");
-        }
-    }
+    /// <inheritdoc cref="FolderSync.Sync(string)"/>
+    public static void Sync(string folder) => FolderSync.Sync(folder);
 
     /// <summary>Returns the free space, in bytes; 0 if unknown.</summary>
-    public static long FreeBytes(string folder) => Ask(folder, static drive => drive.AvailableFreeSpace);
-
-    private static string? SystemOf(string folder) => Ask(folder, static drive => drive.DriveFormat);
+    public static long FreeBytes(string folder) => OperatingSystem.IsWindows()
+        ? WindowsVolume.Of(folder).FreeBytes
+        : Ask(folder, static drive => drive.AvailableFreeSpace);
 
     private static T? Ask<T>(string folder, Func<DriveInfo, T> ask)
     {
         try
         {
-            // On Windows, DriveInfo needs the root of the drive. On other systems, it accepts any folder.
-            return ask(new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(folder)! : folder));
+            return ask(new DriveInfo(folder)); // Except on Windows, it accepts any folder.
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
             return default;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int OpenFolder(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int SyncFolder(int file);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int CloseFolder(int file);
 }
