@@ -26,12 +26,15 @@ evict() {
 
 deadline=$((SECONDS + patience))
 while true; do
-  state=$(k get statefulset "$set_name" -o jsonpath='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration} {.status.updateRevision}')
+  fields='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration}'
+  state=$(k get statefulset "$set_name" -o jsonpath="$fields {.status.updateRevision}")
   read -r namespace replicas generation observed revision <<<"$state"
   path=/api/v1/namespaces/$namespace/pods
 
   # Name, revision, readiness, time of deletion, id.
-  pods=$(k get pods -l "app.kubernetes.io/name=$set_name" -o jsonpath='{range .items[*]}{.metadata.name},{.metadata.labels.controller-revision-hash},{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp},{.metadata.uid}{"\n"}{end}')
+  fields='{.metadata.name},{.metadata.labels.controller-revision-hash},'
+  fields=$fields'{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp},{.metadata.uid}{"\n"}'
+  pods=$(k get pods -l "app.kubernetes.io/name=$set_name" -o jsonpath="{range .items[*]}$fields{end}")
   ready=$(awk -F, '$3 == "True" && $4 == ""' <<<"$pods" | wc -l)
   outdated=$(awk -F, -v new="$revision" '$1 != "" && $2 != new && $4 == ""' <<<"$pods")
   broken=$(awk -F, '$3 != "True" { print $1; exit }' <<<"$outdated")

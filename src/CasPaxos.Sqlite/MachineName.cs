@@ -11,7 +11,7 @@ internal static partial class MachineName
     /// <summary>The name of this machine.</summary>
     public static string Value { get; } = Of(ReadBootId, ReadHostName, ReadInstallation);
 
-    /// <summary>Makes the name from the answers of the operating system. Each of them may be missing, or fail.</summary>
+    /// <summary>Makes the name from the answers of the operating system. Each may be missing, or fail.</summary>
     /// <param name="bootId">
     /// A random id of this boot. It is best: all containers of a machine see the same id, but have different host
     /// names, and machines from one image have different ids, but may have the same host name.
