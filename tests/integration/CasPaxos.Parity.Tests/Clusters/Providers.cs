@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using CasPaxos.Orleans;
 using CasPaxos.Testing;
 
@@ -35,6 +34,7 @@ internal sealed class NodeProviders(int count) : IProviders
         $"{Section}ClusterSecrets:0=a secret of silos that are only tests",
         $"{Section}AllowSharedServer=true",
         $"{Section}AllowAnyFileSystem=true",
+        "--CasPaxos:ValueBytesMax=4194304", // A documented difference: by default, a state can have only 1 MiB.
     ];
 
     public string[] SettingsOf(int silo) => silo >= count
@@ -48,29 +48,28 @@ internal sealed class NodeProviders(int count) : IProviders
 
     public async Task InitializeAsync()
     {
-        await Task.WhenAll(_ports.Select(port => Eventually.HoldsAsync(() => ListensAsync(port))));
         using var host = Hosts.BuildSilo(SiloSettings);
-        await host.Services.InitializeCasPaxosAsync();
+        await Eventually.ReachedAsync<Exception?>(
+            async () =>
+            {
+                try
+                {
+                    await host.Services.InitializeCasPaxosAsync(new CasPaxosStorageInitOptions { Resume = true });
+                    return null;
+                }
+                catch (SlotStoreException starting)
+                {
+                    await Task.Delay(200); // A node does not answer yet.
+                    return starting;
+                }
+            },
+            failure => failure is null);
     }
 
     public ValueTask DisposeAsync()
     {
         _folder.Delete(recursive: true);
         return ValueTask.CompletedTask;
-    }
-
-    private static async Task<bool> ListensAsync(int port)
-    {
-        try
-        {
-            using var connection = new TcpClient();
-            await connection.ConnectAsync("127.0.0.1", port);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
     }
 }
 
