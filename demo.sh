@@ -5,6 +5,7 @@
 #
 #   ./demo.sh --seconds 60 --registers 500      ./demo.sh --help lists all options
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers
+#   ./demo.sh --machines                        as root: an application from the packages, on three machines
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -14,6 +15,10 @@ if ! command -v dotnet >/dev/null; then
 fi
 if [[ " $* " == *[\ =:]postgres\ * ]]; then
     scripts/postgres-available.sh
+fi
+if [[ " $* " == *" --machines "* && $(id -u) -ne 0 ]]; then
+    echo "--machines needs root, because its machines are network, mount and UTS namespaces. Run it with sudo."
+    exit 1
 fi
 
 scripts/restore.sh demo

@@ -54,6 +54,7 @@ internal static class DemoCommand
         {
             store, seconds, registers, workers, seed, export,
         };
+        var machines = AddMachines(root);
         root.SetAction(async parsed =>
         {
             var settings = new DemoSettings(
@@ -63,11 +64,32 @@ internal static class DemoCommand
                 Math.Max(1, parsed.GetValue(workers)),
                 parsed.GetValue(seed),
                 parsed.GetValue(export));
-            var isFine = settings.InPostgres
-                ? await PostgresDemo.RunAsync(settings)
-                : await NodesDemo.RunAsync(settings);
-            return isFine ? 0 : 1;
+            var isFine = parsed.GetValue(machines) ? MachinesDemo.RunAsync()
+                : settings.InPostgres ? PostgresDemo.RunAsync(settings)
+                : NodesDemo.RunAsync(settings);
+            return await isFine ? 0 : 1;
         });
         return root.Parse(arguments).InvokeAsync();
+    }
+
+    private static Option<bool> AddMachines(RootCommand root)
+    {
+        var machines = new Option<bool>("--machines")
+        {
+            Description = "Instead, build an application from the packages, and run it on three machines that are made "
+                + "of namespaces. It loses a machine with its disk, gets a replacement, stops, starts again, and must "
+                + "have all its data. Needs root on Linux, and takes no other option.",
+        };
+        machines.Validators.Add(result =>
+        {
+            var other = root.Options.FirstOrDefault(
+                option => option != machines && result.GetResult(option) is { Implicit: false });
+            if (result.GetValueOrDefault<bool>() && other is not null)
+            {
+                result.AddError($"{other.Name} has no meaning with --machines. Leave one of them out.");
+            }
+        });
+        root.Add(machines);
+        return machines;
     }
 }

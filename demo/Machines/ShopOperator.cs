@@ -1,0 +1,92 @@
+using System.Security.Cryptography;
+using CasPaxos.Orleans.Testing;
+
+namespace CasPaxos.Demo;
+
+/// <summary>Starts the shop with the settings of the manual, and runs the manual's commands.</summary>
+/// <param name="room">The machines.</param>
+/// <param name="shop">The program of the shop.</param>
+internal sealed class ShopOperator(MachineRoom room, string shop)
+{
+    public const string DataDirectory = $"{MachineRoom.Disk}/shop";
+
+    private const string Section = "CasPaxos:Cluster:";
+    private const int AttemptsMax = 5;
+
+    /// <summary>The exit codes after which <c>caspaxos</c> may be repeated. A very busy computer causes them.</summary>
+    private static readonly int[] TooFewAnswered = [4, 5, 6];
+
+    private static readonly string Web =
+        $"--urls=http://*:{Customers.Port} --Logging:LogLevel:Microsoft.AspNetCore=Warning";
+
+    private readonly string _clusterSecret = RandomNumberGenerator.GetHexString(64);
+    private readonly string _clientSecret = RandomNumberGenerator.GetHexString(64);
+
+    /// <summary>False where the temporary folder is in memory or in a container's writable layer.</summary>
+    public bool HasRealDisks => room.FileSystem is "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs";
+
+    public static string UrlOf(string node) => $"http://{node}:7070";
+
+    public SiloProcess StartNode(string machine, string[] nodes) =>
+        room.Start(machine, shop, OfNode(machine, nodes), Web);
+
+    public SiloProcess StartClient(string machine, string[] nodes) =>
+        room.Start(machine, shop, OfClient(nodes), $"{Web} --OnlyClient=true");
+
+    /// <summary>Runs <c>caspaxos-silo init</c> with the settings of the first node.</summary>
+    public Task InitializeAsync(string machine, string[] nodes) =>
+        RunAsync(machine, "caspaxos-silo", "caspaxos-silo.dll", "init", OfNode(nodes[0], nodes));
+
+    /// <summary>Runs <c>caspaxos</c>, which finds the other nodes through this one.</summary>
+    public Task CommandAsync(string machine, string node, string arguments) => RunAsync(
+        machine,
+        "caspaxos",
+        "caspaxos-cli.dll",
+        arguments,
+        new Dictionary<string, string> { ["CASPAXOS_DIRECT"] = UrlOf(node), ["CASPAXOS_SECRET"] = _clusterSecret });
+
+    private async Task RunAsync(
+        string machine, string name, string program, string arguments, Dictionary<string, string> settings)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            DemoRun.Say($"         {machine}$ {name} {arguments}");
+            var command = room.Start(machine, Path.Combine(AppContext.BaseDirectory, program), settings, arguments);
+            var exitCode = await command.WaitForExitAsync();
+            foreach (var line in command.ReadLog().TrimEnd().Split('\n'))
+            {
+                DemoRun.Say($"           {line}");
+            }
+
+            if (exitCode == 0)
+            {
+                return;
+            }
+
+            if (!TooFewAnswered.Contains(exitCode) || attempt == AttemptsMax)
+            {
+                throw new InvalidOperationException($"{name} {arguments} has ended with the exit code {exitCode}.");
+            }
+        }
+    }
+
+    private Dictionary<string, string> OfClient(string[] nodes) =>
+        new(nodes.Select((node, number) => KeyValuePair.Create($"{Section}Nodes:{number}", UrlOf(node))))
+        {
+            [$"{Section}ClientSecrets:0"] = _clientSecret,
+        };
+
+    private Dictionary<string, string> OfNode(string machine, string[] nodes)
+    {
+        var settings = OfClient(nodes);
+        settings[$"{Section}Node"] = UrlOf(machine);
+        settings[$"{Section}DataDirectory"] = DataDirectory;
+        settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
+        if (!HasRealDisks)
+        {
+            settings[$"{Section}AllowAnyFileSystem"] = "true";
+        }
+
+        return settings;
+    }
+}
