@@ -9,14 +9,18 @@ namespace CasPaxos.Orleans.Fault.Tests;
 /// is a longer campaign of the same kind.
 /// </summary>
 [Collection(FaultCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class TransactionTests(ITestOutputHelper output)
 {
-    [SkippableFact]
-    public async Task Transactions_are_atomic_over_three_kills_of_silos()
+    [SkippableTheory]
+    [InlineData(CampaignStore.Postgres)]
+    [InlineData(CampaignStore.Embedded)]
+    public async Task Transactions_are_atomic_over_three_kills_of_silos(CampaignStore store)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var reason = store == CampaignStore.Postgres ? PostgresBinaries.SkipReason : null;
+        Skip.If(reason is not null, reason);
 
-        var result = await RecoveryCampaign.RunAsync(recoveries: 3, seed: 1, output.WriteLine);
+        var result = await RecoveryCampaign.RunAsync(recoveries: 3, seed: 1, output.WriteLine, store);
 
         Assert.Equal([], result.Problems);
         Assert.Equal(3, result.Recoveries);

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -18,31 +17,31 @@ public sealed record RecoveryResult(
     int Recoveries, long Committed, long Aborted, long InDoubt, IReadOnlyList<string> Problems);
 
 /// <summary>
-/// Runs Orleans transactions and kills silos. The last writes of a killed silo reach only one of three databases. After
+/// Runs Orleans transactions and kills silos. The last writes of a killed silo reach only one of three stores. After
 /// every kill, both grains of every transaction must have the same content.
 /// </summary>
 public static class RecoveryCampaign
 {
-    private const int Silos = 3;
+    internal const int Silos = 3;
+
     private const int Pairs = 12;
 
     /// <summary>Kills silos, one after the other, and checks all pairs after each kill.</summary>
     /// <param name="recoveries">The number of silos to kill, 1 or more.</param>
     /// <param name="seed">Chooses the silos and the times. The same seed can still give another result.</param>
     /// <param name="report">Gets one line after each recovery. May be null.</param>
-    public static async Task<RecoveryResult> RunAsync(int recoveries, int seed, Action<string>? report = null)
+    /// <param name="store">Where the registers are.</param>
+    public static async Task<RecoveryResult> RunAsync(
+        int recoveries, int seed, Action<string>? report = null, CampaignStore store = CampaignStore.Postgres)
     {
-        var folder = Directory.CreateTempSubdirectory("caspaxos-transactions-");
-        await using var postgres = await PostgresTestCluster.StartAsync();
-        var silos = new List<SiloUnderTest>();
+        using var folder = new TemporaryFolder("caspaxos-transactions-");
+        await using ICampaignCluster cluster = store == CampaignStore.Postgres
+            ? new PostgresCampaignCluster(folder)
+            : new NodeCampaignCluster(folder, report);
         try
         {
-            for (var number = 0; number < Silos; number++)
-            {
-                silos.Add(SiloUnderTest.Start(postgres, Path.Combine(folder.FullName, $"silo-{number}.log")));
-            }
-
-            using var client = await ConnectAsync(silos);
+            await cluster.StartAsync();
+            using var client = await ConnectAsync(cluster.Silos);
             var pairs = new Pairs(client.Services.GetRequiredService<IGrainFactory>(), Pairs);
             var random = new Random(seed);
             var problems = new List<string>();
@@ -50,7 +49,7 @@ public static class RecoveryCampaign
             while (done < recoveries && problems.Count == 0)
             {
                 var began = Stopwatch.GetTimestamp();
-                await KillInTheMiddleAsync(pairs, silos[random.Next(Silos)], random);
+                await KillInTheMiddleAsync(pairs, cluster, random);
                 problems.AddRange(await pairs.FindProblemsAsync());
                 report?.Invoke(
                     $"recovery {++done}: {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s, {pairs.Committed} "
@@ -61,37 +60,34 @@ public static class RecoveryCampaign
         }
         catch (TimeoutException)
         {
-            silos.ForEach(silo => report?.Invoke(silo.ReadLog())); // Only the silos know why a grain does not answer.
-            throw;
-        }
-        finally
-        {
-            foreach (var silo in silos)
+            foreach (var silo in cluster.Silos)
             {
-                await silo.DisposeAsync();
+                report?.Invoke(silo.ReadLog()); // Only the silos know why a grain does not answer.
             }
 
-            folder.Delete(recursive: true);
+            throw;
         }
     }
 
-    private static async Task KillInTheMiddleAsync(Pairs pairs, SiloUnderTest victim, Random random)
+    private static async Task KillInTheMiddleAsync(Pairs pairs, ICampaignCluster cluster, Random random)
     {
+        var victim = random.Next(Silos);
         using var stop = new CancellationTokenSource();
         var before = pairs.Committed;
         var writing = pairs.WriteAsync(stop.Token);
-        while (pairs.Committed < before + Pairs)
-        {
-            await Task.Delay(20, CancellationToken.None); // Transactions must be running when the silo is killed.
-        }
 
-        await victim.DieAsync(random.Next(3), TimeSpan.FromMilliseconds(random.Next(1, 30)));
+        // Transactions must be running when the silo is killed.
+        await Eventually.HoldsAsync(() => Task.FromResult(pairs.Committed >= before + Pairs));
+        await cluster.CutAsync(victim, random);
+        await Task.Delay(random.Next(1, 30), CancellationToken.None);
+        await cluster.Silos[victim].KillAsync();
         await stop.CancelAsync();
-        victim.Restart();
+        await cluster.JoinAsync(victim);
+        cluster.Silos[victim].Start();
         await writing;
     }
 
-    private static async Task<IHost> ConnectAsync(List<SiloUnderTest> silos)
+    private static async Task<IHost> ConnectAsync(IReadOnlyList<SiloUnderTest> silos)
     {
         var until = DateTime.UtcNow + TimeSpan.FromMinutes(2);
         while (true)
@@ -102,8 +98,7 @@ public static class RecoveryCampaign
             {
                 client.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = SiloHost.ClusterId);
                 client.Configure<ClientMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
-                client.UseStaticClustering(
-                    [.. silos.Select(silo => new IPEndPoint(IPAddress.Loopback, silo.GatewayPort))]);
+                client.UseStaticClustering([.. silos.Select(silo => silo.Gateway)]);
                 client.UseTransactions();
             });
             var host = builder.Build();

@@ -1,4 +1,5 @@
-using System.Globalization;
+using System.Net;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -11,26 +12,18 @@ internal static class SiloHost
     public const string Verb = "silo";
     public const string ClusterId = "transactions";
 
-    /// <param name="arguments">The verb, the port of the silo, the port of its gateway, and the databases.</param>
+    /// <param name="arguments">The verb, and the settings that <see cref="SiloUnderTest"/> gives.</param>
     public static async Task RunAsync(string[] arguments)
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = Host.CreateApplicationBuilder(arguments[1..]);
+        var gateway = IPEndPoint.Parse(builder.Configuration["Gateway"]!);
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.UseOrleans(silo =>
         {
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = ClusterId);
-            silo.ConfigureEndpoints(
-                "localhost", Port(arguments[1]), Port(arguments[2]), System.Net.Sockets.AddressFamily.InterNetwork);
+            silo.ConfigureEndpoints(gateway.Address, builder.Configuration.GetValue<int>("SiloPort"), gateway.Port);
 
-            // The other silos must soon notice that a silo was killed. Only then do they complete its transactions.
-            silo.Configure<ClusterMembershipOptions>(options =>
-            {
-                options.ProbeTimeout = TimeSpan.FromMilliseconds(500);
-                options.NumMissedProbesLimit = 2;
-                options.TableRefreshTimeout = TimeSpan.FromSeconds(2);
-            });
-            silo.UseCasPaxosClustering(options => Add(options.ConnectionStrings, arguments));
-            silo.AddCasPaxosGrainStorageAsDefault(options => Add(options.ConnectionStrings, arguments));
+            AddStores(silo, builder.Configuration);
             silo.UseTransactions();
 
             // After these times, the locks of a dead silo are released. The defaults would take half a minute.
@@ -45,13 +38,25 @@ internal static class SiloHost
         await builder.Build().RunAsync();
     }
 
-    private static void Add(IList<string> databases, string[] arguments)
+    private static void AddStores(ISiloBuilder silo, ConfigurationManager settings)
     {
-        foreach (var database in arguments.AsSpan(3))
+        if (settings.GetSection("Databases").Get<List<string>>() is { } databases)
         {
-            databases.Add(database);
+            // The other silos must soon notice that a silo was killed. Only then do they complete its transactions.
+            silo.Configure<ClusterMembershipOptions>(options =>
+            {
+                options.ProbeTimeout = TimeSpan.FromMilliseconds(500);
+                options.NumMissedProbesLimit = 2;
+                options.TableRefreshTimeout = TimeSpan.FromSeconds(2);
+            });
+            silo.UseCasPaxosClustering(options => databases.ForEach(options.ConnectionStrings.Add));
+            silo.AddCasPaxosGrainStorageAsDefault(options => databases.ForEach(options.ConnectionStrings.Add));
+        }
+        else
+        {
+            // With Orleans' own probes: a busy node that is declared dead would take its store along. The restart of a
+            // killed silo tells the others of its death.
+            silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"));
         }
     }
-
-    private static int Port(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -1,0 +1,51 @@
+using System.Net;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Orleans.Transactions;
+
+/// <summary>
+/// Silos that are nodes, each in a network namespace. The last writes of a silo that is cut off reach only its own
+/// file, and return with it. Where there are no namespaces, nothing is cut, and only the kill interrupts writes.
+/// </summary>
+internal sealed class NodeCampaignCluster(TemporaryFolder folder, Action<string>? report) : ICampaignCluster
+{
+    private readonly List<SiloUnderTest> _silos = [];
+    private SiloNetwork? _network;
+
+    public IReadOnlyList<SiloUnderTest> Silos => _silos;
+
+    public async Task StartAsync()
+    {
+        if (await SiloNetwork.SkipReasonAsync() is { } reason)
+        {
+            report?.Invoke($"Silos are killed, but not cut off before. {reason}");
+        }
+        else
+        {
+            _network = await SiloNetwork.CreateAsync(RecoveryCampaign.Silos);
+        }
+
+        var addresses = Enumerable.Range(0, RecoveryCampaign.Silos)
+            .Select(silo => _network?.AddressOf(silo) ?? IPAddress.Loopback).ToList();
+        var nodes = addresses.ConvertAll(address => new Uri($"http://{address}:{FreePorts.Next()}"));
+        _silos.AddRange(addresses.Select((address, silo) => SiloUnderTest.Start(
+            folder.PathOf($"silo-{silo}.log"),
+            address,
+            _network?.LauncherOf(silo) ?? [],
+            TestNodes.SettingsOf(nodes, silo, folder.PathOf($"node-{silo}")))));
+        await TestNodes.InitializeAsync(nodes);
+    }
+
+    public Task CutAsync(int silo, Random random) => _network?.CutAsync(silo) ?? Task.CompletedTask;
+
+    public Task JoinAsync(int silo) => _network?.JoinAsync(silo) ?? Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var part in _silos.Append<IAsyncDisposable?>(_network))
+        {
+            await (part?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+}
