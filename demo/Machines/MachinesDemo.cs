@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
@@ -47,8 +48,8 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
             Step("PASSED: the application has all its data");
             return true;
         }
-        catch (Exception failure) when (
-            failure is InvalidOperationException or TimeoutException or HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is InvalidOperationException or TimeoutException
+            or HttpRequestException or TaskCanceledException or SocketException)
         {
             DemoRun.Say(string.Join('\n', room.LastWords()));
             Step($"FAILED: {failure.Message}");
@@ -70,6 +71,7 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
         }
 
         Start(First);
+        await WaitUntilListeningAsync();
         await shop.InitializeAsync(Office, First);
         await WaitUntilHealthyAsync();
         Step("Customers put apples into their baskets");
@@ -89,7 +91,7 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
         Step($"{Spare} starts with an empty disk, and takes the place of {Lost}");
         Start([Spare]);
         await shop.CommandAsync(Office, First[0], "cluster show");
-        await _running[Spare].WaitUntilListeningAsync(new Uri(ShopOperator.UrlOf($"{room.AddressOf(Spare)}")));
+        await WaitUntilListeningAsync();
         await shop.CommandAsync(
             Office,
             First[0],
@@ -130,6 +132,14 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
     {
         await customers.AddAsync(item, Addresses);
         Note(await customers.CheckAsync(Addresses[^1]));
+    }
+
+    private async Task WaitUntilListeningAsync()
+    {
+        foreach (var (machine, silo) in _running)
+        {
+            await silo.WaitUntilListeningAsync(new Uri(ShopOperator.UrlOf($"{room.AddressOf(machine)}")));
+        }
     }
 
     private async Task WaitUntilHealthyAsync()

@@ -17,7 +17,7 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
     private static readonly int[] TooFewAnswered = [4, 5, 6];
 
     private static readonly string Web =
-        $"--urls=http://*:{Customers.Port} --Logging:LogLevel:Microsoft.AspNetCore=Warning";
+        $"--urls=http://*:{Customers.Port} --Logging:LogLevel:Default=Warning";
 
     private readonly string _clusterSecret = RandomNumberGenerator.GetHexString(64);
     private readonly string _clientSecret = RandomNumberGenerator.GetHexString(64);
