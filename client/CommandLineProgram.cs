@@ -134,6 +134,7 @@ internal static partial class CommandLineProgram
             ExportCommand.Backup(),
             RestoreCommand.Restore(),
             ExportCommand.Salvage(),
+            MigrateCommand.Create(),
             CheckCommand.Create(),
             ContextCommand.Create(),
             BenchCommand.Create(),

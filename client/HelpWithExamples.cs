@@ -108,6 +108,11 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         ["backup"] = "  caspaxos backup monday.jsonl.gz --rate 10000",
         ["restore"] = "  caspaxos restore monday.jsonl.gz --direct http://new0:7070",
         ["salvage"] = "  caspaxos salvage saved.jsonl --from /var/lib/caspaxos",
+        ["migrate"] =
+            """
+              caspaxos migrate --dry-run --direct "$DB0" --direct "$DB1" --direct "$DB2"
+              caspaxos migrate --direct "$DB0" --direct "$DB1" --direct "$DB2"
+            """,
         ["check"] = "  caspaxos check perf --directory /var/lib/caspaxos --peer db1:7070 --peer db2:7070",
         ["context"] =
             """

@@ -116,7 +116,8 @@ internal sealed record DatabaseFacts(StoredIdentity Identity, Floors Floors, lon
         var format = reader.GetInt32(0);
         if (format != SqlScripts.FormatVersion)
         {
-            var problem = $"its tables have format {format}, this library reads {SqlScripts.FormatVersion}.";
+            var problem = $"its tables have format {format}, this library reads {SqlScripts.FormatVersion}."
+                + (format == 1 ? " Stop the silos and run 'caspaxos migrate', or repeat an interrupted run." : "");
             return new DatabaseFacts(new StoredIdentity { Unreadable = problem }, default, 0);
         }
 

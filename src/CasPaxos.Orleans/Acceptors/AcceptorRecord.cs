@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.Acceptors;
 /// handle it.
 /// </summary>
 [GenerateSerializer, Alias("caspaxos.AcceptorRecord")]
-internal sealed class AcceptorRecord
+internal class AcceptorRecord
 {
     public const int FormatVersion = 2;
 

@@ -110,7 +110,7 @@ internal sealed partial class StorageBackedAcceptor(
                     changed |= persist is not null;
                 }
 
-                if (!changed && guard.ReadsAreCurrent)
+                if (!changed && guard.ReadsAreCurrent && !record.IsConverted)
                 {
                     return null;
                 }

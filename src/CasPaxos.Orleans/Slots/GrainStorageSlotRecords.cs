@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Migration;
 using CasPaxos.Registers.Acceptors;
 using Orleans.Storage;
 
@@ -44,14 +44,17 @@ internal sealed class GrainStorageSlotRecords(IGrainStorage storage, string name
     /// <summary>The slot and its storage, for messages.</summary>
     public string Place { get; } = $"Slot {slot} in grain storage '{name}'";
 
-    public Task<SlotState<AcceptorRecord>> ReadAsync(RegisterKey key, CancellationToken deadline) =>
-        ReadAsync<AcceptorRecord>(RegisterState, IdOf(key), deadline);
+    public Task<SlotState<Acceptors.AcceptorRecord>> ReadAsync(RegisterKey key, CancellationToken deadline) =>
+        EitherFormat.ReadRegisterAsync(
+            () => ReadAsync<Acceptors.AcceptorRecord>(RegisterState, IdOf(key), deadline),
+            () => ReadAsync<FirstAcceptorRecord>(RegisterState, IdOf(key), deadline));
 
-    public Task WriteAsync(RegisterKey key, SlotState<AcceptorRecord> state, CancellationToken deadline) =>
+    public Task WriteAsync(RegisterKey key, SlotState<Acceptors.AcceptorRecord> state, CancellationToken deadline) =>
         WriteAsync(RegisterState, IdOf(key), state, deadline);
 
-    public Task<SlotState<SlotRecord>> ReadSlotAsync(CancellationToken deadline) =>
-        ReadAsync<SlotRecord>(SlotState, IdOfSlot(), deadline);
+    public Task<SlotState<SlotRecord>> ReadSlotAsync(CancellationToken deadline) => EitherFormat.ReadSlotAsync(
+        () => ReadAsync<SlotRecord>(SlotState, IdOfSlot(), deadline),
+        () => ReadAsync<CasPaxos.Orleans.SlotRecord>(SlotState, IdOfSlot(), deadline));
 
     public Task WriteSlotAsync(SlotState<SlotRecord> state, CancellationToken deadline) =>
         WriteAsync(SlotState, IdOfSlot(), state, deadline);

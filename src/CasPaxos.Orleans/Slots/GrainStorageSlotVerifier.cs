@@ -50,6 +50,14 @@ internal sealed class GrainStorageSlotVerifier(
         _readsAreCurrent = storage.LinearizableReads ?? facts.LinearizableReads;
         var record = await storage.ReadSlotAsync(deadline);
         Refuse(FindProblem(record));
+        while (record.IsConverted)
+        {
+            // Silos of format 1 check this record before each answer. So this write shuts them out.
+            await TryWriteAsync(record, deadline);
+            record = await storage.ReadSlotAsync(deadline);
+            Refuse(FindProblem(record));
+        }
+
         return _admitted = new AdmittedSlot(record.State, record.State.ToState());
     }
 
@@ -121,7 +129,7 @@ internal sealed class GrainStorageSlotVerifier(
         {
             var slot = await AdmitAsync(deadline.Token);
             await ConfirmAsync(slot, deadline.Token);
-            await ProveWriteAsync(deadline.Token);
+            await TryWriteAsync(await storage.ReadSlotAsync(deadline.Token), deadline.Token);
             return new SlotStatus(Problem: null, slot.State.Configuration?.Epoch);
         }
         catch (AcceptorUnavailableException failure)
@@ -130,12 +138,12 @@ internal sealed class GrainStorageSlotVerifier(
         }
     }
 
-    /// <summary>Writes the record of the slot back unchanged.</summary>
-    private async Task ProveWriteAsync(CancellationToken deadline)
+    /// <summary>Writes the record of the slot back, as it was read.</summary>
+    private async Task TryWriteAsync(SlotState<SlotRecord> record, CancellationToken deadline)
     {
         try
         {
-            await storage.WriteSlotAsync(await storage.ReadSlotAsync(deadline), deadline);
+            await storage.WriteSlotAsync(record, deadline);
         }
         catch (InconsistentStateException)
         {

@@ -19,6 +19,9 @@ internal sealed class SlotState<T>(T record) : IGrainState<T>
 
     public bool RecordExists { get; set; }
 
+    /// <summary>True if the storage still holds the record in format 1.</summary>
+    public bool IsConverted { get; init; }
+
     /// <summary>True if a record was ever written. A record that was cleared may still have its ETag.</summary>
     public bool IsThere => RecordExists || ETag is not null;
 }

@@ -36,7 +36,7 @@ internal sealed class CopyReader(RegisterClient registers)
             query with { WithValues = true }, awaited, isPatient: true, cancellationToken);
         var configuration = page.Configuration;
         var listed = page.Answered.Intersect(configuration.Halves[0].Slots);
-        var asked = WithoutListing(configuration).Intersect(awaited);
+        var asked = WithoutListing(configuration).Intersect(awaited).Except(listed);
         var found = new List<RegisterCopies>();
         foreach (var batch in page.Rows.Chunk(Parallel))
         {
@@ -91,8 +91,10 @@ internal sealed class CopyReader(RegisterClient registers)
         rows.Aggregate(default(SlotSet), static (slots, found) => slots.With(found.Slot));
 
     /// <summary>Returns the slots that can find a register only by its key.</summary>
+    /// <remarks>A migration records the addresses of databases, but does not know those of grain storages.</remarks>
     public static SlotSet WithoutListing(Configuration configuration) => configuration.Members.Index()
-        .Where(static slot => slot.Item.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) == true)
+        .Where(slot => slot.Item.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal)
+            ?? configuration.Members.Any(static other => other.Address is not null))
         .Aggregate(default(SlotSet), static (slots, slot) => slots.With(slot.Index))
         .Intersect(configuration.Halves[0].Slots);
 

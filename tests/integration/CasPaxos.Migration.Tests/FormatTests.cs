@@ -1,0 +1,89 @@
+using System.Text.RegularExpressions;
+using CasPaxos.Records;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Migration.Tests;
+
+public sealed class FormatTests
+{
+    private const string Id = "000102030405060708090A0B0C0D0E0F";
+
+    private static readonly RegisterKey Key = new("greeting");
+    private static readonly Ballot Accepted = new(7, new ProposerId(new Guid(Id)));
+
+    /// <summary>Samples/make.sh writes formats.txt from the code that has written the sample.</summary>
+    [Fact]
+    public void Every_format_number_has_a_sample()
+    {
+        var sampled = Directory.GetFiles(Sample.PathOf(), "formats.txt", SearchOption.AllDirectories)
+            .SelectMany(File.ReadLines).ToHashSet();
+
+        var formats = (
+            from file in Directory.EnumerateFiles(Checkout.PathOf("src"), "*.cs", SearchOption.AllDirectories)
+            from Match number in Regex.Matches(
+                File.ReadAllText(file), "const (?:int|byte) Format(?:Now|Version)? = ([0-9]+);")
+            select $"{Path.GetFileNameWithoutExtension(file)} {number.Groups[1]}").ToList();
+
+        Assert.True(
+            formats.TrueForAll(sampled.Contains),
+            $"No sample has these formats: {string.Join(", ", formats.Except(sampled))}. Add a migration from the " +
+            "format before, commit, run Samples/make.sh for this commit, and open the new sample in a test.");
+
+        // A constant that was renamed would escape the check above.
+        Assert.Equal([], File.ReadLines(Sample.PathOf(Sample.Second, "formats.txt")).Select(line => line.Split(' ')[0])
+            .Except(formats.Select(format => format.Split(' ')[0])));
+    }
+
+    [Fact]
+    public void A_tombstone_of_the_first_layout_loses_only_its_time()
+    {
+        // Version 300, deleted at 2^14 ms, created at version 1, one round with one id.
+        var old = Convert.FromHexString($"0102AC02{Id}808001010101{Id}");
+
+        var converted = FirstLayout.Convert(Key, Accepted, old)!;
+
+        var record = RecordCodec.Decode(converted);
+        Assert.Equal(
+            (true, 300, new Guid(Id), 1),
+            (record.IsTombstone, record.Version, record.CreationId, record.CreationVersion));
+        Assert.Equal(new Guid(Id), Assert.Single(record.Recent.Ids).Value);
+        Assert.True(new ValueChecksum(Key).IsIntact(converted, Accepted));
+    }
+
+    /// <summary>A migration leaves the slots in grain storage without an address.</summary>
+    [Fact]
+    public void A_verification_reads_a_slot_without_an_address_by_key()
+    {
+        Member[] members = [new(Guid.NewGuid(), "db0:5432/shop"), new(Guid.NewGuid(), "db1:5432/shop"), new(new(Id))];
+
+        var byKey = CopyReader.WithoutListing(new Configuration(Guid.NewGuid(), 3, members, 2, 2));
+
+        Assert.Equal(default(SlotSet).With(2), byKey);
+    }
+
+    [Fact]
+    public void Damaged_bytes_give_a_record_with_its_checksums_or_nothing()
+    {
+        var random = new Random(1);
+        var (records, refused) = (0, 0);
+        for (var i = 0; i < 5_000; i++)
+        {
+            var old = Convert.FromHexString(i % 2 == 0 ? $"0102AC02{Id}808001010101{Id}" : $"010102{Id}010101{Id}6869");
+            old[random.Next(old.Length)] = (byte)random.Next(256);
+            old = random.Next(4) == 0 ? old[..random.Next(old.Length)] : old;
+
+            if (FirstLayout.Convert(Key, Accepted, old) is not { } converted)
+            {
+                refused++;
+                continue;
+            }
+
+            records++;
+            Assert.True(new ValueChecksum(Key).IsIntact(converted, Accepted));
+            Assert.Equal(converted.Length, RecordCodec.Encode(RecordCodec.Decode(converted)).Bytes.Length);
+        }
+
+        Assert.True(records > 1_000 && refused > 1_000, $"{records} records, {refused} refused");
+    }
+}

@@ -1,0 +1,180 @@
+using System.Diagnostics;
+using CasPaxos.Postgres;
+using CasPaxos.Testing;
+using Npgsql;
+
+namespace CasPaxos.Migration.Tests;
+
+[Collection(SampleServer.Name)]
+public sealed class MigrateCommandTests(SampleServer samples)
+{
+    private const string Waits = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted)";
+
+    [SkippableFact]
+    public async Task A_dry_run_reports_rows_and_damage_and_changes_nothing()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        await sample.ExecuteAsync(1, "UPDATE caspaxos.register SET value = substr(value, 1, 9) WHERE key = 'greeting'");
+        await sample.ExecuteAsync(1, "UPDATE caspaxos.register SET key = 'directory/mine' WHERE key = 'empty'");
+        var before = await sample.DigestAsync();
+
+        var result = (await sample.RunAsync("migrate", "--dry-run", "--json")).Ends(9, "such as 'directory/mine'");
+
+        var slot = result.Json.GetProperty("databases")[1];
+        var rows = await sample.ExecuteAsync(1, "SELECT count(*) FROM caspaxos.register");
+        Assert.Equal(rows, slot.GetProperty("rows").GetInt64());
+        Assert.Equal(1, slot.GetProperty("damaged").GetInt32());
+        Assert.Equal(2, slot.GetProperty("grainsWithReminders").GetInt32());
+        Assert.Equal(before, await sample.DigestAsync());
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task What_would_be_unsafe_is_refused_and_changes_nothing()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        var other = await samples.LoadAsync(Sample.First, "mixed");
+        var login = new NpgsqlConnectionStringBuilder(await samples.Server.CreateLoginAsync("application"));
+        await samples.Server.ExecuteAsync("GRANT caspaxos_acceptor TO application");
+        var application = sample with { Login = $";Username=application;Password={login.Password}" };
+        var before = await sample.DigestAsync();
+
+        await using (var silo = new NpgsqlConnection($"{sample.ConnectionString(2)};Pooling=false;Application Name=x"))
+        {
+            await silo.OpenAsync();
+            await ExecuteAsync(silo, "SELECT * FROM caspaxos.describe()");
+            (await sample.RunAsync("migrate")).Ends(2, "Stop all silos");
+        }
+
+        (await application.RunAsync("migrate")).Ends(2, "belong to the login 'postgres'");
+        (await sample.RunAsync([0], "migrate")).Ends(2, "is no quorum");
+        (await sample.RunAsync([0, 1, 1], "migrate")).Ends(2, "the same database");
+        (await sample.RunAsync([0, 1], "migrate", "--direct", other.ConnectionString(0))).Ends(2, "one cluster at a");
+        (await sample.RunAsync([0, 1], "migrate", "--direct", $"{sample.ConnectionString(2)};Port={FreePorts.Next()}"))
+            .Ends(4, "leave it out");
+        await sample.ExecuteAsync(2, "CREATE SCHEMA caspaxos_format_1"); // Only the last switch fails.
+        (await sample.RunAsync("migrate")).Ends(2, "already exists");
+        Assert.Equal(before, await sample.DigestAsync());
+
+        await sample.ExecuteAsync(1, @"UPDATE caspaxos.register SET key = '\000configuration' WHERE key = 'empty'");
+        (await sample.RunAsync("migrate")).Ends(2, "belong to the cluster itself");
+        await sample.ExecuteAsync(0, "UPDATE caspaxos.identity SET system_identifier = 1");
+        (await sample.RunAsync("migrate")).Ends(2, "it is a copy");
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_migration_that_is_killed_at_each_step_serves_nobody_and_can_be_repeated()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+
+        await KillAsync(sample, "caspaxos.register"); // In the switch.
+        await KillAsync(sample, locked: null, "SELECT count(*) > 2 FROM caspaxos.register WHERE " +
+            "to_regnamespace('caspaxos_format_1') IS NOT NULL"); // Between two pages.
+        Assert.Equal(false, await sample.ExecuteAsync(1, "SELECT complete FROM caspaxos.identity"));
+
+        // The reminders of a grain are created, but no slot can delete its old register.
+        await Task.WhenAll(Sample.Slots.Select(slot => sample.ExecuteAsync(slot, """
+            CREATE FUNCTION public.stall() RETURNS trigger LANGUAGE plpgsql AS
+            $$ BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NEW; END $$;
+            CREATE TRIGGER stall BEFORE UPDATE ON caspaxos.register FOR EACH ROW
+            WHEN (substr(NEW.key, 1, 10) = 'reminders/' AND substr(NEW.value, 2, 1) = '\x02'
+                  AND substr(OLD.value, 2, 1) = '\x01') EXECUTE FUNCTION public.stall()
+            """)));
+        await KillAsync(sample, locked: "");
+        await KillAsync(sample, "caspaxos_format_1.identity"); // Slot 0 is finished.
+        Assert.Equal(6, await sample.ExecuteAsync(0, "SELECT format_version FROM caspaxos.describe()"));
+
+        (await sample.RunAsync("migrate")).Ends(0, "The migration is complete.");
+        (await sample.RunAsync("migrate")).Ends(0, "There is nothing to migrate.");
+        await using var silo = await SampleSilo.StartAsync(sample);
+        await silo.HasRegistersAsync();
+        await silo.HasRemindersAsync();
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_slot_that_was_left_out_is_migrated_while_the_silos_run()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        (await sample.RunAsync([1, 2], "migrate")).Ends(0, "Only 2 of 3 slots are named");
+        await using var silo = await SampleSilo.StartAsync(sample);
+        await silo.HasAsync("minority", "first");
+        await silo.HasRemindersAsync(); // Removes one, which slot 0 still has in format 1.
+
+        (await sample.RunAsync("migrate")).Ends(0, "Reminders moved: 0.");
+
+        (await sample.RunAsync([0], "verify", "--repair")).Ends(0); // Finds the others by their addresses.
+        await samples.Server.ExecuteAsync(
+            $"ALTER DATABASE {sample.Database(1)} ALLOW_CONNECTIONS false; " +
+            $"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{sample.Database(1)}'");
+        await Eventually.HoldsAsync(
+            async () => await Registers.RegisterOperations.GetAsync(silo.Registers, new("empty")) is Outcome.Applied);
+        await silo.HasRegistersAsync();
+        Assert.Equal(2, (await sample.RunAsync([0, 2], "list", "--prefix", "reminders/")).Text.Count(c => c == '\n'));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task One_database_is_migrated_alone_if_the_others_are_said_to_be_in_grain_storage()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "mixed");
+
+        (await sample.RunAsync([1], "migrate", "--others-in-grain-storage")).Ends(9, "Reminders are not converted");
+
+        // Slot 0 is still refused, so the other two must agree on the configuration.
+        await using var silo = await SampleSilo.StartAsync(sample);
+        await silo.HasRegistersAsync();
+    }
+
+    /// <summary>Runs the command until a condition holds, kills it, and checks that nothing serves.</summary>
+    /// <param name="sample">The cluster.</param>
+    /// <param name="locked">A table to lock in slot 1; empty for advisory lock 1 in all slots; or null.</param>
+    /// <param name="condition">A query for slot 1.</param>
+    private static async Task KillAsync(Sample sample, string? locked, string condition = Waits)
+    {
+        var holders = Sample.Slots
+            .Select(slot => new NpgsqlConnection($"{sample.ConnectionString(slot)};Pooling=false")).ToList();
+        foreach (var (slot, holder) in holders.Index())
+        {
+            await holder.OpenAsync();
+            await ExecuteAsync(holder, locked is "" ? "SELECT pg_advisory_lock(1)"
+                : locked is not null && slot == 1 ? $"BEGIN; LOCK TABLE {locked} IN ACCESS SHARE MODE"
+                : "SELECT");
+        }
+
+        string[] rate = locked is null ? ["--rate", "1"] : [];
+        var program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
+        using var command = Process.Start(
+            new ProcessStartInfo("dotnet", ["exec", program, "migrate", .. rate, .. sample.Direct(Sample.Slots)])
+            {
+                RedirectStandardError = true,
+            })!;
+        var errors = command.StandardError.ReadToEndAsync();
+        try
+        {
+            await Eventually.HoldsAsync(
+                async () => command.HasExited || await sample.ExecuteAsync(1, condition) is true);
+            Assert.False(command.HasExited, command.HasExited ? await errors : null);
+        }
+        finally
+        {
+            command.Kill();
+            await command.WaitForExitAsync();
+
+            // The server would otherwise finish the statements that wait.
+            await sample.ExecuteAsync(1, "SELECT pg_terminate_backend(pid, 30000) FROM pg_locks WHERE NOT granted");
+            await Task.WhenAll(holders.Select(holder => holder.DisposeAsync().AsTask()));
+        }
+
+        var refused = await Assert.ThrowsAsync<PostgresClusterException>(() => PostgresCluster.OpenAsync(
+            [.. Sample.Slots.Select(sample.ConnectionString)], new() { AllowSharedServer = true }));
+        Assert.Contains("caspaxos migrate", refused.Message);
+    }
+
+    private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
+    {
+        await using var command = new NpgsqlCommand(sql, connection);
+        await command.ExecuteNonQueryAsync();
+    }
+}

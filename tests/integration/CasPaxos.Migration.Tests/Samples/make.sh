@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# Usage: make.sh COMMIT
+# Builds Writer.cs against a commit, runs it on a PostgreSQL server of its own, and saves what it has stored in the
+# folder COMMIT beside this script. Needs the history of the repository.
+#   WORK   a folder that keeps the build between runs; default: a temporary one
+#   BUILD  the command that builds a project; default: dotnet build -c Release
+set -euo pipefail
+
+commit=${1:?Name a commit, such as 5e1264c.}
+here=$(cd "$(dirname "$0")" && pwd)
+run=$(mktemp -d)
+work=${WORK:-$run/work}
+out=$run/out
+programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -1)
+as_server=()
+if [ "$(id -u)" = 0 ]; then as_server=(runuser -u postgres --); fi
+server() { (cd / && "${as_server[@]}" "$programs/$1" -D "$run/server/data" "${@:2}" >/dev/null); }
+trap '[ ! -d "$run/server" ] || server pg_ctl stop -m fast; rm -rf "$run"' EXIT
+
+mkdir -p "$work/writer" "$out"
+[ -d "$work/src" ] || git -C "$(git -C "$here" rev-parse --show-toplevel)" archive "$commit" | tar x -C "$work"
+if [ "$commit" = b524865 ]; then
+    symbol=FIRST clusters="postgres storage mixed" libraries="AdoNet Clustering Reminders"
+else
+    symbol=LATER clusters="postgres storage" libraries="AdoNet Nodes"
+fi
+
+cp "$here/Writer.cs" "$work/writer"
+cat >"$work/writer/Writer.csproj" <<PROJECT
+<Project Sdk="Microsoft.NET.Sdk.Web">
+  <PropertyGroup>
+    <DefineConstants>$symbol</DefineConstants>
+    <RunAnalyzers>false</RunAnalyzers>
+    <TreatWarningsAsErrors>false</TreatWarningsAsErrors>
+  </PropertyGroup>
+  <ItemGroup>
+    $(for one in $libraries; do echo "<ProjectReference Include=\"../src/CasPaxos.Orleans.$one/*.csproj\" />"; done)
+  </ItemGroup>
+</Project>
+PROJECT
+${BUILD:-dotnet build -c Release} "$work/writer"
+[ $symbol = FIRST ] || ${BUILD:-dotnet build -c Release} "$work/client"
+
+chmod 755 "$run"
+install -d -m 777 "$run/server"
+server initdb -U postgres -A trust -E UTF8 --no-sync
+export PGHOST=$run/server PGPORT=$((20000 + RANDOM % 10000)) PGUSER=postgres # If the port is taken, run again.
+server pg_ctl start -w -l "$run/server/log" -o "-k $run/server -p $PGPORT -c listen_addresses=127.0.0.1"
+for cluster in $clusters; do
+    for slot in 0 1 2; do
+        "$programs/createdb" "$cluster$slot"
+        if [ "$cluster" = storage ] || [ "$cluster$slot" = mixed2 ]; then
+            "$programs/psql" -q -f "$work/sql/orleans-storage/postgresql.sql" "$cluster$slot"
+        fi
+    done
+done
+
+# Later releases store their addresses, and the socket's folder will never exist again. b524865 cannot use sockets.
+connection="Host=$([ $symbol = FIRST ] && echo 127.0.0.1 || echo "$PGHOST");Port=$PGPORT;Username=postgres"
+dotnet "$work/writer/bin/Release/net10.0/Writer.dll" "$connection" "$out" "$run/node"
+if [ $symbol != FIRST ]; then
+    caspaxos() {
+        dotnet "$work/client/bin/Release/net10.0/caspaxos-cli.dll" "$@" --allow-shared-server --timeout 60 \
+            --direct "$connection;Database=postgres0" --direct "$connection;Database=postgres1" \
+            --direct "$connection;Database=postgres2"
+    }
+    caspaxos cluster readdress --slot 0 --to "$connection;Database=postgres0" # Writes the configuration register.
+    caspaxos export "$out/export"
+    tar czf "$out/node.tar.gz" -C "$run/node" .
+fi
+
+for cluster in $clusters; do
+    for slot in 0 1 2; do
+        # Lines that begin with a backslash are commands for psql.
+        "$programs/pg_dump" --inserts --no-owner "$cluster$slot" | grep -v '^\\' | gzip -9n >"$out/$cluster$slot.sql.gz"
+    done
+done
+
+# FormatTests compares these numbers with those of today's code.
+(cd "$work" && grep -rE --include='*.cs' --exclude-dir=obj 'const (int|byte) Format(Now|Version)? = ' src) |
+    sed -E 's#^.*/([A-Za-z]+)\.cs:.* = ([0-9]+);.*#\1 \2#' | LC_ALL=C sort >"$out/formats.txt"
+rm -rf "${here:?}/$commit"
+cp -r "$out" "$here/$commit"

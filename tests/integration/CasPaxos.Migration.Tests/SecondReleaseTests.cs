@@ -1,0 +1,106 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using CasPaxos.Coordination;
+using CasPaxos.Postgres;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.GrainDirectory;
+
+namespace CasPaxos.Migration.Tests;
+
+/// <summary>What 5e1264c has stored opens as it is.</summary>
+[Collection(SampleServer.Name)]
+public sealed class SecondReleaseTests(SampleServer samples)
+{
+    [SkippableFact]
+    public async Task Databases_open_and_migrate_leaves_them_alone()
+    {
+        var sample = await samples.LoadAsync(Sample.Second, "postgres");
+        var before = await sample.DigestAsync();
+
+        (await sample.RunAsync("migrate")).Ends(0, "There is nothing to migrate.");
+
+        Assert.Equal(before, await sample.DigestAsync());
+        await HasCoordinationAsync(sample);
+        await using var silo = await SampleSilo.StartAsync(sample);
+        var entry = await silo.Services.GetRequiredKeyedService<IGrainDirectory>("registers")
+            .Lookup(SampleSilo.Customer("bob"));
+        Assert.Equal(new ActivationId(new Guid(7, 0, 0, new byte[8])), entry?.ActivationId);
+        await silo.HasRegistersAsync();
+        await silo.HasRemindersAsync();
+        await silo.HasMembershipAsync();
+        await silo.HasAsync("fenced", "guarded");
+        var unfenced = await silo.Registers.PutAsync(new("fenced"), "intruder"u8.ToArray());
+        Assert.Equal(RefusalReason.Fenced, Assert.IsType<Outcome.Refused>(unfenced).Reason);
+    }
+
+    [SkippableFact]
+    public async Task Slots_in_grain_storage_open()
+    {
+        await using var silo = await SampleSilo.StartAsync(await samples.LoadAsync(Sample.Second, "storage"));
+
+        await silo.HasRegistersAsync();
+    }
+
+    [Fact]
+    public async Task The_files_of_a_node_open()
+    {
+        var folder = Directory.CreateTempSubdirectory("caspaxos-sample-");
+        try
+        {
+            await using var archive = new GZipStream(
+                File.OpenRead(Sample.PathOf(Sample.Second, "node.tar.gz")), CompressionMode.Decompress);
+            await TarFile.ExtractToDirectoryAsync(archive, folder.FullName, overwriteFiles: true);
+
+            var node = $"http://127.0.0.1:{FreePorts.Next()}";
+            await using var silo = await SampleSilo.StartAsync(Sample.Second, "node", silo => silo.UseCasPaxosCluster(
+                options =>
+                {
+                    options.Nodes.Add(options.Node = node);
+                    options.ClusterSecrets.Add(new string('s', 64));
+                    (options.DataDirectory, options.AllowAnyFileSystem) = (folder.FullName, true);
+                }));
+
+            await silo.HasRegistersAsync();
+            await silo.HasRemindersAsync();
+            await silo.HasMembershipAsync();
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    [SkippableFact]
+    public async Task An_export_is_imported()
+    {
+        var sample = await samples.CreateAsync(Sample.Second, "postgres");
+        await PostgresCluster.InitializeAsync(
+            [.. Sample.Slots.Select(sample.ConnectionString)], new PostgresInitOptions { AllowSharedServer = true });
+
+        (await sample.RunAsync("import", Sample.PathOf(Sample.Second, "export"))).Ends(0, "9 created");
+
+        Assert.Equal("good morning", (await sample.RunAsync("get", "greeting")).Ends(0).Line);
+    }
+
+    /// <summary>Reads without a silo, which would end the dead session and verify again.</summary>
+    private static async Task HasCoordinationAsync(Sample sample)
+    {
+        await using var cluster = await PostgresCluster.OpenAsync(
+            [.. Sample.Slots.Select(sample.ConnectionString)], new() { AllowSharedServer = true });
+        var registers = new RegisterClient(
+            cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromSeconds(30) });
+        await using var coordinator = new Coordinator(registers);
+
+        var holder = Assert.Single(await coordinator.ReadLockAsync("nightly"));
+        var session = Assert.Single(await coordinator.ListSessionsAsync().ToListAsync());
+        Assert.Equal(
+            ("report", session.Id, TimeSpan.FromSeconds(10)), (holder.Value, holder.Session, session.Duration));
+        Assert.True((await VerificationRecord.ReadAsync(registers, default)).Last?.Registers > 0);
+        var members = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(default);
+        Assert.StartsWith("slot 0 moved to ", members.History[^1].What);
+    }
+}
