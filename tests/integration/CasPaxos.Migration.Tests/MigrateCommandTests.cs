@@ -94,6 +94,27 @@ public sealed class MigrateCommandTests(SampleServer samples)
 
     [SkippableFact]
     [Trait("Category", "Slow")]
+    public async Task A_silo_that_connects_after_the_first_check_stops_the_migration_before_it_could_write()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        await using var delay = new NpgsqlConnection($"{sample.ConnectionString(0)};Pooling=false");
+        await using var silo = new NpgsqlConnection($"{sample.ConnectionString(2)};Pooling=false");
+        await Task.WhenAll(delay.OpenAsync(), silo.OpenAsync());
+        await ExecuteAsync(delay, "BEGIN; LOCK TABLE caspaxos.register IN ACCESS SHARE MODE");
+        var migration = sample.RunAsync("migrate");
+        await Eventually.HoldsAsync(async () => migration.IsCompleted || await sample.ExecuteAsync(0, Waits) is true);
+
+        await ExecuteAsync(silo, "SELECT * FROM caspaxos.describe()");
+        await ExecuteAsync(delay, "COMMIT");
+
+        (await migration).Ends(6, "Stop all silos");
+        var refused = await Assert.ThrowsAsync<PostgresException>(() => ExecuteAsync(
+            silo, "SELECT caspaxos.read(incarnation, 1, ARRAY['greeting'::bytea]) FROM caspaxos.identity"));
+        Assert.Equal("CP001", refused.SqlState);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_slot_that_was_left_out_is_migrated_while_the_silos_run()
     {
         var sample = await samples.LoadAsync(Sample.First, "postgres");
