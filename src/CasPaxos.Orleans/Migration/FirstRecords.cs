@@ -106,8 +106,17 @@ internal sealed class FirstAcceptorRecord
     [Id(10)]
     public byte[]? Value { get; set; }
 
+    /// <summary>
+    /// Format 1 has no such field. A record that has it was written later, whatever its number says, and a conversion
+    /// would garble its value.
+    /// </summary>
+    [Id(100)]
+    public long? VersionFloor { get; set; }
+
+    private bool IsOfFormat1 => Format == 1 && VersionFloor is null;
+
     /// <summary>Returns the record in today's format; null if this one is not of format 1.</summary>
-    public Acceptors.AcceptorRecord? Convert() => Format != 1 || string.IsNullOrEmpty(Key) ? null : new()
+    public Acceptors.AcceptorRecord? Convert() => !IsOfFormat1 || string.IsNullOrEmpty(Key) ? null : new()
     {
         Format = Acceptors.AcceptorRecord.FormatVersion,
         Key = Key,
