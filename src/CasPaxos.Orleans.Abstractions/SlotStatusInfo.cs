@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>Status of one slot and its acceptors.</summary>
@@ -11,7 +13,8 @@ namespace CasPaxos.Orleans;
 /// <param name="RowsEstimate">Approximate number of its registers; null if not known.</param>
 /// <param name="Acceptors">Its acceptor grains, by shard.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.SlotStatusInfo")]
-public sealed record SlotStatusInfo(
+[method: JsonConstructor]
+public sealed partial record SlotStatusInfo(
     [property: Id(0)] int Slot,
     [property: Id(1)] string? Problem,
     [property: Id(2)] long? Epoch,

@@ -10,7 +10,7 @@ namespace CasPaxos.Orleans.Direct;
 /// registers can store what a silo needs to start. Set exactly one of <see cref="ConnectionStrings"/>,
 /// <see cref="ConnectionNames"/> and <see cref="ServiceKeys"/>.
 /// </summary>
-public abstract class DirectRegisterOptions
+public abstract partial class DirectRegisterOptions
 {
     private protected DirectRegisterOptions()
     {

@@ -183,11 +183,14 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                 facts?.Identity.Configuration?.Epoch,
                 facts?.Floors.Ballot,
                 facts?.Floors.Version,
-                facts?.RowsEstimate);
+                facts?.RowsEstimate)
+            {
+                Slot = Identity.Slot,
+            };
         }
         catch (AcceptorUnavailableException failure)
         {
-            return new SlotStatus(failure.Message);
+            return new SlotStatus(failure.Message) { Slot = Identity.Slot };
         }
     }
 

@@ -78,7 +78,7 @@ public sealed record RegisterClientOptions
     internal string Hop { get; init; } = "store";
 
     /// <summary>Limits and timeouts of every proposer.</summary>
-    public ProposerSettings Proposer { get; init; } = ProposerSettings.Default;
+    public ProposerSettings Proposer { get; init; } = new(); // Not the shared default, which binding would change.
 
     /// <summary>Throws an exception that names the first option out of its range.</summary>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>

@@ -128,7 +128,7 @@ public static class RegisterOperations
 
         /// <summary>
         /// Lists all registers whose keys begin with a prefix, page by page; see
-        /// <see cref="IRegisterClient.ListAsync"/>.
+        /// <see cref="IRegisterClient.ListAsync(ListQuery, CancellationToken)"/>.
         /// </summary>
         /// <exception cref="InvalidDataException">
         /// A register cannot be read. The registers before it were returned.

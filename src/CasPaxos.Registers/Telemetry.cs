@@ -9,7 +9,7 @@ namespace CasPaxos.Registers;
 /// The metrics and traces of registers: one meter and one activity source, both named <see cref="Name"/>. Units follow
 /// OpenTelemetry. No tag contains the key of a register, because there may be millions of keys.
 /// </summary>
-public static class Telemetry
+public static partial class Telemetry
 {
     /// <summary>The name of the <see cref="Meter"/> and of the <see cref="ActivitySource"/>.</summary>
     public const string Name = "CasPaxos";
@@ -138,6 +138,7 @@ public static class Telemetry
         Add(OneRoundTrip, after.OneRoundTrips - before.OneRoundTrips, phase: null);
         Add(Conflict, after.Conflicts - before.Conflicts, phase: null);
         Add(FailedAttempt, after.FailedAttempts - before.FailedAttempts, phase: null);
+        Add(FormerTelemetry.Setbacks, after.FailedAttempts - before.FailedAttempts, phase: null);
     }
 
     internal static void AttemptsWaiting(int change, string hop) =>

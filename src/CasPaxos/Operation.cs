@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Changes;
 
 namespace CasPaxos;
@@ -21,7 +22,8 @@ namespace CasPaxos;
 /// True if an earlier request was overtaken, and this one starts from the position that the register had then. During
 /// one call of such a distant caller, the register changes more often than the record's ids can show.
 /// </param>
-public sealed record Operation(
+[method: JsonConstructor]
+public sealed partial record Operation(
     OperationId Id,
     Change Change,
     Position? RetryPosition = null,

@@ -1,7 +1,9 @@
+using System.Text.Json.Serialization;
+
 namespace CasPaxos;
 
 /// <summary>The result of an operation: exactly what is known (rule 11). Closed hierarchy.</summary>
-public abstract record Outcome
+public abstract partial record Outcome
 {
     private Outcome()
     {
@@ -28,7 +30,7 @@ public abstract record Outcome
     /// nothing; see <see cref="Refused"/>.
     /// </param>
     /// <param name="Created">True if the register did not exist before the operation, and existed after it.</param>
-    public sealed record Applied(
+    public sealed partial record Applied(
         ETag ETag, Snapshot Current, bool Recovered = false, bool Final = true, bool Created = false) : Outcome
     {
         /// <summary>
@@ -65,7 +67,8 @@ public abstract record Outcome
     /// <param name="Id">To learn the outcome, retry with this id and <paramref name="RetryPosition"/>.</param>
     /// <param name="RetryPosition">The position of the register before the first request of the operation.</param>
     /// <param name="Reason">Human-readable description.</param>
-    public sealed record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome;
+    [method: JsonConstructor]
+    public sealed partial record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome;
 
     /// <summary>No quorum could be reached in time. Nothing was accepted anywhere, and nothing will be.</summary>
     /// <param name="Reason">Human-readable description.</param>
@@ -76,7 +79,7 @@ public abstract record Outcome
     /// <param name="Unreadable">
     /// A slot holds a value that is damaged or was written by a newer version. Another attempt would fail too.
     /// </param>
-    public sealed record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome;
+    public sealed partial record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome;
 
     /// <summary>
     /// A custom change threw an exception (rule 14). The register is unchanged, and the operation is not retried.

@@ -44,5 +44,10 @@ public interface IAcceptor
     /// <exception cref="AcceptorUnavailableException">
     /// The acceptor did not answer, or the two configurations contradict each other.
     /// </exception>
-    Task<Configuration?> ConfigureAsync(Configuration configuration, CancellationToken cancellationToken);
+    /// <remarks>
+    /// The default is for an acceptor of a cluster whose members never change: it stays in epoch 1 and adopts nothing.
+    /// An acceptor that wraps another one must pass this call on.
+    /// </remarks>
+    Task<Configuration?> ConfigureAsync(Configuration configuration, CancellationToken cancellationToken) =>
+        Task.FromResult<Configuration?>(configuration);
 }

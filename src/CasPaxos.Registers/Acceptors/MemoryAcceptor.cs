@@ -14,7 +14,7 @@ public sealed class MemoryAcceptor : IAcceptor
     private readonly Lock _gate = new();
     private readonly SortedDictionary<RegisterKey, AcceptorRow> _rows = [];
     private AcceptorState _state = new(Epoch: 1, Floor: Ballot.Zero, Row: null);
-    private StoreState? _store; // Null: the acceptor is a member of the first configuration, and of no other.
+    private StoreState? _store; // Null: the acceptor is a member of every configuration that it is given.
 
     /// <summary>Makes an acceptor of a cluster whose configuration never changes.</summary>
     public MemoryAcceptor()
@@ -127,6 +127,10 @@ public sealed class MemoryAcceptor : IAcceptor
                 }
 
                 _state = _store.Of(row: null);
+            }
+            else if (configuration.Epoch > _state.Epoch)
+            {
+                (_state, before) = (_state with { Epoch = configuration.Epoch }, null);
             }
 
             return Task.FromResult(before);

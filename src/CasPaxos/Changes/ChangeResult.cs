@@ -1,7 +1,7 @@
 namespace CasPaxos.Changes;
 
 /// <summary>The result of a change. Closed hierarchy.</summary>
-public abstract record ChangeResult
+public abstract partial record ChangeResult
 {
     private ChangeResult()
     {
@@ -12,7 +12,7 @@ public abstract record ChangeResult
     public sealed record Write(ReadOnlyMemory<byte> Payload) : ChangeResult;
 
     /// <summary>The register is deleted.</summary>
-    public sealed record Delete : ChangeResult;
+    public sealed partial record Delete : ChangeResult;
 
     /// <summary>The register stays as it is, as the change intended.</summary>
     public sealed record Keep : ChangeResult;

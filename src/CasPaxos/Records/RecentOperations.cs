@@ -14,7 +14,7 @@ namespace CasPaxos.Records;
 /// keeps up to <see cref="Reach"/> fingerprints of older ids. They are enough to prove that an operation was not
 /// applied.
 /// </remarks>
-public sealed class RecentOperations
+public sealed partial class RecentOperations
 {
     /// <summary>How many of the latest rounds always keep their ids.</summary>
     public const int RoundsMin = 4;

@@ -56,6 +56,30 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.Equal("visits 42, swapped True", printed);
     }
 
+    [SkippableFact]
+    public async Task The_application_of_release_b524865_runs_unchanged()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        await using var postgres = await PostgresTestCluster.StartAsync();
+
+        var printed = await feed.RunAsync(
+            "b524865", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. postgres.ConnectionStrings]);
+
+        Assert.Equal("row 2, stale False 2\n1 listed, TooYoung\nslots 0 1 2\nbasket apples", printed);
+    }
+
+    [SkippableFact]
+    public async Task The_application_of_release_5e1264c_runs_unchanged()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var postgres = await PostgresTestCluster.StartAsync();
+
+        var printed = await feed.RunAsync("5e1264c", [.. postgres.ConnectionStrings]);
+
+        Assert.Equal("Fast, stale False False, 1 listed\ndeleted True, live False, 3 slots", printed);
+    }
+
     private static string Value(XElement metadata, string name) =>
         metadata.Elements().SingleOrDefault(element => element.Name.LocalName == name)?.Value ?? "";
 }

@@ -40,7 +40,9 @@ public sealed partial class TidyTests
                      let space = Regex.Match(text, "(?m)^namespace (CasPaxos[^;]*);").Groups[1].Value
                      from Match type in PublicType().Matches(text)
                      let name = type.Groups["name"].Value
-                     where Path.GetFileName(file).Split('.')[0] != name || (space != "" && space != NamespaceOf(path))
+                     let isShim = path.Contains("/Compatibility/", StringComparison.Ordinal) // In former namespaces.
+                     where Path.GetFileName(file).Split('.')[0] != name
+                         || (space != "" && !isShim && space != NamespaceOf(path))
                      select $"{path}: {space}.{name}";
 
         Assert.Equal([], astray);
