@@ -6,12 +6,15 @@ using Microsoft.AspNetCore.Http.Features;
 namespace CasPaxos.Silo;
 
 /// <summary>Identifies callers by the rules in <c>CasPaxos:Access</c>, and rejects unknown ones.</summary>
-internal sealed class HttpAccess(AccessControl access, AuditLog audit)
+internal sealed class HttpAccess(
+    AccessControl access, AuditLog audit, IConfiguration configuration, ILogger<HttpAccess> logger)
 {
     private const string Scheme = "Bearer ";
 
-    /// <summary>True if there are no rules: everybody who reaches the port may use the registers.</summary>
-    public bool AdmitsAll => access.IsOpen;
+    private readonly BearerToken? _bearerToken = BearerToken.Read(configuration, logger);
+
+    /// <summary>True if everybody who reaches the port may use the registers.</summary>
+    public bool AdmitsAll => access.IsOpen && _bearerToken is null;
 
     /// <summary>Returns the caller, who may be unknown.</summary>
     /// <param name="context">The request.</param>
@@ -26,8 +29,9 @@ internal sealed class HttpAccess(AccessControl access, AuditLog audit)
                 ? header[Scheme.Length..].Trim()
                 : null;
         var connection = context.Connection;
-        return access.Identify(
-            token, connection.ClientCertificate, (object?)connection.RemoteIpAddress ?? "an unknown address", count);
+        var remote = (object?)connection.RemoteIpAddress ?? "an unknown address";
+        return _bearerToken?.Identify(token, remote, hasRules: !access.IsOpen)
+            ?? access.Identify(token, connection.ClientCertificate, remote, count);
     }
 
     /// <summary>Returns the caller of a request that was admitted.</summary>

@@ -77,6 +77,9 @@ internal static class SiloSettings
         var rules = new ValidateOptionsResultBuilder();
         AccessRules.Check(registers.Access, nameof(registers.Access), rules);
         errors.AddRange(SettingsException.Name(RegistersSection, rules.Build().Failures ?? []));
+
+        // Release b524865 has served other machines with this token alone, also without https.
+        options.AllowOpenHttp |= BearerToken.Check(configuration, options, registers.Access.Count > 0, errors);
         var result = new SiloHostOptionsValidator(registers.Access.Count > 0).Validate(null, options);
         if (result.Failed)
         {
@@ -164,9 +167,10 @@ internal static class SiloSettings
         {
             var property = type.GetProperty(
                 child.Key, BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase);
-            if (child.Path.Equals(ClusterSection, StringComparison.OrdinalIgnoreCase))
+            if (child.Path.Equals(ClusterSection, StringComparison.OrdinalIgnoreCase)
+                || child.Path.Equals(BearerToken.Setting, StringComparison.OrdinalIgnoreCase))
             {
-                continue; // This section has options of its own.
+                continue; // These are read and checked apart.
             }
 
             if (property is null
