@@ -89,7 +89,7 @@ root.Add(members);
 var upgrade = new Command(
     "upgrade",
     "Upgrades a cluster of the baseline commit to this version and back, silo by silo, under load. Then checks that " +
-    "this version refuses the data of a commit before the last break. It does both for nodes and for PostgreSQL.")
+    "this version refuses the data of an older, unreleased commit. It does both for nodes and for PostgreSQL.")
 {
     seed,
 };

@@ -23,11 +23,13 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     private readonly List<Dictionary<string, string>> _settings = [];
     private readonly SiloProcess[] _silos = new SiloProcess[Slots];
     private int _steps;
+    private bool _verifies; // Silos of both versions then verify each other's records. Refused commits cannot.
 
     /// <summary>Upgrades one silo after the other, and then takes each upgrade back.</summary>
     /// <param name="older">The folder with the programs of the older commit.</param>
     public async Task RollAsync(string older)
     {
+        _verifies = true;
         await StartAsync(older);
         using var host = SiloClients.Build(
             SiloProcessCluster.ClusterId, [.. _silos.Select(silo => silo.Gateway)], _ => { });
@@ -56,6 +58,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         await running;
         await load.ReadAllAsync();
         await CommandAsync(Present, "verify --repair --prefix grains/ --allow-shared-server");
+        await CommandAsync(older, "verify --repair --prefix grains/ --allow-shared-server");
         var judge = new Judge();
         judge.Check(window: 1, load.Meter.History);
         var verdicts = await judge.EndAsync();
@@ -65,7 +68,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     }
 
     /// <summary>
-    /// Starts a new silo on data from before a deliberate break. It must refuse it, and do it no harm.
+    /// Starts a new silo on data of a commit that was never released. It must refuse it, and do it no harm.
     /// </summary>
     /// <param name="older">The folder with the programs of the older commit.</param>
     public async Task RefuseAsync(string older)
@@ -148,10 +151,11 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         [MixedSilo.HostsGrains] = "true",
     };
 
-    private SiloProcess StartSilo(int slot, string programs) => _silos[slot] = Start(
-        programs == Present ? new(_settings[slot]) { ["CasPaxos:VerifyInterval"] = "00:00:01" } : _settings[slot],
-        "run",
-        Path.Combine(programs, program));
+    private SiloProcess StartSilo(int slot, string programs) =>
+        _silos[slot] = Start(
+            _verifies ? new(_settings[slot]) { ["CasPaxos:VerifyInterval"] = "00:00:01" } : _settings[slot],
+            "run",
+            Path.Combine(programs, program));
 
     private Task<string> CommandAsync(string programs, string arguments) => OutputOfAsync(Start(
         new() { ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret, ["CASPAXOS_DIRECT"] = string.Join('|', _stores) },
