@@ -27,6 +27,12 @@ for project in "$checkout"/src/*/; do
     name=$(basename "$project")
     mkdir -p "$work/$name/lib/net10.0"
     cp "$project/obj/Release/net10.0/ref/$name.dll" "$work/$name/lib/net10.0"
+done
+
+dotnet run --file "$root/scripts/hide-generated-types.cs" -- "$work"/*/lib/net10.0/*.dll
+
+for project in "$checkout"/src/*/; do
+    name=$(basename "$project")
     cat >"$work/$name/$name.nuspec" <<END
 <package xmlns="http://schemas.microsoft.com/packaging/2013/05/nuspec.xsd">
   <metadata>
