@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using CasPaxos.Orleans.Migration;
+using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using Orleans.Storage;
 
@@ -138,7 +139,7 @@ internal sealed class GrainStorageSlotRecords(IGrainStorage storage, string name
 
     private AcceptorUnavailableException Unavailable(string what, Exception failure, bool mayHaveTakenEffect)
     {
-        var why = failure is OperationCanceledException ? "no answer in time" : failure.Message;
+        var why = failure is OperationCanceledException ? "no answer in time" : PostgresFailures.Causes(failure);
         return new AcceptorUnavailableException($"{Place} {what}: {why}", mayHaveTakenEffect, failure);
     }
 

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Orleans.Storage;
@@ -168,7 +169,9 @@ internal sealed class GrainStorageSlotVerifier(
             catch (Exception failure)
             {
                 throw new AcceptorUnavailableException(
-                    $"{storage.Place} cannot be checked: {failure.Message}", mayHaveTakenEffect: false, failure);
+                    $"{storage.Place} cannot be checked: {PostgresFailures.Causes(failure)}",
+                    mayHaveTakenEffect: false,
+                    failure);
             }
         }
 
