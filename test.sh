@@ -134,8 +134,7 @@ install_programs() {
 
 # shellcheck disable=SC2317
 build_solution() {
-    scripts/restore.sh "$solution" &&
-        dotnet build "$solution" -c Release --no-restore -p:SatelliteResourceLanguages=en
+    scripts/restore.sh "$solution" && dotnet build "$solution" -c Release --no-restore
 }
 
 # shellcheck disable=SC2317
