@@ -40,7 +40,7 @@ public sealed class ScanQueueTests
 
         await Assert.ThrowsAsync<AcceptorUnavailableException>(() => Task.WhenAll(scans));
 
-        Assert.Single(scans, scan => scan.IsFaulted);
+        Assert.Equal(1, scans.Count(scan => scan.IsFaulted));
     }
 
     /// <summary>Each scan takes half of the patience.</summary>
