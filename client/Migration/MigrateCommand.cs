@@ -48,7 +48,7 @@ internal static class MigrateCommand
             var warnings = new List<string>();
             var quorum = FindQuorum(context, settings, databases, cluster, warnings);
             await CheckAsync(context, pending, warnings);
-            await (context.Get(DryRun) ? migrator.RehearseAsync() : migrator.RunAsync(quorum));
+            await (context.Get(DryRun) ? migrator.RehearseAsync() : migrator.RunAsync(quorum, slots));
             if (quorum is null && migrator.Counts.Values.Any(static counts => counts.GrainsWithReminders > 0))
             {
                 migrator.Problems.Add("Reminders are not converted: they need a quorum of slots in PostgreSQL.");

@@ -51,7 +51,8 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
 
     /// <summary>Migrates the databases.</summary>
     /// <param name="quorum">A quorum of the slots; null if this process cannot reach one.</param>
-    public async Task RunAsync(ConnectionSettings.Direct? quorum)
+    /// <param name="slots">All named slots. One that was migrated without a quorum still has its old reminders.</param>
+    public async Task RunAsync(ConnectionSettings.Direct? quorum, IEnumerable<MigratedDatabase> slots)
     {
         await SwitchAsync([.. In(MigrationStage.Old)]);
 
@@ -65,7 +66,7 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
         if (quorum is not null)
         {
             await using var service = await DirectService.OpenAsync(quorum, Stop);
-            foreach (var database in pending)
+            foreach (var database in slots.Where(slot => cluster.FindSlot(slot.Identity!.Incarnation) is not null))
             {
                 await ConvertRemindersAsync(database, service);
             }
@@ -165,7 +166,8 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
         var pages = StoredRows.ReadAsync(database, "caspaxos.register", OldReminders.Prefix, pace.PageSize, Stop);
         await foreach (var page in pages.TakeWhile(static page => page[0].Key.AsSpan().StartsWith(OldReminders.Prefix)))
         {
-            var grains = page.Where(static row => OldReminders.AreIn(row.Key, row.Value));
+            var grains = page.Where(row => OldReminders.AreIn(row.Key, row.Value)
+                || (pending.Contains(database) && OldReminders.MayBeElsewhere(row.Key, row.Value)));
             await Parallel.ForEachAsync(grains, parallel, async (row, stop) =>
             {
                 var key = RegisterKey.FromUtf8(row.Key);

@@ -20,18 +20,15 @@ internal static partial class OldReminders
     /// <summary>True if a row holds reminders of format 1. Whether they are chosen, only a quorum can say.</summary>
     /// <param name="key">The key of the row.</param>
     /// <param name="value">Its value, in today's layout.</param>
-    public static bool AreIn(byte[] key, byte[] value)
-    {
-        try
-        {
-            return key.AsSpan().StartsWith(Prefix) && RegisterKey.TryFromUtf8(key, out var register)
-                && value.Length > 0 && Split(register, RecordCodec.Decode(value).Payload) is not null;
-        }
-        catch (RecordFormatException)
-        {
-            return false;
-        }
-    }
+    public static bool AreIn(byte[] key, byte[] value) =>
+        Read(key, value) is var (register, payload) && Split(register, payload) is not null;
+
+    /// <summary>
+    /// True if a row holds only a promise or a tombstone, under the key of a grain. A slot that is left out may have
+    /// accepted reminders under this promise. They must be decided now, or they could return after they were removed.
+    /// </summary>
+    public static bool MayBeElsewhere(byte[] key, byte[] value) =>
+        Read(key, value) is (var register, { IsEmpty: true }) && KeyForm().IsMatch(register.Text);
 
     /// <summary>
     /// Creates the registers of a grain's reminders, and then deletes the old one. A repeat creates what is missing.
@@ -57,6 +54,20 @@ internal static partial class OldReminders
 
         await registers.DecideAsync(key, new Change.Delete(read.Current.ETag), timeout, stop);
         return reminders.Count;
+    }
+
+    private static (RegisterKey Register, ReadOnlyMemory<byte> Payload)? Read(byte[] key, byte[] value)
+    {
+        try
+        {
+            return key.AsSpan().StartsWith(Prefix) && RegisterKey.TryFromUtf8(key, out var register)
+                ? (register, value.Length == 0 ? default : RecordCodec.Decode(value).Payload)
+                : null;
+        }
+        catch (RecordFormatException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Returns the registers of format 2; null if this is not a register of format 1.</summary>

@@ -8,6 +8,7 @@ namespace CasPaxos.Migration.Tests;
 [Collection(SampleServer.Name)]
 public sealed class MigrateCommandTests(SampleServer samples)
 {
+    private const string IsReminder = "substr(key, 1, 10) = 'reminders/'";
     private const string Waits = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted)";
 
     [SkippableFact]
@@ -146,6 +147,32 @@ public sealed class MigrateCommandTests(SampleServer samples)
         // Slot 0 is still refused, so the other two must agree on the configuration.
         await using var silo = await SampleSilo.StartAsync(sample);
         await silo.HasRegistersAsync();
+    }
+
+    [SkippableFact]
+    public async Task Reminders_that_only_the_first_of_two_runs_could_see_are_converted_by_the_second()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "mixed");
+        await sample.ExecuteAsync(0, $"DELETE FROM caspaxos.register WHERE {IsReminder}");
+        (await sample.RunAsync([1], "migrate", "--others-in-grain-storage")).Ends(9, "Reminders are not converted");
+
+        var second = await sample.RunAsync([0, 1], "migrate", "--others-in-grain-storage");
+
+        second.Ends(0, "Reminders moved: 3.");
+    }
+
+    [SkippableFact]
+    public async Task Reminders_that_only_a_slot_which_was_left_out_has_accepted_never_appear()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        await sample.ExecuteAsync(2, $"DELETE FROM caspaxos.register WHERE {IsReminder}");
+        await sample.ExecuteAsync(
+            1,
+            $"UPDATE caspaxos.register SET value = '', accepted_counter = 0, accepted_proposer = '{Guid.Empty}' " +
+            $"WHERE {IsReminder}");
+        (await sample.RunAsync([1, 2], "migrate")).Ends(0, "Reminders moved: 0.");
+
+        (await sample.RunAsync("migrate")).Ends(0, "Reminders moved: 0.");
     }
 
     /// <summary>Runs the command until a condition holds, kills it, and checks that nothing serves.</summary>
