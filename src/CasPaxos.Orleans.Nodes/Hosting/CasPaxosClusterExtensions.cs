@@ -76,6 +76,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
+        services.AddSingleton(ClusterSections.KeepToNodes);
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
         return builder
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(

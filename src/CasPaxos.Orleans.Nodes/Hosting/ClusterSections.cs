@@ -1,6 +1,7 @@
 using System.Reflection;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans;
@@ -58,9 +59,26 @@ internal static class ClusterSections
     {
         if (FindParent(section, host) is { } parent)
         {
-            options.DefaultTo(parent.GetSection(Client), IsOwn(parent), Token, [], static token => token.Exists());
+            // Under another name, this may be a token for another service, which must not be sent to the silos.
+            options.DefaultTo(parent.GetSection(Client), IsOwn(parent), Token, [], static _ => false);
         }
     }
+
+    /// <summary>
+    /// Discards configured slots that have nothing in common with the nodes, unless the application has asked for them.
+    /// They may be left from the databases that the cluster had before.
+    /// </summary>
+    public static SettingsMerge<CasPaxosOptions> KeepToNodes(IServiceProvider services) => (options, defaults) =>
+    {
+        var nodes = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.Nodes;
+        if (defaults.Slots is [var first, ..] && options.Slots.Contains(first) && nodes.Count > 0
+            && !options.Slots.Any(slot => nodes.Contains(slot.Node ?? slot.ConnectionString ?? "")))
+        {
+            options.Slots.Clear();
+            SettingsWarnings.Add(
+                options, $"{HostSettings.Root}:Slots has no effect, because it contains none of the cluster's Nodes.");
+        }
+    };
 
     /// <summary>Warns a client of keys in <c>CasPaxos</c> that silos do not read either, such as a token.</summary>
     public static void WarnOfUnknown(this OptionsBuilder<GrainRegisterClientOptions> options, IConfiguration host) =>
@@ -75,8 +93,8 @@ internal static class ClusterSections
         });
 
     /// <remarks>
-    /// Under another name than <c>CasPaxos</c>, a key such as <c>Timeout</c> may belong to the application. So only the
-    /// credentials are taken, which must never be missed, and other keys with the name of a setting get a warning.
+    /// Under another name than <c>CasPaxos</c>, a key such as <c>Timeout</c> may belong to the application. So only
+    /// access rules are taken, which must never be missed, and other keys with the name of a setting get a warning.
     /// </remarks>
     private static void DefaultTo<TOptions>(
         this OptionsBuilder<TOptions> options,

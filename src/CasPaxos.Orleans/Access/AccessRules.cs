@@ -26,8 +26,11 @@ internal sealed class AccessRules
     {
         // The time of this search must reveal nothing about the tokens. So it compares digests, which have the same
         // length, in constant time, and it always goes through all rules.
-        var digest = Digest(token);
-        return Find(entry => entry.Token is { } known && CryptographicOperations.FixedTimeEquals(digest, known));
+        // A rule may also have the digest of a token's file, with its line break.
+        var (bare, whole) = (Digest(token), SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+        return Find(entry => entry.Token is { } known
+            && (CryptographicOperations.FixedTimeEquals(bare, known)
+                | CryptographicOperations.FixedTimeEquals(whole, known)));
     }
 
     /// <summary>Finds the owner of a certificate that the connection has verified.</summary>
@@ -61,7 +64,7 @@ internal sealed class AccessRules
     }
 
     /// <summary>A token from a file often ends in a line break, which HTTP cannot carry.</summary>
-    private static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(SecretForms.Bare(token)));
+    public static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(SecretForms.Bare(token)));
 
     private (string? Name, AccessGrant[] Grants) Find(Predicate<Entry> fits)
     {

@@ -1,5 +1,4 @@
-using System.Security.Cryptography;
-using System.Text;
+using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
@@ -47,6 +46,6 @@ internal static class ServiceSettings
     }
 
     private static string? CredentialOf(CasPaxosAccessRule rule) => rule.Token is { } token
-        ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)))
-        : rule.TokenSha256 ?? rule.Certificate?.Replace(":", "", StringComparison.Ordinal);
+        ? Convert.ToHexString(AccessRules.Digest(token))
+        : rule.TokenSha256?.Trim() ?? rule.Certificate?.Replace(":", "", StringComparison.Ordinal);
 }

@@ -114,7 +114,7 @@ public sealed class HostSettingsTests
             {
                 options.VerifyRate = 3;
                 options.Slots.Add(new CasPaxosSlotOptions { Node = "http://a:7070" });
-                options.Access.Add(new CasPaxosAccessRule { Name = "code", Token = Token, Rights = AccessRights.Read });
+                options.Access.Add(new() { Name = "code", Token = $"{Token}\n", Rights = AccessRights.Read });
             }));
 
         var options = host.Get<CasPaxosOptions>();
@@ -138,11 +138,20 @@ public sealed class HostSettingsTests
         using var client = SettingsHost.Client([], builder => builder.UseCasPaxosCluster(section));
 
         Assert.Equal("ops", Assert.Single(silo.Get<CasPaxosOptions>().Access).Name);
-        Assert.Equal("t", client.Get<GrainRegisterClientOptions>().Token);
+        Assert.Equal(isOwn ? "t" : null, client.Get<GrainRegisterClientOptions>().Token);
         Assert.Equal(isOwn ? 2 : 1, silo.Get<CasPaxosOptions>().Shards);
         Assert.Equal(
             isOwn ? [] : ["UseCasPaxosCluster does not read Registers:Shards"],
             silo.Validate().Select(warning => warning.Split('.')[0]));
+    }
+
+    [Fact]
+    public void Slots_that_are_left_in_the_settings_do_not_replace_the_nodes()
+    {
+        using var silo = SettingsHost.Silo([.. Cluster(), "CasPaxos:Slots:0:ConnectionString=Host=former"]);
+
+        Assert.Equal(["http://a:7070"], silo.Get<CasPaxosOptions>().Slots.Select(slot => slot.Node));
+        Assert.StartsWith("CasPaxos:Slots has no effect", Assert.Single(silo.Validate()), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,6 +37,16 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
+    public void The_digest_of_a_file_fits_the_token_in_it_with_its_line_break()
+    {
+        var digest = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{Token}\n")));
+
+        var rules = new AccessRules([new() { Name = "shop", TokenSha256 = digest, Rights = AccessRights.Read }]);
+
+        Assert.Equal("shop", rules.Find($"{Token}\n").Name);
+    }
+
+    [Fact]
     public void A_token_is_known_by_itself_or_by_its_digest_and_has_the_rights_of_all_its_rules()
     {
         var digest = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(Token)));

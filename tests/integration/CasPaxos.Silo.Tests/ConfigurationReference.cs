@@ -65,7 +65,7 @@ internal static class ConfigurationReference
             - Options from code, and from a section that is passed to these methods, override it. A list from code
               replaces the configured one. Access rules from both places apply.
             - `UseCasPaxosCluster(section)` also reads the parent of its section. If the parent is not named `CasPaxos`,
-              it takes only `Access` and `Client:Token` from there. Pass the parent to `AddCasPaxos` for the others.
+              it takes only `Access` from there. Pass the parent to `AddCasPaxos` for the other settings.
             - The sections under `Orleans` also apply to the providers that `UseCasPaxosCluster` adds to a silo.
             - A key that has no effect, such as a misspelt one, is logged as a warning (event 6100). `caspaxos-silo`
               refuses it.
