@@ -17,7 +17,7 @@ namespace CasPaxos.Orleans.Hosting;
 /// <summary>
 /// Adds the grains of the register service to a silo that has the service. Orleans adds all public and internal grain
 /// classes of an assembly to every silo that refers to it, and other silos then place these grains there. So the
-/// classes that can be activated are private.
+/// classes that can be activated are private. They have the names by which Orleans finds the class of an interface.
 /// </summary>
 internal static class ServiceGrains
 {
@@ -25,8 +25,8 @@ internal static class ServiceGrains
 
     public static void AddTo(IServiceCollection services)
     {
-        services.Configure<GrainTypeOptions>(
-            static grains => grains.Classes.UnionWith([typeof(Acceptor), typeof(Service), typeof(Probe)]));
+        services.Configure<GrainTypeOptions>(static grains => grains.Classes.UnionWith(
+            [typeof(AcceptorGrain), typeof(RegisterServiceGrain), typeof(StoreProbeGrain)]));
         services.AddGrainDirectory(
             ComputedDirectory.Name,
             static (provider, _) => ActivatorUtilities.CreateInstance<ComputedDirectory>(provider));
@@ -34,22 +34,23 @@ internal static class ServiceGrains
     }
 
     [GrainType("caspaxos.acceptor")]
-    private sealed class Acceptor(SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
-        : AcceptorGrain(stores, local, map, silo);
+    private sealed class AcceptorGrain(SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
+        : Acceptors.AcceptorGrain(stores, local, map, silo);
 
     [GrainType(ServiceType)]
-    private sealed class Service(
+    private sealed class RegisterServiceGrain(
         SiloRegisters registers,
         ClientRequests clients,
         ClientWatches watches,
         ClientKeys keys,
         StoreProbes probes,
         ClusterMonitor monitor,
-        ServiceReporter reporter) : RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter);
+        ServiceReporter reporter)
+        : Service.RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter);
 
-    [GrainType(StoreProbeGrain.Name)]
-    private sealed class Probe(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
-        : StoreProbeGrain(stores, monitor, silo);
+    [GrainType(Service.StoreProbeGrain.Name)]
+    private sealed class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+        : Service.StoreProbeGrain(stores, monitor, silo);
 
     /// <summary>
     /// Gives the service grain its directory. An attribute would name it to all silos, and the gateway of a silo
