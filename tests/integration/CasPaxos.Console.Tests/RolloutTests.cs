@@ -36,11 +36,15 @@ public sealed class RolloutTests
         Assert.Equal(_ids, await ListAsync(plane));
 
         await using var roll = await StartRollAsync(plane, cluster);
-        await Eventually.HoldsAsync(async () =>
+        for (var pods = 1; roll.Id is not null; pods++) // Each pod has the whole limit of one wait.
         {
-            await ActAsync(plane, cluster);
-            return roll.Id is null;
-        });
+            await Eventually.HoldsAsync(async () =>
+            {
+                await ActAsync(plane, cluster);
+                return roll.Id is null || _replaced.Count >= pods;
+            });
+        }
+
         Assert.True(await roll.WaitForExitAsync() == 0, roll.ReadLog());
         Assert.Equal([0, 2, 1], _replaced);
 
