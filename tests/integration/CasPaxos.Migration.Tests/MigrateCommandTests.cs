@@ -9,6 +9,9 @@ namespace CasPaxos.Migration.Tests;
 public sealed class MigrateCommandTests(SampleServer samples)
 {
     private const string IsReminder = "substr(key, 1, 10) = 'reminders/'";
+    private const string ForgetReminders = // The setting switches off the trigger that forbids this.
+        $"SET LOCAL session_replication_role = replica; DELETE FROM caspaxos.register WHERE {IsReminder}";
+
     private const string Waits = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted)";
 
     [SkippableFact]
@@ -153,7 +156,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
     public async Task Reminders_that_only_the_first_of_two_runs_could_see_are_converted_by_the_second()
     {
         var sample = await samples.LoadAsync(Sample.First, "mixed");
-        await sample.ExecuteAsync(0, $"DELETE FROM caspaxos.register WHERE {IsReminder}");
+        await sample.ExecuteAsync(0, ForgetReminders);
         (await sample.RunAsync([1], "migrate", "--others-in-grain-storage")).Ends(9, "Reminders are not converted");
 
         var second = await sample.RunAsync([0, 1], "migrate", "--others-in-grain-storage");
@@ -165,7 +168,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
     public async Task Reminders_that_only_a_slot_which_was_left_out_has_accepted_never_appear()
     {
         var sample = await samples.LoadAsync(Sample.First, "postgres");
-        await sample.ExecuteAsync(2, $"DELETE FROM caspaxos.register WHERE {IsReminder}");
+        await sample.ExecuteAsync(2, ForgetReminders);
         await sample.ExecuteAsync(
             1,
             $"UPDATE caspaxos.register SET value = '', accepted_counter = 0, accepted_proposer = '{Guid.Empty}' " +
