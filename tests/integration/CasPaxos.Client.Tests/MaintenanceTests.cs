@@ -51,6 +51,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_export_that_was_interrupted_in_a_line_is_resumed_and_packed()
     {
         await PutAsync([.. Enumerable.Range(0, 300).Select(number => $"resumed/{number}")]);

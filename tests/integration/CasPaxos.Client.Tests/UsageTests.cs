@@ -60,6 +60,7 @@ public sealed class UsageTests
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("There is no command gett", "gett", "k")]
     [InlineData("Required command", "--json")]
     [InlineData("Required argument 'KEY' missing", "get")]

@@ -153,6 +153,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Reminders_that_only_the_first_of_two_runs_could_see_are_converted_by_the_second()
     {
         var sample = await samples.LoadAsync(Sample.First, "mixed");
@@ -165,6 +166,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Reminders_that_only_a_slot_which_was_left_out_has_accepted_never_appear()
     {
         var sample = await samples.LoadAsync(Sample.First, "postgres");

@@ -29,6 +29,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("hosted-anything")]
     [InlineData("0123456789ABCDEF0123456789abcdef")]
     [InlineData("0123456789abcdef0123456789abcdef+hosted")]
