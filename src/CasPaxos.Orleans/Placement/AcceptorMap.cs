@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Orleans.Acceptors;
-using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
@@ -68,11 +67,11 @@ internal sealed class AcceptorMap(
         var silos = new List<LabelledSilo>(members.Count);
         foreach (var (address, manifest) in manifests.Current.Silos)
         {
-            // A silo of protocol 3 lists the grain even if it has no register service. It then has no versions.
+            // Older silos list the grain even without the register service. Only the service adds its properties.
             if (members.TryGetValue(address, out var member)
                 && member.Status == SiloStatus.Active
                 && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
-                && grain.Properties.ContainsKey(SiloVersions.ProtocolProperty))
+                && grain.Properties.Keys.Any(static key => key.StartsWith("caspaxos.", StringComparison.Ordinal)))
             {
                 silos.Add(new LabelledSilo(address, stores.FindSlot(SlotLabel.Read(grain))));
             }
