@@ -33,6 +33,9 @@ internal sealed class PreparedBallot
     /// <summary>Exactly the accepted record, which is what a prepare would find.</summary>
     public RegisterRecord Record { get; }
 
+    /// <summary>True if all slots have promised the ballot, and therefore hold the record.</summary>
+    public bool IsEverywhere => _confirmed == _configuration.All;
+
     public void Confirm(int slot, Ballot promise)
     {
         if (promise == Ballot && _configuration.All.Contains(slot))

@@ -24,7 +24,7 @@ public sealed partial class Proposer
         }
 
         var operations = TakeWaiting(_settings.CombineMax);
-        if (_prepared?.IsConfirmed(_configuration) == true && !(IsOutbid && Seals(operations)))
+        if (_prepared?.IsConfirmed(_configuration) == true && !SealsByPrepare(operations))
         {
             // A sealed read may use the ballot too, but then it needs an accept. The promise was given before the read
             // began, so attempts of others may have ended since (rule 20).
@@ -49,14 +49,16 @@ public sealed partial class Proposer
         }
     }
 
-    /// <summary>
-    /// True if a slot would refuse the prepared ballot. A quorum may still accept it, but a sealed read needs all
-    /// slots. It also repairs a slot that lags behind, or that holds a damaged ballot which is too high.
-    /// </summary>
-    private bool IsOutbid => _prepared!.Ballot.Counter < _counter;
-
-    private static bool Seals(List<PendingOperation> operations) =>
-        operations.Exists(pending => pending.Operation.Change is Change.SealedRead);
+    /// <summary>True if there is a sealed read, and a new prepare serves it better than the prepared ballot.</summary>
+    /// <remarks>
+    /// If a slot would refuse the prepared ballot, a quorum may still accept it. But the prepare repairs a slot that
+    /// lags behind, or that holds a damaged ballot which is too high. If all slots have promised the ballot, they will
+    /// probably agree. Reads then need only the prepare, which writes no value.
+    /// </remarks>
+    private bool SealsByPrepare(List<PendingOperation> operations) =>
+        operations.Exists(static pending => pending.Operation.Change is Change.SealedRead)
+        && (_prepared!.Ballot.Counter < _counter
+            || (_prepared.IsEverywhere && operations.TrueForAll(static pending => pending.Operation.Change.IsRead)));
 
     private void AskForRoom()
     {
@@ -140,7 +142,11 @@ public sealed partial class Proposer
     /// <summary>
     /// Returns a ballot that was never used: the counter only rises, and no other instance has this id (rule 7).
     /// </summary>
-    private Ballot NextBallot() => new(checked(++_counter), _id);
+    private Ballot NextBallot()
+    {
+        _counter = _clock - _counter > ClockLagMax ? _clock - 1 : _counter;
+        return new(checked(++_counter), _id);
+    }
 
     private void SetTimer(TimeSpan delay) => _effects.Add(new Effect.SetTimer(++_timer, delay));
 

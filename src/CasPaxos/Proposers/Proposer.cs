@@ -12,6 +12,12 @@ namespace CasPaxos.Proposers;
 /// <remarks>Not safe for concurrent use: the host passes one message at a time.</remarks>
 public sealed partial class Proposer
 {
+    /// <summary>
+    /// 100 ms of counters. The counter does not follow the clock more closely, because competitors expect it to rise by
+    /// one with each round (trap T-P13).
+    /// </summary>
+    private const long ClockLagMax = 100_000;
+
     private readonly ValueChecksum _checksum;
     private readonly ProposerId _id;
     private readonly ChangeCatalog _catalog;
@@ -24,6 +30,7 @@ public sealed partial class Proposer
     private Phase? _phase;
     private PreparedBallot? _prepared;
     private long _counter;
+    private long _clock;
     private long _lastAttempt;
     private long _timer;
     private bool _backingOff;
@@ -105,6 +112,17 @@ public sealed partial class Proposer
         }
 
         return TakeEffects();
+    }
+
+    /// <summary>
+    /// Keeps the next ballots from lagging far behind the clock. A slot with a <see cref="PromiseMemory"/> would refuse
+    /// them after its restart, or after the prepare of another register. Safety does not depend on this.
+    /// </summary>
+    /// <param name="counter">The counter at which a new proposer would start now; 0 or more.</param>
+    public void TellTime(long counter)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(counter);
+        _clock = counter;
     }
 
     /// <summary>

@@ -183,6 +183,7 @@ public sealed class SealedReadTests
     [Fact]
     public void A_sealed_read_that_uses_a_promise_from_before_it_needs_an_accept()
     {
+        _cluster.Stop(2);
         var heir = _cluster.Proposer();
         heir.Do(Put("x"));
         var accepts = heir.Rounds<AcceptorRequest.Accept>();
@@ -191,6 +192,19 @@ public sealed class SealedReadTests
 
         Assert.Equal(accepts + 1, heir.Rounds<AcceptorRequest.Accept>());
         Assert.Equal(1, heir.Rounds<AcceptorRequest.Prepare>());
+    }
+
+    [Fact]
+    public void Sealed_reads_write_no_value_while_all_slots_hold_the_record()
+    {
+        var owner = _cluster.Proposer();
+        owner.Do(Put("x"));
+
+        Assert.Equal(("x", "x"), (Show(owner.Do(Seal)), Show(owner.Do(Seal))));
+        Assert.Equal((3, 1), (owner.Rounds<AcceptorRequest.Prepare>(), owner.Rounds<AcceptorRequest.Accept>()));
+
+        Assert.Equal("xy", Show(owner.Do(Append("y"))));
+        Assert.Equal((3, 2), (owner.Rounds<AcceptorRequest.Prepare>(), owner.Rounds<AcceptorRequest.Accept>()));
     }
 
     [Fact]
