@@ -37,6 +37,14 @@ public sealed partial record Operation(
     public FencingToken? Token { get; init; }
 
     /// <summary>
+    /// True if the caller is normally the only writer of the register, and makes one change at a time, as a grain does.
+    /// The record then keeps the ids of only its latest rounds, and fingerprints in place of the others. A retry is as
+    /// safe as before. But if it was applied, and others have changed the register in more rounds since, its outcome
+    /// stays unknown (rule 12). Default false.
+    /// </summary>
+    public bool IsSoleWriter { get; init; }
+
+    /// <summary>
     /// The same operation for a further request, after one whose outcome is not known. However many requests there are,
     /// the operation is applied at most once (rule 12).
     /// </summary>

@@ -69,6 +69,10 @@ internal sealed class OperationMessage
     [Id(10)]
     public string? Token { get; init; }
 
+    /// <summary>See <see cref="Operation.IsSoleWriter"/>. A silo that does not know it keeps more ids.</summary>
+    [Id(11)]
+    public bool IsSoleWriter { get; init; }
+
     public static OperationMessage From(Operation operation, TimeSpan timeout)
     {
         var (kind, bytes, expected, number, name) = operation.Change switch
@@ -99,6 +103,7 @@ internal sealed class OperationMessage
             Number = number,
             Name = name,
             Token = operation.Token?.ToString(),
+            IsSoleWriter = operation.IsSoleWriter,
         };
     }
 
@@ -112,6 +117,7 @@ internal sealed class OperationMessage
         Overtaken)
     {
         Token = Token is null ? null : FencingToken.Parse(Token),
+        IsSoleWriter = IsSoleWriter,
     };
 
     private Change ToChange() => Kind switch

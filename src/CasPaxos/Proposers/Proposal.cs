@@ -31,6 +31,7 @@ internal sealed class Proposal
     private readonly Ballot _ballot;
     private RegisterRecord _current;
     private int _reach;
+    private bool _hasOtherWriters; // An applied operation does not claim to be of the sole writer.
 
     private Proposal(RegisterRecord current, int idsMin, Ballot ballot)
     {
@@ -86,11 +87,13 @@ internal sealed class Proposal
             }
         }
 
+        var keepsFewIds = proposal._applied.Count > 0 && !proposal._hasOtherWriters && contestedIds == 0;
         proposal.Record = proposal._current.Remember(
             [.. proposal._applied.Select(applied => applied.Id)],
             [.. proposal._finalized],
             Math.Max(recentIdsMin, contestedIds),
-            proposal._reach);
+            proposal._reach,
+            keepsFewIds);
         return proposal;
     }
 
@@ -194,6 +197,7 @@ internal sealed class Proposal
             NeedsAccept = true;
             var created = _current.IsTombstone && result is ChangeResult.Write;
             _current = Next(result, fence: operation.Change is Change.Unfence ? null : operation.Token);
+            _hasOtherWriters |= !operation.IsSoleWriter;
             _applied.Add((operation.Id, _current.ETag, created));
             _outcomes.Add(new ProposedOutcome(pending, Applied(_current.ETag, created: created), Base));
         }
@@ -263,7 +267,7 @@ internal sealed class Proposal
     {
         if (operation is { Overtaken: true, FirstPosition: { } since }
             && _base.Recent.Rounds.Length >= RecentOperations.RoundsMin
-            && _base.Recent.Ids.Length >= _idsMin
+            && _base.Recent.Shown >= _idsMin
             && RecentOperations.ReachFor(_base.Version - since.Version) is var reach
             && reach > _base.Recent.Reach)
         {

@@ -20,7 +20,8 @@ public sealed partial class RecentOperations
     public const int RoundsMin = 4;
 
     /// <summary>
-    /// How many ids are always kept, once there have been so many. Settings can raise this number, but not lower it.
+    /// How many ids are kept, once there have been so many. Settings can raise this number, but not lower it. Only a
+    /// <see cref="Operation.IsSoleWriter">sole writer</see> keeps fingerprints in their place.
     /// </summary>
     public const int IdsMin = 16;
 
@@ -68,7 +69,7 @@ public sealed partial class RecentOperations
 
     /// <summary>Returns the ids after one more round.</summary>
     /// <param name="round">The ids that the round applied, in order; at least one.</param>
-    /// <param name="idsMin">How many ids to keep at least; <see cref="IdsMin"/> or more.</param>
+    /// <param name="idsMin">How many ids to keep at least, besides those of the latest rounds.</param>
     public RecentOperations Add(ImmutableArray<OperationId> round, int idsMin = IdsMin)
     {
         var dropped = 0;
@@ -82,9 +83,7 @@ public sealed partial class RecentOperations
         return new RecentOperations(
             [.. Ids.AsSpan()[dropped..], .. round], [.. Rounds.AsSpan()[droppedRounds..], round.Length])
         {
-            Fingerprints = Reach == 0
-                ? []
-                : Latest([.. Fingerprints, .. Ids[..dropped].Select(static id => id.Fingerprint)], Reach),
+            Fingerprints = FingerprintsWith(dropped),
             Reach = Reach,
             Finalized = Finalized,
         };
@@ -135,6 +134,26 @@ public sealed partial class RecentOperations
 
     /// <summary>How many operations were finalized at this version or later.</summary>
     internal int FinalizedSince(long version) => Finalized.Count(one => one.Version >= version);
+
+    /// <summary>Returns the latest fingerprints, after those of the oldest ids were added.</summary>
+    private ImmutableArray<ushort> FingerprintsWith(int oldestIds)
+    {
+        var added = Math.Min(oldestIds, Reach);
+        var kept = Math.Min(Fingerprints.Length, Reach - added);
+        if (kept + added == 0)
+        {
+            return [];
+        }
+
+        var fingerprints = ImmutableArray.CreateBuilder<ushort>(kept + added);
+        fingerprints.AddRange(Fingerprints.AsSpan()[^kept..]);
+        foreach (var id in Ids.AsSpan()[(oldestIds - added)..oldestIds])
+        {
+            fingerprints.Add(id.Fingerprint);
+        }
+
+        return fingerprints.MoveToImmutable();
+    }
 
     private static ImmutableArray<ushort> Latest(ImmutableArray<ushort> fingerprints, int most) =>
         fingerprints.Length <= most ? fingerprints : [.. fingerprints.AsSpan()[^most..]];

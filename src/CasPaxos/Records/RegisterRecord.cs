@@ -83,11 +83,19 @@ public sealed record RegisterRecord(
     /// <param name="finalized">The operations that were finalized without a change.</param>
     /// <param name="idsMin">How many ids to keep at least.</param>
     /// <param name="reach">How many changes before those ids to show at least.</param>
+    /// <param name="keepsFewIds">
+    /// True to keep the ids of only the latest rounds. Fingerprints then show the rest of <paramref name="idsMin"/>.
+    /// </param>
     internal RegisterRecord Remember(
-        ImmutableArray<OperationId> applied, ImmutableArray<FinalizedOperation> finalized, int idsMin, int reach = 0)
+        ImmutableArray<OperationId> applied,
+        ImmutableArray<FinalizedOperation> finalized,
+        int idsMin,
+        int reach = 0,
+        bool keepsFewIds = false)
     {
+        reach = keepsFewIds ? Math.Clamp(idsMin - RecentOperations.RoundsMin, reach, RecentOperations.ReachMax) : reach;
         var recent = Recent.WithReach(Math.Max(reach, ReachAfter(applied.Length)));
-        recent = applied.IsEmpty ? recent : recent.Add(applied, idsMin);
+        recent = applied.IsEmpty ? recent : recent.Add(applied, keepsFewIds ? 0 : idsMin);
         recent = finalized.IsEmpty && (applied.IsEmpty || Recent.Finalized.IsEmpty)
             ? recent
             : recent.WithFinalized(finalized, Version, most: idsMin);

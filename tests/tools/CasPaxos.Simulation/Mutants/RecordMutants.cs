@@ -93,7 +93,7 @@ internal static class RecordMutants
         new(
             "fingerprints-of-nothing",
             "Ids that a record no longer shows leave wrong fingerprints.",
-            new Patch(Recent, "static id => id.Fingerprint)", "static id => (ushort)(id.Fingerprint + 1))")),
+            new Patch(Recent, "fingerprints.Add(id.Fingerprint)", "fingerprints.Add((ushort)(id.Fingerprint + 1))")),
         new(
             "fingerprints-looked-through-by-half",
             "The older half of the changes since an operation began is not searched for it.",
