@@ -13,6 +13,9 @@ internal sealed class Batch(AcceptorHost host, List<Envelope> requests)
     public AcceptorReply[] Replies { get; } = new AcceptorReply[requests.Count];
 }
 
+/// <summary>A copy of the durable state of a database.</summary>
+internal sealed record Backup(StoreState Store, AcceptorRow?[] Rows, long Ceiling);
+
 /// <summary>
 /// A database that can hold one slot. A batch is decided when it runs, and durable when it commits. A crash before the
 /// commit loses it. The next batch waits until the commit, so decision and effect are one step (rule 2).
@@ -38,6 +41,7 @@ internal sealed class Database
         _store = _next = store;
         _durable = new AcceptorRow?[world.Keys.Length];
         _running = new AcceptorRow?[_durable.Length];
+        Memory = SlotMemory.Of(world, index);
         Hosts = [new AcceptorHost(world, this, 0), new AcceptorHost(world, this, 1)];
     }
 
@@ -55,6 +59,9 @@ internal sealed class Database
     public AcceptorHost[] Hosts { get; }
 
     public bool HasDuplicate { get; set; }
+
+    /// <summary>Its promises in memory; null if it writes each promise into a row.</summary>
+    public SlotMemory? Memory { get; private set; }
 
     public bool HasLostRows => _lost.Count > 0;
 
@@ -76,6 +83,7 @@ internal sealed class Database
         Crash();
         Array.Clear(_durable);
         _lost.Clear();
+        Memory = SlotMemory.Of(_world, Index);
         _store = new StoreState(incarnation);
         IsUp = true;
     }
@@ -91,7 +99,7 @@ internal sealed class Database
         }
 
         var keys = _world.Keys.Where((key, register) => _durable[register] is not null && !(key <= after)).Order();
-        return ([.. keys.Take(limit)], keys.Count() <= limit, _store.Floors);
+        return ([.. keys.Take(limit)], keys.Count() <= limit, Memory?.Listed(_store.Floors) ?? _store.Floors);
     }
 
     public void Cut(int node, bool requests, bool replies)
@@ -110,6 +118,7 @@ internal sealed class Database
         _life++;
         _batch = null;
         _waiting.Clear();
+        Memory?.Crash();
         Hosts[0].Crash();
         Hosts[1].Crash();
     }
@@ -120,13 +129,14 @@ internal sealed class Database
     public void Restart() => IsUp = !IsRefused;
 
     /// <summary>Returns a copy of the durable state.</summary>
-    public (StoreState Store, AcceptorRow?[] Rows) BackUp() => (_store, [.. _durable]);
+    public Backup BackUp() => new(_store, [.. _durable], Memory?.Ceiling ?? 0);
 
     /// <summary>Restores a backup. All changes since are lost.</summary>
-    public void PutBack((StoreState Store, AcceptorRow?[] Rows) backup)
+    public void PutBack(Backup backup)
     {
         _store = backup.Store;
         backup.Rows.CopyTo(_durable, 0);
+        Memory = SlotMemory.Of(_world, Index, backup.Ceiling);
     }
 
     /// <summary>
@@ -200,7 +210,8 @@ internal sealed class Database
         }
 
         var state = _next.Of(_running[request.Register]);
-        var decision = Acceptor.Decide(state, request.Request);
+        var decision = Memory?.Decide(request.Register, state, request.Request)
+            ?? Acceptor.Decide(state, request.Request);
         if (decision.Persist is { } persist)
         {
             _running[request.Register] = persist.Row;
@@ -240,7 +251,12 @@ internal sealed class Database
     {
         if (failure != Count.FailedWrites)
         {
+            Memory?.Commit();
             Persist(batch);
+        }
+        else
+        {
+            Memory?.RollBack();
         }
 
         _batch = null;

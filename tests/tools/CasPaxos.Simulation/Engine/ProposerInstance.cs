@@ -47,6 +47,7 @@ internal sealed class ProposerInstance : IReplyTarget
 
     public Try Submit(ICaller run, Operation operation, long distance)
     {
+        operation = operation with { IsSoleWriter = _world.Scenario.ClaimsSoleWriter && _lastTicket % 16 != 15 };
         var call = new Try(run, this, ++_lastTicket);
         _calls.Add(call);
         if (_world.Trace.IsOn)
@@ -103,6 +104,7 @@ internal sealed class ProposerInstance : IReplyTarget
     {
         if (!_isGone)
         {
+            _proposer.TellTime(_world.Scenario is { Memory: not null, Counters: 2 } ? _world.Events.Now : 0);
             CarryOut(_proposer.Admit());
         }
     });

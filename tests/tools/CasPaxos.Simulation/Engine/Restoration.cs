@@ -150,7 +150,7 @@ internal sealed class Restoration
         Later(1, 20 * Scenario.Millisecond, () => PutBack(slot, rows, marks));
     }
 
-    private void PutBack(int slot, (StoreState, AcceptorRow?[]) rows, IReadOnlyList<OpeningMark> marks)
+    private void PutBack(int slot, Backup rows, IReadOnlyList<OpeningMark> marks)
     {
         for (var other = 0; other < _own.Length; other++)
         {

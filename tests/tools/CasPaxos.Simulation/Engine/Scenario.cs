@@ -83,6 +83,9 @@ internal sealed record Scenario
     /// <summary>True if databases are restarted, and one is restored to an earlier state.</summary>
     public bool PutsBack { get; init; }
 
+    /// <summary>The databases that promise in memory; null for none.</summary>
+    public MemoryPlan? Memory { get; init; }
+
     /// <summary>A slot that answers every request with an epoch that does not exist; null for none.</summary>
     public int? LyingSlot { get; init; }
 
@@ -94,6 +97,9 @@ internal sealed record Scenario
 
     /// <summary>True if clients use one name for several operations, by mistake.</summary>
     public bool ReusesNames { get; init; }
+
+    /// <summary>True if most requests claim to be of the sole writer. Safety must not depend on its truth.</summary>
+    public bool ClaimsSoleWriter { get; init; }
 
     /// <summary>Longest one-way time of a message that is not delayed by a fault.</summary>
     public required long LatencyMax { get; init; }
@@ -169,5 +175,6 @@ internal sealed record Scenario
         $"slots {Slots} (prepare {PrepareQuorum}, accept {AcceptQuorum}), registers {string.Join(' ', Registers)}, " +
         $"nodes {Nodes}, clients {Clients}, operations {Operations}, think {ThinkMax / Millisecond} ms, " +
         $"timeout {ClientTimeout / Millisecond} ms, retry window {RetryWindow / Millisecond} ms, " +
-        $"combine {Settings.CombineMax}, room {RoomMax}, erase every {EraseEvery / Millisecond} ms, {Faults}");
+        $"combine {Settings.CombineMax}, room {RoomMax}, erase every {EraseEvery / Millisecond} ms, {Faults}" +
+        $"{(Memory is null ? "" : ", ")}{Memory}");
 }

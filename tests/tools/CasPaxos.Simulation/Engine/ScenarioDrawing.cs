@@ -28,6 +28,8 @@ internal static class ScenarioDrawing
             ReusesNames = seed % 32 == 5,
             LyingSlot = LyingSlotOf(seed, scenario),
             ErasesLive = seed % 4 == 3,
+            ClaimsSoleWriter = seed % 5 == 2,
+            Memory = MemoryPlan.Of(seed),
         };
     }
 

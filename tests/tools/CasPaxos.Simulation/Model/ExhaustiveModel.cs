@@ -64,7 +64,8 @@ internal sealed class ExhaustiveModel
             History = _histories.Of(new ModelHistory(stores[1].Sight with { Version = _scenario.Before.Length }, [])),
             Configuration = _inputs.Of(ModelScenario.First),
         };
-        Array.ConvertAll(stores, store => _stores.Of(store)).CopyTo(state.Stores);
+        var memory = _scenario.Clock is { } clock ? new ModelMemory(clock) : null;
+        Array.ConvertAll(stores, store => Number(store with { Memory = memory })).CopyTo(state.Stores);
         for (var i = 0; i < _scenario.Processes.Length; i++)
         {
             state.Processes[i] = Rebuild(i, []);
@@ -103,7 +104,11 @@ internal sealed class ExhaustiveModel
 
         if (_scenario.LosesRow)
         {
-            LoseRow(state);
+            Befall(state, static store => store with { Row = AcceptorRow.Lost });
+        }
+        else if (_scenario.Restarts && !_stores[state.Stores[1]].Memory!.IsRestarted)
+        {
+            Befall(state, static store => store with { Memory = store.Memory!.Restart() });
         }
     }
 
@@ -129,7 +134,7 @@ internal sealed class ExhaustiveModel
             if (!_replies.TryGetValue((store, request), out var after))
             {
                 var (written, reply) = _stores[store].Handle(send);
-                _replies.Add((store, request), after = (_stores.Of(written), _inputs.Of(reply)));
+                _replies.Add((store, request), after = (Number(written), _inputs.Of(reply)));
             }
 
             // A delivery that changes neither the store nor the sender is the same as none.
@@ -171,8 +176,8 @@ internal sealed class ExhaustiveModel
             if (!_pages.TryGetValue(state.Stores[slot], out var after))
             {
                 var store = _stores[state.Stores[slot]];
-                var page = new Listed(slot, store.Row is not null, store.State.Floors);
-                after = (_stores.Of(store with { State = store.State.Adopt(newest) }), _inputs.Of(page));
+                var page = new Listed(slot, store.Row is not null, store.Listed);
+                after = (Number(store with { State = store.State.Adopt(newest) }), _inputs.Of(page));
                 _pages.Add(state.Stores[slot], after);
             }
 
@@ -182,11 +187,14 @@ internal sealed class ExhaustiveModel
         }
     }
 
-    private void LoseRow(ModelState state)
+    private int Number(ModelStore store) => _stores.Of(store, store.Essence);
+
+    /// <summary>Applies the fault of the scenario to slot 1.</summary>
+    private void Befall(ModelState state, Func<ModelStore, ModelStore> fault)
     {
         if (!_losses.TryGetValue(state.Stores[1], out var lost))
         {
-            _losses.Add(state.Stores[1], lost = _stores.Of(_stores[state.Stores[1]] with { Row = AcceptorRow.Lost }));
+            _losses.Add(state.Stores[1], lost = Number(fault(_stores[state.Stores[1]])));
         }
 
         state.Stores[1] = lost;
@@ -270,7 +278,8 @@ internal sealed class ExhaustiveModel
             if (step.Request < 0)
             {
                 var what = input is Configuration learnt ? $"learns epoch {learnt.Epoch}" : input;
-                return input is null ? "  slot 1 loses its row" : $"  process {step.Process}: {what}";
+                var fault = _scenario.LosesRow ? "loses its row" : "restarts";
+                return input is null ? $"  slot 1 {fault}" : $"  process {step.Process}: {what}";
             }
 
             var send = _processes[state.Processes[step.Process]].Process.Sent[step.Request];

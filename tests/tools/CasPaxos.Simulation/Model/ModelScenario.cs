@@ -47,6 +47,22 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
         {
             Before = "x", LosesRow = true, Catches = ["lost-row-takes-an-accept", "damage-is-a-vote"],
         },
+        new("ceiling and restart", 12, 15, Proposer("a", 3), Proposer("Sb", 3, counter: 12))
+        {
+            Clock = 100, Restarts = true, Catches = ["ceiling-forgotten"],
+        },
+        new("ceiling and two writers", 13, 16, Proposer("ab", 3), Proposer("c", 3))
+        {
+            Clock = 100, Catches = ["exempt-after-prepare"],
+        },
+        new("ceiling and erasure", 13, 16, Proposer("a", 2), Proposer("b", 2, counter: 30), Eraser)
+        {
+            Before = "xD", Clock = 10, Catches = ["memory-hides-floor"],
+        },
+        new("ceiling and replacement", 13, 15, Proposer("a", 2, counter: 30), Proposer("b", 2), Controller)
+        {
+            Clock = 100, Catches = ["ceiling-not-listed"],
+        },
     ];
 
     /// <summary>Operations that are done before the first step.</summary>
@@ -57,6 +73,15 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
 
     /// <summary>True if the row of slot 1 may lose its promise at any step (rule M15).</summary>
     public bool LosesRow { get; init; }
+
+    /// <summary>
+    /// The clock of slots that promise in memory; null if they promise in their rows. They also use the row for a
+    /// ballot that is far above this clock.
+    /// </summary>
+    public long? Clock { get; init; }
+
+    /// <summary>True if slot 1 may lose its promises in memory at any step, once.</summary>
+    public bool Restarts { get; init; }
 
     /// <summary>
     /// How many replies may be lost while a process waits for them. Three processes have too many states for that.

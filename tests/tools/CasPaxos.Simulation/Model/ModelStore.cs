@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using CasPaxos.Acceptors;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
@@ -5,9 +6,18 @@ using CasPaxos.Records;
 
 namespace CasPaxos.Simulation;
 
-/// <summary>The durable state of one slot of the model.</summary>
+/// <summary>The state of one slot of the model.</summary>
 internal sealed record ModelStore(StoreState State, AcceptorRow? Row = null)
 {
+    /// <summary>Its promises in memory; null if it writes each promise into the row.</summary>
+    public ModelMemory? Memory { get; init; }
+
+    /// <summary>Everything that can still have an influence.</summary>
+    public object Essence => (State, Row, Memory?.IsRestarted, Memory?.Rebuild());
+
+    /// <summary>The floors of its listing.</summary>
+    public Floors Listed => PromiseMemory.Listed(State.Floors, Memory?.Rebuild().Ceiling ?? 0);
+
     public Ballot Accepted => Row?.Accepted ?? Ballot.Zero;
 
     /// <summary>What a read answers if this slot has the highest ballot of a quorum.</summary>
@@ -40,9 +50,37 @@ internal sealed record ModelStore(StoreState State, AcceptorRow? Row = null)
     public (ModelStore After, AcceptorReply Reply) Handle(Effect.Send send)
     {
         var state = State.Adopt(send.Configuration);
-        var (reply, persist) = Acceptor.Decide(state.Of(Row), send.Request);
-        return persist is { } next
-            ? (new(state with { Floors = new Floors(next.Floor, next.VersionFloor) }, next.Row), reply)
-            : (new(state, Row), reply);
+        var before = state.Of(Row);
+        var (reply, persist) = Memory?.Rebuild().Decide(ModelScenario.Key, before, send.Request, Memory.Clock)
+            ?? Acceptor.Decide(before, send.Request);
+        var next = persist ?? before;
+        var after = new ModelStore(state with { Floors = new Floors(next.Floor, next.VersionFloor) }, next.Row);
+        return (after with { Memory = Memory?.With(before, send.Request) }, reply);
+    }
+}
+
+/// <summary>The promises in memory of one slot. The shipped class cannot be copied, so it is rebuilt.</summary>
+/// <param name="Clock">The clock of the store; see <see cref="ModelScenario.Clock"/>.</param>
+/// <param name="Opened">The ceiling when the store was opened.</param>
+/// <param name="IsRestarted">True if the store has lost its memory before.</param>
+internal sealed record ModelMemory(long Clock, long Opened = 0, bool IsRestarted = false)
+{
+    private ImmutableArray<(AcceptorState State, AcceptorRequest Request)> Decided { get; init; } = [];
+
+    public ModelMemory With(AcceptorState state, AcceptorRequest request) =>
+        this with { Decided = Decided.Add((state, request)) };
+
+    public ModelMemory Restart() => new(Clock, Rebuild().Ceiling, IsRestarted: true);
+
+    public PromiseMemory Rebuild()
+    {
+        var memory = new PromiseMemory(Opened, cells: 1, exemptBytes: 1_000, lead: 5);
+        foreach (var (state, request) in Decided)
+        {
+            memory.Decide(ModelScenario.Key, state, request, Clock);
+            memory.Commit();
+        }
+
+        return memory;
     }
 }

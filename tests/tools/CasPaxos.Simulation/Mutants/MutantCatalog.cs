@@ -6,7 +6,7 @@ internal static class MutantCatalog
     public static readonly Mutant[] All =
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
-        .. ConfigurationMutants.All, .. CoordinationMutants.All,
+        .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
     ];
 
     /// <summary>One mutant of each list, for the default test run.</summary>
