@@ -15,10 +15,24 @@ internal sealed partial record CommandBlock(string Page, int Line, string Text)
     public static IReadOnlyList<string> Pages { get; } =
     [
         .. new[] { Checkout.PathOf("README.md"), Checkout.PathOf("samples", "README.md") }
-            .Concat(Directory.GetFiles(Checkout.PathOf("docs"), "*.md"))
+            .Concat(Directory.GetFiles(Checkout.PathOf("docs"), "*.md", SearchOption.AllDirectories))
             .Select(page => Path.GetRelativePath(Checkout.Root, page))
             .Order(StringComparer.Ordinal),
     ];
+
+    /// <summary>
+    /// The pages for operators. They share one cluster, and each finds it as the page before has left it.
+    /// </summary>
+    public static IReadOnlyList<string> Drill { get; } =
+    [
+        "docs/commands.md", "docs/deployment.md", "docs/runbooks/restart.md", "docs/runbooks/verify.md",
+        "docs/runbooks/upgrade-silos.md", "docs/runbooks/move-node.md", "docs/runbooks/replace-node.md",
+        "docs/runbooks/replace-database.md", "docs/runbooks/move-slot.md",
+    ];
+
+    /// <summary>The blocks that one reader types who begins with this page.</summary>
+    public static IEnumerable<CommandBlock> From(string page) =>
+        page == Drill[0] ? Drill.SelectMany(OfPage) : OfPage(page);
 
     /// <summary>The blocks of a page, in their order.</summary>
     public static IReadOnlyList<CommandBlock> OfPage(string page) =>

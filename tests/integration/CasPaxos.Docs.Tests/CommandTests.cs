@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Runs every command block of every page unchanged, in the order of the page.</summary>
+/// <summary>Runs every command block of every page, with the values of this machine.</summary>
 [Collection(OneAtATime)]
 [UnsupportedOSPlatform("windows")]
 public sealed class CommandTests(ITestOutputHelper output)
@@ -20,7 +20,7 @@ public sealed class CommandTests(ITestOutputHelper output)
     {
         [
             """
-            ./demo.sh    # one minute: kills silos and deletes a file under load, and checks every answer
+            ./demo.sh    # kills silos and deletes a file under load, and checks every answer
             ./test.sh    # about ten minutes: builds everything and tests every feature
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
@@ -59,7 +59,7 @@ public sealed class CommandTests(ITestOutputHelper output)
     };
 
     public static TheoryData<string> Pages =>
-        [.. CommandBlock.Pages.Where(page => CommandBlock.OfPage(page).Count > 0)];
+        [.. CommandBlock.Pages.Except(CommandBlock.Drill.Skip(1)).Where(page => CommandBlock.OfPage(page).Count > 0)];
 
     [SkippableTheory]
     [Trait("Category", "Slow")]
@@ -69,7 +69,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         Skip.If(PageReader.NeedsPostgres(page) && PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var reader = await PageReader.OfAsync(page);
 
-        foreach (var block in CommandBlock.OfPage(page).Where(block => !NotRun.ContainsKey(block.Text)))
+        foreach (var block in CommandBlock.From(page).Where(block => !NotRun.ContainsKey(block.Text)))
         {
             await reader.PrepareAsync(block);
             var text = reader.Fill(block);

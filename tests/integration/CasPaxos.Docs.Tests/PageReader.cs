@@ -33,7 +33,7 @@ internal sealed class PageReader : IAsyncDisposable
 
     /// <summary>True for a page whose commands need PostgreSQL.</summary>
     public static bool NeedsPostgres(string page) =>
-        page is "docs/databases.md" or "docs/grain-storage.md" or "docs/operations.md" or "samples/README.md";
+        page is "docs/databases.md" or "docs/moving.md" or "docs/commands.md" or "samples/README.md";
 
     /// <summary>Makes the reader for a page.</summary>
     public static Task<PageReader> OfAsync(string page) => page switch
@@ -41,8 +41,8 @@ internal sealed class PageReader : IAsyncDisposable
         "README.md" or "docs/http.md" => Task.FromResult(OfLocalCluster()),
         "docs/getting-started.md" => Task.FromResult(OfGettingStarted()),
         "docs/databases.md" => Task.FromResult(OfDatabases()),
-        "docs/grain-storage.md" => OfGrainStorageAsync(),
-        "docs/operations.md" => OfOperationsAsync(),
+        "docs/moving.md" => OfGrainStorageAsync(),
+        "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),

@@ -105,7 +105,7 @@ public sealed class OptionsTests
     [Fact]
     public void The_page_names_every_setting()
     {
-        var page = File.ReadAllText(Checkout.PathOf("docs", "grain-storage.md"));
+        var page = File.ReadAllText(Checkout.PathOf("docs", "configuration.md"));
 
         Assert.All(
             typeof(CasPaxosGrainStorageOptions).GetProperties(),

@@ -74,9 +74,8 @@ public sealed partial class DocumentedSettingsTests
     /// <summary>Gives each setting of a table a value that is not its default, unless it has its own table.</summary>
     private static List<Setting> Documented(string table, string section)
     {
-        var rows = File.ReadLines(Checkout.PathOf("docs/configuration.md"))
-            .SkipWhile(line => !line.StartsWith($"`{table}`.", StringComparison.Ordinal))
-            .TakeWhile(line => !line.StartsWith('#'))
+        var shared = section.StartsWith("Orleans", StringComparison.Ordinal) ? Lines("DirectRegisterOptions") : [];
+        var rows = Lines(table).Concat(shared)
             .Where(line => !line.Contains("From code only", StringComparison.Ordinal))
             .Select(line => Row().Match(line)).Where(row => row.Success);
         return
@@ -90,12 +89,22 @@ public sealed partial class DocumentedSettingsTests
                    "number" => "37",
                    "time" => "00:00:37",
                    "text" or "list" => $"the {name}",
-                   "true or false" => $"{!row.Value.Contains("Default true", StringComparison.Ordinal)}",
+                   "boolean" => $"{!row.Value.Contains("Default true", StringComparison.Ordinal)}",
                    "`Guid`" => Guid.NewGuid().ToString(),
                    _ => type.Split(" or ")[^1].Trim('`'),
                }
                select new Setting(name, value, $"{section}:{name}{(type == "list" ? ":0" : "")}={value}"),
         ];
+    }
+
+    private static IEnumerable<string> Lines(string table)
+    {
+        var lines = File.ReadLines(Checkout.PathOf("docs/configuration.md"))
+            .SkipWhile(line => !line.StartsWith($"`{table}`.", StringComparison.Ordinal))
+            .TakeWhile(line => !line.StartsWith('#'))
+            .ToList();
+        Assert.NotEmpty(lines);
+        return lines;
     }
 
     [GeneratedRegex(@"^\| `(?<name>\w+)` \| (?<type>[^|]+) \|.*")]

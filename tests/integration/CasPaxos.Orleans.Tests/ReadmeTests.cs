@@ -4,7 +4,7 @@ using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
-/// <summary>The samples in the README compile and run.</summary>
+/// <summary>The samples in docs/registers.md compile and run.</summary>
 public sealed class ReadmeTests
 {
     [SkippableFact]
@@ -25,7 +25,7 @@ public sealed class ReadmeTests
     [Fact]
     public void The_readme_shows_these_very_samples()
     {
-        var readme = File.ReadAllText(Checkout.PathOf("README.md"));
+        var readme = File.ReadAllText(Checkout.PathOf("docs", "registers.md"));
         var source = File.ReadAllText(
             Checkout.PathOf("tests", "integration", "CasPaxos.Orleans.Tests", "ReadmeTests.cs"));
 

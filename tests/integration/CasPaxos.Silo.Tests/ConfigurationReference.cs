@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Text;
 using System.Xml.Linq;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
 using CasPaxos.Proposers;
@@ -32,6 +33,8 @@ internal static class ConfigurationReference
             "`clientBuilder.AddCasPaxos(…)`; section `CasPaxos:Client`."),
         ("Locks and watches", typeof(Coordination.CoordinationOptions),
             "Sections `CasPaxos:Coordination` and `CasPaxos:Client:Coordination`, or given to `Coordinator`."),
+        ("Databases of a provider", typeof(DirectRegisterOptions),
+            "Grain storage, clustering, reminders and the grain directory all have these settings."),
         ("Grain storage", typeof(CasPaxosGrainStorageOptions),
             "`siloBuilder.AddCasPaxosGrainStorage(…)`; section `Orleans:GrainStorage:{name}` with `ProviderType` " +
             "`CasPaxos`."),
@@ -55,9 +58,9 @@ internal static class ConfigurationReference
             """
             # Configuration
 
-            Every setting, from the documentation of the options in the code; a test keeps this page as they are. In
-            configuration a list's items are numbered (`ConnectionStrings:0`), and times are written `00:00:05`. A wrong
-            setting stops the start, with its name, its value and what it may be.
+            This page is generated from the options in the code. A list's items are numbered (`ConnectionStrings:0`),
+            and times are written `00:00:05`. An `OrleansConfigurationException` at the start names every invalid
+            setting and its limits.
 
             `UseCasPaxosCluster` and `AddCasPaxos` read the section `CasPaxos` of the host's configuration, in silos and
             in clients, also if they are given a delegate.
@@ -74,9 +77,16 @@ internal static class ConfigurationReference
             """);
         foreach (var (title, options, where) in Pages)
         {
-            page.Append(CultureInfo.InvariantCulture, $"\n## {title}\n\n`{options.Name}`. {where}\n\n");
-            page.Append("| setting | type | |\n| --- | --- | --- |\n");
-            foreach (var property in PropertiesOf(options))
+            var isProvider = options.IsSubclassOf(typeof(DirectRegisterOptions));
+            var shared = isProvider ? " Also the [shared settings](#databases-of-a-provider)." : "";
+            page.Append(CultureInfo.InvariantCulture, $"\n## {title}\n\n`{options.Name}`. {where}{shared}\n");
+            var own = PropertiesOf(options).Where(property => !isProvider || property.DeclaringType == options);
+            if (own.Any())
+            {
+                page.Append("\n| setting | type | |\n| --- | --- | --- |\n");
+            }
+
+            foreach (var property in own)
             {
                 page.Append(
                     CultureInfo.InvariantCulture,
@@ -94,7 +104,7 @@ internal static class ConfigurationReference
 
     private static string TypeOf(Type type) => Nullable.GetUnderlyingType(type) is { } inner ? TypeOf(inner)
         : type == typeof(TimeSpan) ? "time"
-        : type == typeof(bool) ? "true or false"
+        : type == typeof(bool) ? "boolean"
         : type == typeof(int) || type == typeof(long) ? "number"
         : type == typeof(string) ? "text"
         : type.IsAssignableTo(typeof(Delegate)) ? "code"
