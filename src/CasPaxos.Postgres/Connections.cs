@@ -140,7 +140,6 @@ internal static partial class Connections
             ("lock_timeout", $"{Math.Max(1, statement * 3 / 4)}"),
             ("synchronous_commit", "on"),
             ("default_transaction_isolation", "read committed"),
-            ("default_transaction_read_only", "off"),
 
             // A role or a database can have other defaults for these. The statements rely on these values.
             ("standard_conforming_strings", "on"),

@@ -19,13 +19,21 @@ internal sealed record ServerFacts(string? Problem, long SystemIdentifier, long 
     /// </summary>
     public string Name => $"PostgreSQL, system_identifier {SystemIdentifier}";
 
+    /// <summary>What to do about a read-only database. The setting is the operator's, and is not overridden.</summary>
+    public const string ReadOnlyRemedy =
+        "The server, the database or the login has default_transaction_read_only = on. Turn it off to use this slot.";
+
+    /// <summary>True if the session may not write.</summary>
+    public bool IsReadOnly { get; init; }
+
     private const int OldestVersion = 140000;
 
     private const string Query = """
         SELECT current_setting('fsync'), current_setting('full_page_writes'), current_setting('synchronous_commit'),
                pg_is_in_recovery(), current_setting('server_version_num')::int,
                (SELECT system_identifier FROM pg_control_system()),
-               (SELECT oid::bigint FROM pg_database WHERE datname = current_database()), pg_backend_pid()
+               (SELECT oid::bigint FROM pg_database WHERE datname = current_database()), pg_backend_pid(),
+               current_setting('default_transaction_read_only')::boolean
         """;
 
     /// <summary>Checks whether a commit that the server confirms survives a crash.</summary>
@@ -35,7 +43,7 @@ internal sealed record ServerFacts(string? Problem, long SystemIdentifier, long 
         await using var reader = await command.ExecuteReaderAsync(cancellationToken);
         await reader.ReadAsync(cancellationToken);
         var problem = FindPooler(reader, connection) ?? FindProblem(reader);
-        return new ServerFacts(problem, reader.GetInt64(5), reader.GetInt64(6));
+        return new ServerFacts(problem, reader.GetInt64(5), reader.GetInt64(6)) { IsReadOnly = reader.GetBoolean(8) };
     }
 
     /// <summary>

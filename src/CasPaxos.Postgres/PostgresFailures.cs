@@ -124,6 +124,7 @@ internal static class PostgresFailures
             when answer.MessageText.Contains("startup parameter", StringComparison.Ordinal) =>
             $" This means that {ServerFacts.Pooler}",
         PostgresErrorCodes.UndefinedObject when !sent => " PostgreSQL 14 or later is required.",
+        PostgresErrorCodes.ReadOnlySqlTransaction => $" {ServerFacts.ReadOnlyRemedy}",
         WrongIdentity => Refusal,
         _ => sent && IsMissingObject(answer) ? Refusal : "",
     };

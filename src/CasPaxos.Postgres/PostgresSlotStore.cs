@@ -81,6 +81,11 @@ internal sealed class PostgresSlotStore : ISlotStore
             // The queries that follow fail on a replica, so they are skipped on a server that has a problem.
             var database = server.Problem is null ? await DatabaseFacts.ReadAsync(connection, deadline.Token) : null;
             var problem = server.Problem ?? await FindPutBackAsync(connection, database?.Identity, deadline.Token);
+
+            // An init must find this before it writes to any slot. A member may still answer reads.
+            problem ??= server.IsReadOnly && database?.Identity is not { Complete: true }
+                ? $"it is read-only. {ServerFacts.ReadOnlyRemedy}"
+                : null;
             return facts with
             {
                 Problem = problem is null ? null : $"{_place}: {problem}",
@@ -91,7 +96,11 @@ internal sealed class PostgresSlotStore : ISlotStore
         }
         catch (Exception failure) when (IsTrouble(failure, cancellationToken))
         {
-            return facts with { Problem = PostgresFailures.Describe(_place, failure, sent: false).Message };
+            return facts with
+            {
+                Problem = PostgresFailures.Describe(_place, failure, sent: false).Message,
+                IsRefusing = failure is PostgresException { IsTransient: false }, // Such as a wrong password.
+            };
         }
     }
 

@@ -28,6 +28,9 @@ internal sealed record SlotFacts(int Slot, string Place)
     /// </summary>
     public bool IsFromOtherNode { get; init; }
 
+    /// <summary>True if the store answers, but refuses this process. Only an operator can help.</summary>
+    public bool IsRefusing { get; init; }
+
     /// <summary>True if the store is a file of this process, and is too damaged to be opened.</summary>
     public bool IsDamaged { get; init; }
 

@@ -23,7 +23,7 @@ public sealed class ConnectionTests(SharedServer shared)
         "TimeZone = 'Asia/Kathmandu'",
         "lock_timeout = '1ms'",
         "statement_timeout = '1ms'", "idle_in_transaction_session_timeout = '1ms'", "idle_session_timeout = '1ms'",
-        "default_transaction_isolation = serializable", "default_transaction_read_only = on",
+        "default_transaction_isolation = serializable",
         "default_transaction_deferrable = on", "synchronous_commit = off", "client_encoding = LATIN1",
         "row_security = off", "array_nulls = off", "transform_null_equals = on", "extra_float_digits = -15",
         "check_function_bodies = off", "quote_all_identifiers = on", "plan_cache_mode = force_custom_plan",

@@ -49,7 +49,6 @@ public sealed class SettingsTests
             {
                 ["synchronous_commit"] = "off",
                 ["default_transaction_isolation"] = "serializable",
-                ["default_transaction_read_only"] = "on",
             },
         });
 
