@@ -119,6 +119,12 @@ internal sealed class ExportFile : IDisposable
             return null;
         }
 
+        if (!reader.IsAsWritten)
+        {
+            reader.Dispose(); // The place at which to continue is not known.
+            return null;
+        }
+
         return reader;
     }
 }

@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 
@@ -10,26 +9,14 @@ internal sealed class ExportReader : IDisposable
     /// <summary>The greatest version in a file. Acceptors refuse far higher ones, and JavaScript rounds them.</summary>
     public const long VersionMax = 1L << 53;
 
-    /// <summary>Enough for a value of 64 MiB, which is the greatest limit that a silo can have.</summary>
-    private const int LineBytesMax = 128 * 1024 * 1024;
-
-    private const int GzipMark = 0x1F;
-
-    private readonly Stream _stream;
-    private byte[] _buffer = new byte[64 * 1024];
-    private int _start;
-    private int _end;
-    private long _lines;
+    private readonly ExportLines _lines;
 
     /// <param name="file">A stream that can seek. The reader does not close it.</param>
     /// <exception cref="InvalidDataException">The file is no export, or has an unknown format.</exception>
     public ExportReader(Stream file)
     {
-        file.Position = 0;
-        var isPacked = file.ReadByte() == GzipMark;
-        file.Position = 0;
-        _stream = isPacked ? new GZipStream(file, CompressionMode.Decompress, leaveOpen: true) : file;
-        var bytes = ReadLine();
+        _lines = new ExportLines(file);
+        var bytes = _lines.Read();
         var format = Parse<AnyHeader>(bytes).Format ?? throw Wrong("it is not the header of an export");
         Header = format == ExportHeader.FormatNow ? Parse<ExportHeader>(bytes) : throw new InvalidDataException(
             $"The file has format {format}, but this version reads only format {ExportHeader.FormatNow}.");
@@ -49,16 +36,20 @@ internal sealed class ExportReader : IDisposable
     /// <summary>True after a read has failed only because the file has no trailer.</summary>
     public bool EndsEarly { get; private set; }
 
+    /// <summary>True if <see cref="Tally"/> counts the bytes of the file, whose line ends nobody has changed.</summary>
+    public bool IsAsWritten => _lines.IsAsWritten;
+
     /// <summary>Reads the next register; null after the last one, if the trailer confirms all lines.</summary>
     /// <exception cref="InvalidDataException">The file is damaged, or not complete.</exception>
     public ExportLine? Read()
     {
-        var bytes = ReadLine();
+        var bytes = _lines.Read();
         var line = Parse<ExportLine>(bytes);
         if (line.End is { } trailer)
         {
-            return trailer != Tally.Trailer ? throw Wrong("its checksum does not match the lines before it")
-                : _start < _end || _stream.ReadByte() >= 0 ? throw Wrong("it is the trailer, but more follows")
+            return trailer != Tally.Trailer
+                ? throw Wrong("its checksum does not match the lines before it. They were edited, or are damaged")
+                : !_lines.Read().IsEmpty ? throw Wrong("it follows the trailer, which must be the last line")
                 : null;
         }
 
@@ -77,7 +68,7 @@ internal sealed class ExportReader : IDisposable
 
     public void Dispose()
     {
-        (_stream as GZipStream)?.Dispose();
+        _lines.Dispose();
         Tally.Dispose();
     }
 
@@ -85,47 +76,24 @@ internal sealed class ExportReader : IDisposable
     {
         try
         {
-            return Documents.Read<T>(bytes);
+            // Only a trailer is complete without a line break.
+            var line = Documents.Read<T>(bytes);
+            return !_lines.IsAtEnd || line is ExportLine { End: not null } ? line : throw Interrupted();
         }
         catch (JsonException)
         {
-            throw Wrong("it is not the expected JSON");
+            throw _lines.IsAtEnd ? Interrupted() : Wrong("it is not the expected JSON, with one object on each line");
         }
     }
 
-    /// <summary>Returns the next line with its line break. It is valid until the next call.</summary>
-    private ReadOnlySpan<byte> ReadLine()
+    private InvalidDataException Interrupted()
     {
-        _lines++;
-        var (searched, found) = (0, 0);
-        while ((found = _buffer.AsSpan((_start + searched).._end).IndexOf((byte)'\n')) < 0)
-        {
-            searched = _end - _start;
-            Fill();
-        }
-
-        var line = _buffer.AsSpan(_start, searched + found + 1);
-        _start += line.Length;
-        return line;
+        EndsEarly = true;
+        return new($"The file ends in line {_lines.Number}, without a trailer. Its export or its transfer was " +
+            "interrupted.");
     }
 
-    private void Fill()
-    {
-        _buffer.AsSpan(_start.._end).CopyTo(_buffer);
-        (_start, _end) = (0, _end - _start);
-        if (_end == _buffer.Length)
-        {
-            Array.Resize(
-                ref _buffer, _end < LineBytesMax ? 2 * _end : throw Wrong($"it has over {LineBytesMax} bytes"));
-        }
-
-        var read = _stream.Read(_buffer.AsSpan(_end));
-        EndsEarly = read == 0;
-        _end += read > 0 ? read : throw new InvalidDataException(
-            $"The file ends in line {_lines}, without a trailer. Its export or its transfer was interrupted.");
-    }
-
-    private InvalidDataException Wrong(string why) => new($"Line {_lines} of the file is not valid: {why}.");
+    private InvalidDataException Wrong(string why) => new($"Line {_lines.Number} of the file is not valid: {why}.");
 
     /// <summary>What the headers of all formats have in common.</summary>
     private sealed record AnyHeader(int? Format = null);
