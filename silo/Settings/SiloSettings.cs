@@ -2,6 +2,7 @@ using System.Reflection;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Silo;
@@ -45,12 +46,10 @@ internal static class SiloSettings
     public static SiloHostOptions Read(IConfiguration configuration)
     {
         var errors = new List<string>();
-        FindUnknown(configuration.GetSection(SiloHostOptions.Section), typeof(SiloHostOptions), errors);
-        FindUnknown(configuration.GetSection(RegistersSection), typeof(CasPaxosOptions), errors);
-        FindUnknown(configuration.GetSection(ClusterSection), typeof(CasPaxosClusterOptions), errors);
         var options = Bind<SiloHostOptions>(configuration.GetSection(SiloHostOptions.Section), errors);
         var registers = Bind<CasPaxosOptions>(configuration.GetSection(RegistersSection), errors);
-        CheckNodes(options, configuration, errors);
+        var cluster = Clean(configuration.GetSection(ClusterSection), typeof(CasPaxosClusterOptions), errors);
+        CheckNodes(options, cluster, configuration, errors);
         if (options.Clustering == ClusteringKind.CasPaxos
             && ClusteringDatabases(options, registers, configuration).Count == 0)
         {
@@ -89,6 +88,10 @@ internal static class SiloSettings
         return errors.Count == 0 ? options : throw new SettingsException(errors);
     }
 
+    /// <summary>The options of the registers, after <see cref="Read"/> has checked their syntax.</summary>
+    public static CasPaxosOptions ReadRegisters(IConfiguration configuration) =>
+        Bind<CasPaxosOptions>(configuration.GetSection(RegistersSection), errors: []);
+
     /// <summary>
     /// The encryption of the connections to nodes, if their addresses are https: the same as for silos.
     /// </summary>
@@ -123,11 +126,11 @@ internal static class SiloSettings
             ?? (slot.ConnectionName is { } name ? configuration.GetConnectionString(name) : null);
 
     /// <summary>Checks that clusters of nodes use no other membership, because the nodes store it too.</summary>
-    private static void CheckNodes(SiloHostOptions options, IConfiguration configuration, List<string> errors)
+    private static void CheckNodes(
+        SiloHostOptions options, IConfiguration cluster, IConfiguration configuration, List<string> errors)
     {
         const string Clustering = nameof(options.Clustering);
-        var hasNodes = configuration.GetSection($"{ClusterSection}:{nameof(CasPaxosClusterOptions.Nodes)}")
-            .GetChildren().Any();
+        var hasNodes = cluster.GetSection(nameof(CasPaxosClusterOptions.Nodes)).GetChildren().Any();
         if (hasNodes && configuration[$"{SiloHostOptions.Section}:{Clustering}"] is null)
         {
             options.Clustering = ClusteringKind.Nodes;
@@ -148,7 +151,7 @@ internal static class SiloSettings
         var options = new T();
         try
         {
-            section.Bind(options);
+            Clean(section, typeof(T), errors).Bind(options);
         }
         catch (InvalidOperationException failure)
         {
@@ -158,10 +161,25 @@ internal static class SiloSettings
         return options;
     }
 
+    /// <summary>Reads the files that a section names, and reports its unknown settings.</summary>
+    private static IConfiguration Clean(IConfigurationSection section, Type type, List<string> errors)
+    {
+        try
+        {
+            var clean = section.Clean(type);
+            FindUnknown(clean, type, errors);
+            return clean;
+        }
+        catch (OrleansConfigurationException unusable)
+        {
+            throw new SettingsException([unusable.Message]); // All further errors would follow from this one.
+        }
+    }
+
     /// <summary>
     /// Finds unknown settings. A misspelt one would otherwise be ignored, and its default would apply unnoticed.
     /// </summary>
-    private static void FindUnknown(IConfigurationSection section, Type type, List<string> errors)
+    private static void FindUnknown(IConfiguration section, Type type, List<string> errors)
     {
         foreach (var child in section.GetChildren())
         {

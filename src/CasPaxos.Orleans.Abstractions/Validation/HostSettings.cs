@@ -104,7 +104,7 @@ internal static class HostSettings
         /// <summary>Sets what can be read, and returns the other keys.</summary>
         private List<(string Key, Exception Failure)> Bind(SettingsSource<TOptions> source, TOptions options)
         {
-            var section = source.Section(services);
+            var section = source.Section(services).Clean(typeof(TOptions));
             var unread = new List<(string, Exception)>();
             foreach (var key in section.GetChildren())
             {

@@ -15,6 +15,7 @@ internal static class SettingsBinder
     /// <exception cref="OrleansConfigurationException">A value does not have the type of its setting.</exception>
     public static void BindTo(this IConfiguration section, object options, params IEnumerable<string> others)
     {
+        section = section.Clean(options.GetType());
         try
         {
             Examine(section, options.GetType(), others, warning => SettingsWarnings.Add(options, warning));
@@ -33,8 +34,9 @@ internal static class SettingsBinder
         return section is IConfigurationSection { Path: var path } ? copy.GetSection(path) : copy;
     }
 
-    /// <summary>The keys of the settings of an options type.</summary>
-    public static IEnumerable<string> KeysOf(Type options) => SettingsOf(options).Select(setting => setting.Name);
+    /// <summary>The keys of the settings of an options type, and those that name their files.</summary>
+    public static IEnumerable<string> KeysOf(Type options) => SettingsOf(options)
+        .SelectMany(setting => new[] { setting.Name, SettingsText.FileKeyOf(setting) }).OfType<string>();
 
     /// <summary>The warning for a key that no options have.</summary>
     public static string Unknown(IConfigurationSection key) =>
@@ -48,7 +50,8 @@ internal static class SettingsBinder
     public static PropertyInfo? Find(Type options, string key) =>
         SettingsOf(options).FirstOrDefault(setting => setting.Name.Equals(key, StringComparison.OrdinalIgnoreCase));
 
-    private static IEnumerable<PropertyInfo> SettingsOf(Type options) =>
+    /// <summary>The properties of an options type that a section can set.</summary>
+    public static IEnumerable<PropertyInfo> SettingsOf(Type options) =>
         options.GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => property.CanWrite || property.PropertyType.IsInterface);
 
@@ -131,6 +134,7 @@ internal static class SettingsBinder
 
     private static bool IsScalar(Type type) => type.IsValueType || type == typeof(string);
 
-    private static Type? ItemOf(Type type) =>
+    /// <summary>The type of the items of a list; null for any other type.</summary>
+    public static Type? ItemOf(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IList<>) ? type.GenericTypeArguments[0] : null;
 }

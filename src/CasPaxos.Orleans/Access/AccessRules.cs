@@ -26,11 +26,10 @@ internal sealed class AccessRules
     {
         // The time of this search must reveal nothing about the tokens. So it compares digests, which have the same
         // length, in constant time, and it always goes through all rules.
-        // A rule may also have the digest of a token's file, with its line break.
-        var (bare, whole) = (Digest(token), SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+        // A rule may also have the digest of a token's file, with the line break that the caller has left out.
+        byte[][] forms = [.. SecretForms.ToAccept([token]).Select(Encoding.UTF8.GetBytes).Select(SHA256.HashData)];
         return Find(entry => entry.Token is { } known
-            && (CryptographicOperations.FixedTimeEquals(bare, known)
-                | CryptographicOperations.FixedTimeEquals(whole, known)));
+            && forms.Aggregate(false, (found, form) => found | CryptographicOperations.FixedTimeEquals(form, known)));
     }
 
     /// <summary>Finds the owner of a certificate that the connection has verified.</summary>

@@ -1,0 +1,132 @@
+using System.Reflection;
+using Microsoft.Extensions.Configuration;
+
+namespace CasPaxos.Orleans.Validation;
+
+/// <summary>
+/// Takes settings as people give them: a secret may be in a file, and an address may have white space around it.
+/// </summary>
+internal static class SettingsText
+{
+    private const string FileSuffix = "File";
+    private const int FileLengthMax = 64 * 1024;
+
+    /// <summary>
+    /// Addresses and the like. Ids and <c>DataDirectory</c> keep their white space: trimmed, they would name other
+    /// data than the one that is stored.
+    /// </summary>
+    private static readonly HashSet<string> Trimmed =
+    [
+        "Nodes", "Node", "Listen", "AdvertisedIPAddress", "HttpUrl", "OtlpEndpoint", "Certificate", "CertificatePath",
+        "CertificateKeyPath", "AuthorityPath",
+    ];
+
+    /// <summary>The key that names the file of a secret setting; null for any other setting.</summary>
+    public static string? FileKeyOf(PropertyInfo setting) =>
+        setting.IsDefined(typeof(RedactAttribute)) ? setting.Name + FileSuffix : null;
+
+    /// <summary>Returns a section with the contents of its secret files, and with trimmed addresses.</summary>
+    /// <param name="section">The section. It is not changed.</param>
+    /// <param name="options">The type of the options that it is for.</param>
+    /// <exception cref="OrleansConfigurationException">A file cannot be used.</exception>
+    public static IConfiguration Clean(this IConfiguration section, Type options)
+    {
+        var changes = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        Collect(section, options, changes);
+        if (changes.Count == 0)
+        {
+            return section;
+        }
+
+        var copy = new ConfigurationBuilder()
+            .AddInMemoryCollection(section.AsEnumerable().Where(one => !changes.ContainsKey(one.Key))
+                .Concat(changes.Where(one => one.Value is not null)))
+            .Build();
+        return section is IConfigurationSection { Path: var path } ? copy.GetSection(path) : copy;
+    }
+
+    /// <summary>Collects the new values by their paths. Null removes a key.</summary>
+    private static void Collect(IConfiguration section, Type options, Dictionary<string, string?> changes)
+    {
+        foreach (var setting in SettingsBinder.SettingsOf(options))
+        {
+            var (key, item) = (section.GetSection(setting.Name), SettingsBinder.ItemOf(setting.PropertyType));
+            var type = item ?? setting.PropertyType;
+            foreach (var one in item is null ? [key] : key.GetChildren())
+            {
+                if (Trimmed.Contains(setting.Name) && one.Value is { } text && Trim(text) != text)
+                {
+                    changes[one.Path] = Trim(text);
+                }
+                else if (type.IsClass && type != typeof(string) && one.GetChildren().Any())
+                {
+                    Collect(one, type, changes);
+                }
+            }
+
+            if (FileKeyOf(setting) is { } name)
+            {
+                CollectFiles(section.GetSection(name), key, isList: item is not null, changes);
+            }
+        }
+    }
+
+    private static void CollectFiles(
+        IConfigurationSection files, IConfigurationSection key, bool isList, Dictionary<string, string?> changes)
+    {
+        var count = 0;
+        foreach (var file in isList ? files.GetChildren().Prepend(files) : [files])
+        {
+            if (file.Value is null && !isList)
+            {
+                continue; // The binder reports keys below it.
+            }
+
+            changes[file.Path] = null;
+            if (string.IsNullOrWhiteSpace(file.Value))
+            {
+                continue;
+            }
+
+            if (!isList && !string.IsNullOrEmpty(key.Value))
+            {
+                throw new OrleansConfigurationException($"{key.Path} and {file.Path} are both set. Remove one.");
+            }
+
+            // Silos of older versions use every character of a secret: see SecretForms.
+            var text = Read(file);
+            changes[isList ? $"{key.Path}:{FileSuffix}{count++}" : key.Path] =
+                key.Key.EndsWith("Secrets", StringComparison.Ordinal) ? text : Trim(text);
+        }
+    }
+
+    private static string Read(IConfigurationSection key)
+    {
+        var path = Trim(key.Value!);
+        string problem;
+        try
+        {
+            using var reader = new StreamReader(path);
+            var text = new char[FileLengthMax + 1];
+            var content = new string(text, 0, reader.ReadBlock(text));
+            problem = content.Length > FileLengthMax ? $"has more than {FileLengthMax} characters" : "is empty";
+            if (content.Length <= FileLengthMax && !string.IsNullOrWhiteSpace(content))
+            {
+                return content;
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            problem = failure is UnauthorizedAccessException ? "is a folder, or this user may not read it"
+                : failure is FileNotFoundException or DirectoryNotFoundException ? "does not exist"
+                : "cannot be read";
+        }
+
+        // The secret itself may have been put here by mistake. So only a text that looks like a path is quoted.
+        var quoted = path.Length < 32 || path is ['/' or '.', ..] or [_, ':', ..] ? $" '{path}'" : "";
+        throw new OrleansConfigurationException(
+            $"{key.Path}: the file{quoted} {problem}. Name a file that contains only the value.");
+    }
+
+    private static string Trim(string text) => text.Trim().Trim('\uFEFF').Trim();
+}
