@@ -97,9 +97,10 @@ spec:
             - {name: CasPaxos__Access__1__Rights, value: Read}
             - {name: CasPaxos__Access__1__Prefix, value: prometheus/} # It needs no registers.
             - {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: caspaxos, key: prometheus}}}
-          # HTTP begins only with a majority. A node that waits for the others must not be restarted.
+          # A node that waits for its init or for the others is alive, and must not be restarted.
           livenessProbe:
-            tcpSocket: {port: node}
+            httpGet: {path: /health/live, port: http}
+            timeoutSeconds: 5
             failureThreshold: 12
           readinessProbe:
             httpGet: {path: /health/ready, port: http}

@@ -55,7 +55,11 @@ internal static class SiloApplication
             services.AddSingleton<ICertificateSource>(tls);
         }
 
-        services.Configure<HostOptions>(host => host.ShutdownTimeout = options.DrainTime + options.ShutdownTimeout);
+        services.Configure<HostOptions>(host =>
+        {
+            host.ShutdownTimeout = options.DrainTime + options.ShutdownTimeout;
+            host.ServicesStartConcurrently = true; // HTTP answers probes while the silo waits for its slots.
+        });
         AddHttp(builder, options, tls);
         builder.UseOrleans(silo =>
         {
@@ -168,8 +172,7 @@ internal static class SiloApplication
         switch (options.Clustering)
         {
             case ClusteringKind.CasPaxos:
-                var registers = new CasPaxosOptions();
-                configuration.GetSection(SiloSettings.RegistersSection).Bind(registers);
+                var registers = SiloSettings.ReadRegisters(configuration);
                 silo.UseCasPaxosClustering(clustering =>
                 {
                     foreach (var database in SiloSettings.ClusteringDatabases(options, registers, configuration))

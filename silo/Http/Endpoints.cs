@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Health;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Http.Features;
@@ -31,6 +32,12 @@ internal static class Endpoints
         application.Use((context, next) => FindStranger(context.Request, anyHost && access.AdmitsAll) is { } problem
             ? Answers.ForbiddenAsync(context, problem)
             : next(context));
+        application.Use((context, next) => FindUndecodable(context) is { } problem
+            ? Answers.BadRequestAsync(context, problem)
+            : next(context));
+        application.Use((context, next) => application.Lifetime.ApplicationStarted.IsCancellationRequested
+            ? next(context)
+            : AnswerWhileStartingAsync(context));
 
         // Uses the raw target, for the access check too. A path that becomes a health check only after its dot segments
         // are resolved is the key of a register here.
@@ -50,6 +57,25 @@ internal static class Endpoints
         application.MapMethods(ApiDescription.Path, GetOrHead, ApiDescription.Get);
         MapHealth(application, access);
     }
+
+    /// <summary>The key of a register has a check of its own, which comes after that of the caller.</summary>
+    private static string? FindUndecodable(HttpContext context)
+    {
+        var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        return UrlEscapes.FindProblem(context.Request.QueryString.Value, "query")
+            ?? (RegisterPath.TryParse(target, out _) ? null : UrlEscapes.FindProblem(target, "path"));
+    }
+
+    /// <summary>A node may wait long for its init or for other nodes. It is alive meanwhile, but not ready.</summary>
+    private static Task AnswerWhileStartingAsync(HttpContext context) => context.Request.Path.Value switch
+    {
+        "/health/live" => Answers.WriteAsync(context, StatusCodes.Status200OK, new { live = true }),
+        "/health/ready" => Answers.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, new { ready = false }),
+        "/health/may-stop" =>
+            Answers.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, new { mayStop = false }),
+        _ => Answers.UnavailableAsync(
+            context, "This silo is starting. It may wait for other nodes, or for 'caspaxos init'; its log says which."),
+    };
 
     private static void MapHealth(WebApplication application, HttpAccess access)
     {

@@ -103,6 +103,11 @@ internal sealed class ConsoleEndpoint
             return Results.Stream(assembly.GetManifestResourceStream(visit.Page)!, type, entityTag: build);
         }
 
+        if (UrlEscapes.FindProblem(request.QueryString.Value, "query") is { } problem)
+        {
+            throw new FormatException(problem);
+        }
+
         if (await _signIn.AdmitAsync(visit) is { } answer)
         {
             return answer;
