@@ -126,6 +126,7 @@ internal static partial class CommandLineProgram
             OperationCommand.Fence(),
             StatusCommand.Create(),
             TopCommand.Create(),
+            InitCommand.Create(),
             ClusterCommand.Create(),
             InspectCommand.Create(),
             VerifyCommand.Create(),

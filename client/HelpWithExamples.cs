@@ -91,6 +91,11 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos status --direct "$SLOT0" --direct "$SLOT1" --direct "$SLOT2"
             """,
         ["top"] = "  caspaxos top --gateway silo1:30000",
+        ["init"] =
+            """
+              caspaxos init --direct http://node0:7070,http://node1:7070,http://node2:7070 --secret-file cluster-secret
+              CASPAXOS_DIRECT="Host=db0;…|Host=db1;…|Host=db2;…" caspaxos init
+            """,
         ["cluster"] =
             """
               caspaxos cluster show

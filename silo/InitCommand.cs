@@ -1,7 +1,5 @@
-using System.Diagnostics;
 using CasPaxos.Orleans;
 using CasPaxos.Postgres;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace CasPaxos.Silo;
@@ -14,8 +12,6 @@ internal static class InitCommand
     /// </summary>
     private const string Elsewhere =
         "call services.InitializeCasPaxosAsync() once, in the application that adds the grain storages";
-
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
 
     public static async Task<int> RunAsync(
         bool resume, IReadOnlyList<string> arguments, Action<ISiloBuilder>? configure = null)
@@ -32,8 +28,7 @@ internal static class InitCommand
                 return ExitCodes.Done;
             }
 
-            var registers = new CasPaxosOptions();
-            configuration.GetSection(SiloSettings.RegistersSection).Bind(registers);
+            var registers = SiloSettings.ReadRegisters(configuration);
             foreach (var slot in registers.Slots)
             {
                 slot.ConnectionString = SiloSettings.ConnectionStringOf(slot, configuration);
@@ -129,21 +124,8 @@ internal static class InitCommand
             configure?.Invoke(silo);
         });
         await using var application = builder.Build();
-        var patience = application.Services.GetRequiredService<IOptions<CasPaxosOptions>>().Value.StartTimeout;
         var options = new CasPaxosStorageInitOptions { Resume = resume };
-        for (var began = Stopwatch.GetTimestamp(); ;)
-        {
-            try
-            {
-                Tell(await application.Services.InitializeCasPaxosAsync(options, cancellationToken), []);
-                return;
-            }
-            catch (SlotStoreException missing)
-                when (missing.MayPass && Stopwatch.GetElapsedTime(began) + RetryAfter < patience)
-            {
-                await Task.Delay(RetryAfter, cancellationToken); // The node may still be starting.
-            }
-        }
+        Tell(await application.Services.InitializeCasPaxosAsync(options, cancellationToken), []);
     }
 
     private static void Tell(Configuration made, IEnumerable<string> warnings)

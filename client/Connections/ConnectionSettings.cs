@@ -58,7 +58,17 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         TlsSettings? Tls,
         bool Verbose,
         ConnectionOrigin Origin,
-        TimeSpan Timeout) : ConnectionSettings(Origin, Timeout);
+        TimeSpan Timeout) : ConnectionSettings(Origin, Timeout)
+    {
+        /// <summary>False if nobody has named the id of the cluster.</summary>
+        public bool HasClusterId { get; init; } = true;
+
+        /// <summary>
+        /// The ids to try at gateways, in order: the given one as it is and trimmed, or else the default of Orleans and
+        /// that of <c>caspaxos-silo</c>.
+        /// </summary>
+        public string[] ClusterIds => [.. new[] { ClusterId, HasClusterId ? ClusterId.Trim() : "caspaxos" }.Distinct()];
+    }
 
     /// <summary>Reads the options and the environment. If neither names a cluster, reads the context file.</summary>
     /// <param name="gateway">A gateway that replaces the connection of the options; null for none.</param>
@@ -67,11 +77,14 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
     /// </exception>
     public static ConnectionSettings Read(ParseResult parsed, Func<string, string?> environment, string? gateway = null)
     {
-        string? Text(Option<string?> option, string variable) => parsed.GetValue(option) ?? environment(variable);
+        string? Exact(Option<string?> option, string variable) => parsed.GetValue(option) ?? environment(variable);
+        string? Text(Option<string?> option, string variable) => Exact(option, variable)?.Trim();
+        bool Flag(Option<bool> option, string variable) =>
+            parsed.GetValue(option) || environment(variable)?.Trim().ToUpperInvariant() is "1" or "TRUE";
 
         var timeout = ReadTimeout(parsed, environment);
-        var clusterId = Text(GlobalOptions.ClusterId, "CASPAXOS_CLUSTER_ID");
-        var serviceId = Text(GlobalOptions.ServiceId, "CASPAXOS_SERVICE_ID");
+        var clusterId = Exact(GlobalOptions.ClusterId, "CASPAXOS_CLUSTER_ID");
+        var serviceId = Exact(GlobalOptions.ServiceId, "CASPAXOS_SERVICE_ID");
         var (kind, values, origin) = gateway is not null
             ? ("--gateway", [gateway], new ConnectionOrigin.Given("--check-silos on the command line"))
             : Choose(parsed, environment) ?? Default(clusterId is not null || serviceId is not null, environment);
@@ -81,10 +94,10 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             {
                 CertificatePath = Text(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
                 CertificateKeyPath = Text(GlobalOptions.TlsKey, "CASPAXOS_TLS_KEY"),
-                CertificatePassword = Text(GlobalOptions.TlsPassword, "CASPAXOS_TLS_PASSWORD"),
+                CertificatePassword = Exact(GlobalOptions.TlsPassword, "CASPAXOS_TLS_PASSWORD")?.TrimEnd('\r', '\n'),
                 AuthorityPath = Text(GlobalOptions.TlsAuthority, "CASPAXOS_TLS_CA"),
             },
-            parsed.GetValue(GlobalOptions.TlsInsecure) || environment("CASPAXOS_TLS_INSECURE") is "1" or "true",
+            Flag(GlobalOptions.TlsInsecure, "CASPAXOS_TLS_INSECURE"),
             Text(GlobalOptions.TlsHost, "CASPAXOS_TLS_HOST"));
         string[] addresses = kind == "--nodes" ? values
             : kind == "--direct" ? [.. values.Where(NodeAccess.IsAddress)]
@@ -93,8 +106,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             ? NodeAccess.Read(
                 addresses, ReadSecret(parsed, GlobalOptions.SecretFile, environment, "SECRET"), tls, timeout)
             : null;
-        var shared = parsed.GetValue(GlobalOptions.SharedServer)
-            || environment("CASPAXOS_ALLOW_SHARED_SERVER") is "1" or "true";
+        var shared = Flag(GlobalOptions.SharedServer, "CASPAXOS_ALLOW_SHARED_SERVER");
         return kind == "--direct"
             ? new Direct(values, nodes, shared, origin, timeout)
             {
@@ -110,11 +122,14 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
                 shared,
                 clusterId ?? context?.ClusterId ?? "default",
                 serviceId ?? context?.ServiceId ?? "default",
-                ReadSecret(parsed, GlobalOptions.TokenFile, environment, "TOKEN") ?? context?.Token,
+                ReadSecret(parsed, GlobalOptions.TokenFile, environment, "TOKEN")?.Trim() ?? context?.Token,
                 tls,
                 parsed.GetValue(GlobalOptions.Verbose),
                 origin,
-                timeout);
+                timeout)
+            {
+                HasClusterId = (clusterId ?? context?.ClusterId) is not null,
+            };
     }
 
     /// <summary>
@@ -155,14 +170,18 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         return given switch
         {
             [] => null,
-            [var only] => only,
+            [var only] => only with { Values = [.. only.Values.SelectMany(value => Split(only.Kind, value.Trim()))] },
             _ => throw CommandFailedException.Usage(
                 $"Only one of {string.Join(" and ", given.Select(way => way.Kind))} (or its environment variable) " +
                 "can be used at a time."),
         };
 
-        static string[] SplitList(string text) => text.Split(
-            [',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        // No address contains a separator, but a connection string may.
+        static string[] Split(string kind, string value) =>
+            (kind == "--gateway" && value.Length > 0) || NodeAccess.IsAddress(value) ? SplitList(value) : [value];
+
+        static string[] SplitList(string text) =>
+            text.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
         static ConnectionOrigin Option(string name) => new ConnectionOrigin.Given($"{name} on the command line");
 
@@ -184,7 +203,10 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         return ("--gateway", gateways, origin);
     }
 
-    /// <summary>Reads a secret from a file or the environment, because other users can see command lines.</summary>
+    /// <summary>
+    /// Reads a secret from a file or the environment, because other users can see command lines. It keeps its line
+    /// break, which counts for nodes of older versions. Sessions prove it with and without.
+    /// </summary>
     private static string? ReadSecret(
         ParseResult parsed, Option<FileInfo?> option, Func<string, string?> environment, string name)
     {
@@ -195,11 +217,11 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         }
 
         var what = name.ToLowerInvariant();
-        file ??= environment($"CASPAXOS_{name}_FILE");
+        file ??= environment($"CASPAXOS_{name}_FILE")?.Trim();
         try
         {
             return string.IsNullOrEmpty(file) ? null
-                : File.ReadAllText(file).Trim() is { Length: > 0 } text ? text
+                : File.ReadAllText(file) is var text && !string.IsNullOrWhiteSpace(text) ? text
                 : throw CommandFailedException.Usage($"The {what} file '{file}' is empty.");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

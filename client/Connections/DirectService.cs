@@ -117,7 +117,8 @@ internal sealed class DirectService : IRegisterService
         Store = StoreStatusInfo.Of(slot.Store),
     };
 
-    private static List<ISlotStore> Find(ConnectionSettings.Direct settings)
+    /// <summary>Returns the stores that the settings name, without connecting to them.</summary>
+    public static List<ISlotStore> Find(ConnectionSettings.Direct settings)
     {
         return settings.Slots.Count > Configuration.SlotsMax
             ? throw CommandFailedException.Usage(

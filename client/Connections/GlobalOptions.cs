@@ -16,14 +16,16 @@ internal static class GlobalOptions
     public static readonly Option<string?> ClusterId = new("--cluster-id")
     {
         Description = "The id of the Orleans cluster. CASPAXOS_CLUSTER_ID. Default: the id in the context file if " +
-            "its gateways are used, otherwise 'default', as in Orleans.",
+            "its gateways are used, otherwise 'default', as in Orleans. If a gateway refuses that, 'caspaxos', as in " +
+            "caspaxos-silo.",
         HelpName = "ID",
         Recursive = true,
     };
 
     public static readonly Option<string?> ServiceId = new("--service-id")
     {
-        Description = "The id of the Orleans service. CASPAXOS_SERVICE_ID. Default: as for --cluster-id.",
+        Description = "The id of the Orleans service. CASPAXOS_SERVICE_ID. Default: the id in the context file if " +
+            "its gateways are used, otherwise 'default'.",
         HelpName = "ID",
         Recursive = true,
     };
@@ -56,7 +58,8 @@ internal static class GlobalOptions
     public static readonly Option<string[]> Direct = new("--direct")
     {
         Description = "Connects without silos: the PostgreSQL database of a slot, or the address of its node. Repeat " +
-            "it for each slot, in order. CASPAXOS_DIRECT, separated by |; quoted values may contain this character.",
+            "it for each slot, in order, or separate addresses by commas. CASPAXOS_DIRECT, separated by |; quoted " +
+            "values may contain this character.",
         HelpName = "STRING",
         Recursive = true,
     };

@@ -50,8 +50,18 @@ internal sealed class SiloService : IRegisterService
         var gateways = known.Count > 0
             ? await GatewayProbe.FindAsync(known, settings.Origin, cancellationToken)
             : [];
+        return await ConnectAsync(settings, gateways, settings.ClusterIds, cancellationToken);
+    }
+
+    /// <summary>Connects with the first id that the gateways accept. They do not tell their own.</summary>
+    private static async Task<SiloService> ConnectAsync(
+        ConnectionSettings.Silos settings,
+        IReadOnlyList<Gateway> gateways,
+        string[] clusterIds,
+        CancellationToken cancellationToken)
+    {
         var failures = new ConnectFailures(patient: gateways.Count == 0);
-        var host = Build(settings, gateways, failures);
+        var host = Build(settings with { ClusterId = clusterIds[0] }, gateways, failures);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(settings.Timeout > ConnectPatience ? settings.Timeout : ConnectPatience);
         try
@@ -63,6 +73,12 @@ internal sealed class SiloService : IRegisterService
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
             host.Dispose();
+            var isRefused = gateways.Count > 0 && failure is not OperationCanceledException;
+            if (isRefused && clusterIds.Length > 1)
+            {
+                return await ConnectAsync(settings, gateways, clusterIds[1..], cancellationToken);
+            }
+
             var reason = failure is OperationCanceledException
                 ? failures.Last ?? "no answer in time"
                 : CommandRunner.Sentence(failure.GetBaseException());
@@ -75,8 +91,7 @@ internal sealed class SiloService : IRegisterService
             throw new CommandFailedException(
                 ExitCodes.Failed,
                 $"Cannot connect to {tried} ({settings.Origin.Why}): {reason}{failures.Certificate}\n" +
-                $"Check that --cluster-id '{settings.ClusterId}', --service-id '{settings.ServiceId}' and the TLS " +
-                $"options are the same as those of the silos. --verbose shows more.{start}");
+                $"{AdviseOnIds(settings, isRefused)} --verbose shows more.{start}");
         }
     }
 
@@ -112,6 +127,13 @@ internal sealed class SiloService : IRegisterService
 
         _host.Dispose();
     }
+
+    private static string AdviseOnIds(ConnectionSettings.Silos settings, bool isRefused) =>
+        isRefused && !settings.HasClusterId
+            ? "A gateway closes the connection of a client with another cluster id. If that of the silos is not " +
+                $"'{string.Join("' or '", settings.ClusterIds)}', name it with --cluster-id. Check the TLS options too."
+            : $"Check that --cluster-id '{settings.ClusterId}', --service-id '{settings.ServiceId}' and the TLS " +
+                "options are the same as those of the silos. In caspaxos-silo, both ids default to 'caspaxos'.";
 
     /// <summary>Asks all nodes at the same time for the gateways. One answer is enough.</summary>
     private static async Task<IReadOnlyList<string>> AskNodesAsync(

@@ -4,6 +4,7 @@ using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Google.Protobuf;
+using Grpc.Core;
 
 namespace CasPaxos.Grpc;
 
@@ -30,6 +31,17 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
             return replies[0].Description is { } description
                 ? description.ToFacts(slot, _place) with { IsFromOtherNode = true }
                 : new SlotFacts(slot, _place) { Problem = $"{_place} did not return its description." };
+        }
+        catch (AcceptorUnavailableException failure) when (IsAboutCredentials(failure))
+        {
+            var remedy = options.Security.Secrets is null
+                ? "Give this process the secret or the certificate of the cluster."
+                : "The secret must be one of the node's ClusterSecrets; one of its ClientSecrets is not enough.";
+            return new SlotFacts(slot, _place)
+            {
+                Problem = $"{_place} and this process do not accept each other: {failure.Message}. {remedy}",
+                IsRefusing = true,
+            };
         }
         catch (Exception failure) when (failure is AcceptorUnavailableException or MalformedException)
         {
@@ -66,6 +78,9 @@ internal sealed class GrpcSlotStore(Uri address, int slot, PeerOptions options) 
 
     /// <summary>Closes the connection. The acceptors that were opened here can then no longer be used.</summary>
     public void Dispose() => _peer.Dispose();
+
+    private static bool IsAboutCredentials(AcceptorUnavailableException failure) => failure.InnerException
+        is UnauthenticatedPeerException or RpcException { StatusCode: StatusCode.Unauthenticated };
 
     private async Task MeetChallengeAsync(Func<ByteString, Request> request, CancellationToken cancellationToken)
     {

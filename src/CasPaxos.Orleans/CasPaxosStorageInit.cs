@@ -9,11 +9,13 @@ using Orleans.Storage;
 namespace CasPaxos.Orleans;
 
 /// <summary>Initialises a cluster (rule 18) whose slots are in grain storages, in databases, or in both.</summary>
-public static class CasPaxosStorageInit
+public static partial class CasPaxosStorageInit
 {
     /// <summary>
     /// Creates a cluster from the slots in the silo's options, of any kind. Done once for each cluster: a slot that is
-    /// initialised already is refused. Call it on the host of a silo that is built but not started.
+    /// initialised already is refused. Call it on the host of a silo that is built but not started. If the cluster has
+    /// nodes, it waits up to <see cref="CasPaxosOptions.StartTimeout"/> for those that do not answer yet. It writes the
+    /// host's own store only if the address of its node leads to this machine, and no node runs there.
     /// </summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="options">Quorums and limits; null for the defaults.</param>
@@ -54,6 +56,7 @@ public static class CasPaxosStorageInit
         var stores = SlotStoreFactory.Find(services, silo, limits, options.Timeout);
         var init = new ClusterInit(
             options.PrepareQuorum, options.AcceptQuorum, options.Resume, silo.AllowSharedServer);
+        var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(CasPaxosStorageInit));
 
         // Many providers connect when their silo starts. This silo cannot start before its slots are initialised, so
         // start the providers here.
@@ -68,7 +71,11 @@ public static class CasPaxosStorageInit
         try
         {
             await lifecycle.OnStart(cancellationToken);
-            return (await ClusterSlots.InitializeAsync(stores, init, cancellationToken)).Configuration;
+            return await InitWait.RunAsync(
+                () => AttemptAsync(stores, services.GetService<IInitStores>(), init, cancellationToken),
+                silo.Slots.Any(slot => slot.Node is not null) ? silo.StartTimeout : TimeSpan.Zero,
+                reason => LogWaits(logger, reason),
+                cancellationToken);
         }
         catch (ClusterException refused)
         {
@@ -78,6 +85,23 @@ public static class CasPaxosStorageInit
         {
             OpenedCluster.Close(stores);
             await lifecycle.OnStop(CancellationToken.None);
+        }
+    }
+
+    /// <remarks>The stores are chosen for each attempt, because a node may have started since the last one.</remarks>
+    private static async Task<Configuration> AttemptAsync(
+        IReadOnlyList<ISlotStore> stores, IInitStores? nodes, ClusterInit init, CancellationToken cancellationToken)
+    {
+        var chosen = nodes is null
+            ? stores
+            : await Task.WhenAll(stores.Select((store, slot) => nodes.ChooseAsync(store, slot, cancellationToken)));
+        try
+        {
+            return (await ClusterSlots.InitializeAsync(chosen, init, cancellationToken)).Configuration;
+        }
+        finally
+        {
+            OpenedCluster.Close(chosen.Except(stores));
         }
     }
 
@@ -91,4 +115,14 @@ public static class CasPaxosStorageInit
             StatementTimeout = timeout < limits.StatementTimeout ? timeout : limits.StatementTimeout,
         };
     }
+
+    [LoggerMessage(2661, LogLevel.Information, "The init waits. {Reason}")]
+    private static partial void LogWaits(ILogger logger, string reason);
+}
+
+/// <summary>Chooses how an init reaches the slots. It is a service only on silos that use a cluster of nodes.</summary>
+internal interface IInitStores
+{
+    /// <summary>Returns the store itself, or another way to its slot, which the caller then closes.</summary>
+    Task<ISlotStore> ChooseAsync(ISlotStore store, int slot, CancellationToken cancellationToken);
 }

@@ -31,14 +31,16 @@ internal static class ClusterDecisions
     /// </exception>
     public static Configuration? Resume(ImmutableArray<SlotFacts> slots, bool wanted)
     {
-        foreach (var slot in slots)
+        // A problem that needs an operator comes first, so that nobody waits for another slot in vain.
+        if (slots.Where(slot => (slot.Problem ?? slot.Identity?.Unreadable) is not null).OrderBy(IsAbsent)
+            .FirstOrDefault() is { } unfit)
         {
-            if ((slot.Problem ?? slot.Identity?.Unreadable) is { } problem)
+            var problem = unfit.Problem ?? $"{unfit.Place}: {unfit.Identity!.Unreadable}";
+            var mayPass = unfit is { ProblemMayPass: true, IsFromOtherNode: false }; // That node has started.
+            throw new ClusterException($"An init needs every slot. {problem}", mayPass)
             {
-                var named = slot.Problem is null ? $"{slot.Place}: {problem}" : problem;
-                var mayPass = slot is { ProblemMayPass: true, IsFromOtherNode: false }; // That node has started.
-                throw new ClusterException($"An init needs every slot. {named}", mayPass);
-            }
+                AwaitsSlot = IsAbsent(unfit),
+            };
         }
 
         var found = slots.Where(slot => slot.Identity is not null).ToList();
@@ -99,11 +101,13 @@ internal static class ClusterDecisions
         if (known.Count == 0)
         {
             ThrowIfUnfit(stores);
+
+            // A slot that could not be asked may well belong to a cluster.
+            var advice = stores.Any(store => store.Problem is null) && !stores.Any(store => store.IsRefusing)
+                ? " If the cluster is new, initialise it once with 'caspaxos init'."
+                : "";
             throw new ClusterException(
-                $"No slot says which cluster it belongs to. {Reasons(stores)} A new cluster is made by an init: the " +
-                "silo's command init, InitializeCasPaxosAsync on a silo's host, PostgresCluster.InitializeAsync, or " +
-                "GrpcCluster.InitializeAsync.",
-                mayPass: true);
+                $"No slot says which cluster it belongs to. {Reasons(stores)}{advice}", mayPass: true);
         }
 
         known.RemoveAll(configuration => configuration.ClusterId != (clusterId ?? configuration.ClusterId));
@@ -230,6 +234,10 @@ internal static class ClusterDecisions
             throw new ClusterException(unfit.Problem!);
         }
     }
+
+    /// <summary>True for a store that does not answer. One that has named its server has answered.</summary>
+    private static bool IsAbsent(SlotFacts slot) =>
+        slot is { Problem: not null, ProblemMayPass: true, IsFromOtherNode: false, IsRefusing: false, Server: null };
 
     private static string Reasons(IEnumerable<SlotFacts> slots) =>
         string.Join(' ', slots.Select(slot => slot switch

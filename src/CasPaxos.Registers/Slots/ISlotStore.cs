@@ -69,4 +69,7 @@ internal sealed class ClusterException(string message, bool mayPass = false, Exc
     : Exception(message, innerException)
 {
     public bool MayPass => mayPass;
+
+    /// <summary>True if an init has changed nothing, because a slot does not answer yet.</summary>
+    public bool AwaitsSlot { get; init; }
 }

@@ -1,0 +1,110 @@
+using System.CommandLine;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Client;
+
+/// <summary>
+/// Makes a cluster from empty nodes or databases (rule 18). It calls each of them over the network, and reads no
+/// settings file. So it cannot initialise another store than the one that a node serves.
+/// </summary>
+internal static class InitCommand
+{
+    private const int WaitSecondsMax = 86_400;
+
+    private static readonly Option<bool> Resume = new("--resume")
+    {
+        Description = "Also finishes an init that was interrupted. It never changes a cluster that is complete.",
+    };
+
+    private static readonly Option<int> Wait = new("--wait")
+    {
+        Description = $"Longest wait for nodes and databases that are still starting; 0 to {WaitSecondsMax}.",
+        HelpName = "SECONDS",
+        DefaultValueFactory = static _ => 60,
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "init",
+        "Makes a new cluster from running, empty nodes or databases, once. Name all of them with --direct. Refused " +
+        "if one of them already belongs to a cluster.",
+        RunAsync,
+        Resume, Wait);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        var settings = ReadSlots(context);
+        var seconds = context.Get(Wait) is >= 0 and <= WaitSecondsMax and var wait
+            ? wait
+            : throw CommandFailedException.Usage($"--wait must be 0 to {WaitSecondsMax} seconds.");
+        var init = new ClusterInit(null, null, context.Get(Resume), settings.AllowSharedServer);
+        var stores = DirectService.Find(settings);
+        try
+        {
+            var (made, warnings) = await InitWait.RunAsync(
+                () => ClusterSlots.InitializeAsync(stores, init, context.Token),
+                TimeSpan.FromSeconds(seconds),
+                reason => context.Printer.Note($"Waiting, for {seconds} s at most. {reason}"),
+                context.Token);
+            return Report(context, made, warnings);
+        }
+        catch (ClusterException refused)
+        {
+            throw Explain(refused);
+        }
+        catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
+        {
+            throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Run it again with --resume.");
+        }
+        finally
+        {
+            OpenedCluster.Close(stores);
+        }
+    }
+
+    private static ConnectionSettings.Direct ReadSlots(CommandContext context) => context.Settings switch
+    {
+        ConnectionSettings.Direct { ClusterId: not null } =>
+            throw CommandFailedException.Usage("A new cluster has no id yet. Leave --expect-cluster out."),
+        ConnectionSettings.Direct direct => direct,
+        ConnectionSettings.Silos { Nodes: { } nodes } silos => new(
+            [.. nodes.Addresses.Select(static node => node.OriginalString)],
+            nodes,
+            silos.AllowSharedServer,
+            silos.Origin,
+            silos.Timeout),
+        ConnectionSettings.Silos { Databases: [_, ..] } silos =>
+            new(silos.Databases, Nodes: null, silos.AllowSharedServer, silos.Origin, silos.Timeout),
+        _ => throw CommandFailedException.Usage(
+            "Name every slot of the new cluster with --direct: the address of its node, as the silos have it in " +
+            "their settings, or the connection string of its database."),
+    };
+
+    private static int Report(CommandContext context, Configuration made, IEnumerable<string> shared)
+    {
+        string[] warnings = made.AcceptQuorum < made.Slots
+            ? [.. shared]
+            : [.. shared, "It takes three slots to survive the loss of one. 'caspaxos cluster add' adds a slot."];
+        return context.Finish(
+            ExitCodes.Applied,
+            new { made.ClusterId, made.Epoch, made.PrepareQuorum, made.AcceptQuorum, made.Members, warnings },
+            [
+                $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must " +
+                $"promise, {made.AcceptQuorum} must accept.",
+                .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}"),
+                .. warnings.Select(static warning => $"Warning: {warning}"),
+            ]);
+    }
+
+    private static CommandFailedException Explain(ClusterException refused)
+    {
+        var message = refused.Message
+            .Replace("the option Resume", Resume.Name, StringComparison.Ordinal)
+            .Replace("set the option AllowSharedServer", "add --allow-shared-server", StringComparison.Ordinal);
+        return refused switch
+        {
+            { AwaitsSlot: true } => new(ExitCodes.Unavailable, $"Unavailable, nothing was changed. {message}"),
+            { MayPass: true } => new(ExitCodes.Failed, message),
+            _ => new(ExitCodes.Refused, $"Refused. {message}"),
+        };
+    }
+}
