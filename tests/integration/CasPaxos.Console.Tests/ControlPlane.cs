@@ -50,7 +50,7 @@ internal sealed class ControlPlane : IAsyncDisposable
             : (await TryAsync("get", "--raw", "/readyz")).ExitCode == 0);
         Start(
             "kube-controller-manager", $"--kubeconfig={PathOf("config")}", "--secure-port=0", "--leader-elect=false",
-            "--controllers=statefulset,disruption");
+            "--controllers=statefulset,disruption,job");
     }
 
     /// <summary>Runs kubectl, which must succeed.</summary>
