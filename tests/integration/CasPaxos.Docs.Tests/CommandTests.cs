@@ -24,7 +24,6 @@ public sealed class CommandTests(ITestOutputHelper output)
             ./test.sh    # about ten minutes: builds everything and tests every feature
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
-        ["dotnet build silo -c Release"] = "the tests run what is built",
         ["dotnet run -c Release --project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
 
@@ -59,7 +58,10 @@ public sealed class CommandTests(ITestOutputHelper output)
     };
 
     public static TheoryData<string> Pages =>
-        [.. CommandBlock.Pages.Except(CommandBlock.Drill.Skip(1)).Where(page => CommandBlock.OfPage(page).Count > 0)];
+    [
+        .. CommandBlock.Pages.Except([TutorialTests.Page, .. CommandBlock.Drill.Skip(1)])
+            .Where(page => CommandBlock.OfPage(page).Count > 0),
+    ];
 
     [SkippableTheory]
     [Trait("Category", "Slow")]

@@ -12,10 +12,6 @@ namespace CasPaxos.Docs.Tests;
 [UnsupportedOSPlatform("windows")]
 internal sealed class PageReader : IAsyncDisposable
 {
-    /// <summary>The ports in docs/getting-started.md, without their last digits.</summary>
-    private static readonly string[] PortsOfSilos =
-        ["127.0.0.1:707", "127.0.0.1:808", "SiloPort=1111", "GatewayPort=3000"];
-
     private readonly List<Filling> _fillings;
     private readonly HashSet<Filling> _used = [];
     private readonly IAsyncDisposable? _servers;
@@ -39,7 +35,6 @@ internal sealed class PageReader : IAsyncDisposable
     public static Task<PageReader> OfAsync(string page) => page switch
     {
         "README.md" or "docs/http.md" => Task.FromResult(OfLocalCluster()),
-        "docs/getting-started.md" => Task.FromResult(OfGettingStarted()),
         "docs/databases.md" => Task.FromResult(OfDatabases()),
         "docs/moving.md" => OfGrainStorageAsync(),
         "docs/commands.md" => OfOperationsAsync(),
@@ -87,21 +82,6 @@ internal sealed class PageReader : IAsyncDisposable
         })]);
     }
 
-    /// <summary>Replaces folders and ports, because those of the page may be in use on this machine.</summary>
-    private static PageReader OfGettingStarted()
-    {
-        var shell = new PageShell();
-        return new PageReader(shell,
-        [
-            new Filling("/tmp/try", () => Path.Combine(shell.Folder.FullName, "try")),
-            .. PortsOfSilos.Select(written =>
-            {
-                var ports = FreePorts.NextTen() / 10;
-                return new Filling(written, () => $"{written.TrimEnd([.. "0123456789"])}{ports}");
-            }),
-        ]);
-    }
-
     private static async Task<PageReader> OfOperationsAsync()
     {
         var (shell, drill) = (new PageShell(), await Drill.StartAsync(withDatabases: true));
@@ -144,7 +124,7 @@ internal sealed class PageReader : IAsyncDisposable
             $"SECRET='{ClusterSecret}' CASPAXOS_TOKEN={Drill.Token} CASPAXOS_ALLOW_SHARED_SERVER=true"),
     ];
 
-    /// <summary>The same for the page about databases.</summary>
+    /// <summary>Replaces folders and ports, because those of the page may be in use on this machine.</summary>
     private static PageReader OfDatabases()
     {
         var shell = new PageShell();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using CasPaxos.Testing;
 
@@ -15,6 +16,7 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
     private readonly List<Process> _running = [];
     private readonly List<int> _background = []; // Process groups that blocks have left running.
     private readonly Dictionary<string, string> _variables;
+    private bool _isInCheckout = true;
 
     /// <param name="variables">The environment variables of the reader.</param>
     public PageShell(IReadOnlyDictionary<string, string>? variables = null)
@@ -47,13 +49,36 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
 
     private string Programs => Path.Combine(Folder.FullName, "programs");
 
-    /// <summary>Runs commands until they end.</summary>
+    /// <summary>
+    /// The terminal of a user who has only the SDK. The folder is the user's home, and its only package sources are
+    /// those that the user adds.
+    /// </summary>
+    /// <param name="packages">The restored packages of others, so that nothing is downloaded again.</param>
+    public static PageShell OfNewUser(string packages)
+    {
+        var shell = new PageShell { _isInCheckout = false };
+        var (variables, home) = (shell._variables, shell.Folder.FullName);
+        Directory.Delete(shell.Programs, recursive: true);
+        variables["HOME"] = variables["DOTNET_CLI_HOME"] = home;
+        variables["NUGET_PACKAGES"] = Path.Combine(home, "packages");
+        variables["NUGET_FALLBACK_PACKAGES"] = packages;
+        variables["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
+        variables["MSBUILDDISABLENODEREUSE"] = variables["DOTNET_NOLOGO"] = "1";
+        variables["DOTNET_CLI_TELEMETRY_OPTOUT"] = variables["DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE"] = "true";
+        variables["UseSharedCompilation"] = variables["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false";
+        File.WriteAllText(
+            Path.Combine(shell.Folder.CreateSubdirectory(".nuget/NuGet").FullName, "NuGet.Config"),
+            "<configuration><packageSources /></configuration>");
+        return shell;
+    }
+
+    /// <summary>Runs commands until they end, by default for three minutes at most.</summary>
     /// <returns>The exit code and the output.</returns>
-    public async Task<(int ExitCode, string Printed)> RunAsync(string text)
+    public async Task<(int ExitCode, string Printed)> RunAsync(string text, TimeSpan? timeout = null)
     {
         var log = NewLog();
         using var process = Start(log, $"{text}\nexport -p >'{Exported}'");
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(3));
+        await process.WaitForExitAsync().WaitAsync(timeout ?? TimeSpan.FromMinutes(3));
         if (Processes.IsGroupAlive(process.Id))
         {
             _background.Add(process.Id);
@@ -149,10 +174,11 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
         string[] user = asPostgres ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"] : [];
         var start = new ProcessStartInfo("setsid", [
             "sh", "-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", log,
-            .. user, "env", "--default-signal=INT", "bash", "-euo", "pipefail", "-c", $"source '{Exported}'\n{text}",
+            .. user, "env", "--default-signal=INT", "bash", "-euo", "pipefail", "-c",
+            $"source '{Exported}'\n{(_isInCheckout ? "" : "cd \"$PWD\"")}\n{text}",
         ])
         {
-            WorkingDirectory = asPostgres ? Folder.FullName : Checkout.Root,
+            WorkingDirectory = asPostgres || !_isInCheckout ? Folder.FullName : Checkout.Root,
         };
         foreach (var name in start.Environment.Keys
             .Where(name => name.StartsWith("caspaxos", StringComparison.OrdinalIgnoreCase)).ToList())

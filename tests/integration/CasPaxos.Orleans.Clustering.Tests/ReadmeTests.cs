@@ -7,7 +7,7 @@ using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
-/// <summary>The samples in docs/databases.md and docs/getting-started.md compile and run.</summary>
+/// <summary>The samples in docs/databases.md compile and run.</summary>
 [Collection(DatabasesCollection.Name)]
 public sealed class ReadmeTests(RegisterDatabases databases)
 {
@@ -41,7 +41,6 @@ public sealed class ReadmeTests(RegisterDatabases databases)
 
     [Theory]
     [InlineData("docs/databases.md", "silo lines", "client lines")]
-    [InlineData("docs/getting-started.md", "grain lines")]
     public void The_pages_show_these_very_lines(string page, params string[] samples)
     {
         var text = File.ReadAllText(Checkout.PathOf(page));
@@ -92,7 +91,6 @@ public interface IBasketGrain : IGrainWithStringKey
     Task<int> CountAsync();
 }
 
-// <grain lines>
 /// <summary>An ordinary grain with an ordinary persistent state.</summary>
 public sealed class BasketGrain([PersistentState("basket")] IPersistentState<List<string>> basket)
     : Grain, IBasketGrain
@@ -115,4 +113,3 @@ public sealed class BasketGrain([PersistentState("basket")] IPersistentState<Lis
     /// <inheritdoc/>
     public Task<int> CountAsync() => Task.FromResult(basket.State.Count);
 }
-// </grain lines>

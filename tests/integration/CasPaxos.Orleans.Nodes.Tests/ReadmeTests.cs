@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
-/// <summary>An application needs only the two lines in the README and in docs/getting-started.md.</summary>
+/// <summary>An application needs only the two lines in the README.</summary>
 public sealed class ReadmeTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-readme-");
@@ -54,7 +54,6 @@ public sealed class ReadmeTests : IDisposable
 
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/getting-started.md")]
     public void The_pages_show_these_very_lines(string page)
     {
         var source = File.ReadAllLines(

@@ -22,16 +22,27 @@ public sealed class LocalFeed : IDisposable
     private string Feed => _folder.PathOf("feed");
 
     /// <summary>Packs the projects under <c>src</c> that are built in Release.</summary>
-    public async Task PackAsync()
+    public Task PackAsync() => PackAsync(Version);
+
+    /// <summary>Packs the two tools too, which takes longer. The version is one that users get by default.</summary>
+    public Task PackWithToolsAsync() =>
+        PackAsync("0.0.1", "client\\CasPaxos.Client.csproj", "silo\\CasPaxos.Silo.csproj");
+
+    /// <summary>The folder in which the build of this repository has put the packages of others.</summary>
+    public async Task<string> FindPackagesOfOthersAsync() =>
+        (await DotnetAsync(["nuget", "locals", "global-packages", "--list"])).Split(": ")[^1];
+
+    private async Task PackAsync(string version, params string[] tools)
     {
         var projects = from project in Directory.GetDirectories(Checkout.PathOf("src"))
                        let name = Path.GetFileName(project)
                        where File.Exists(Path.Combine(project, "bin", "Release", "net10.0", $"{name}.dll"))
                        select $"src\\{name}\\{name}.csproj";
+        projects = projects.Concat(tools);
         var filter = _folder.PathOf("built.slnf");
         await File.WriteAllTextAsync(filter, JsonSerializer.Serialize(
             new { solution = new { path = Checkout.PathOf("CasPaxos.Orleans.sln"), projects } }));
-        await DotnetAsync(["pack", filter, .. Alone, "--no-build", "-o", Feed, $"-p:PackageVersion={Version}"]);
+        await DotnetAsync(["pack", filter, .. Alone, "--no-build", "-o", Feed, $"-p:PackageVersion={version}"]);
     }
 
     /// <summary>Builds a copy of an application, outside the checkout.</summary>
@@ -45,8 +56,7 @@ public sealed class LocalFeed : IDisposable
             File.Copy(file, Path.Combine(project, Path.GetFileName(file)));
         }
 
-        // The packages of others are used where the build of this repository has put them.
-        var others = (await DotnetAsync(["nuget", "locals", "global-packages", "--list"])).Split(": ")[^1];
+        var others = await FindPackagesOfOthersAsync();
         var program = Path.Combine(project, "out");
         await DotnetAsync([
             "build", project, .. Alone, "-o", program, $"-p:CasPaxosVersion={Version}",
