@@ -36,7 +36,10 @@ internal static class ExitCodes
     /// <summary>A lock was lost while its command ran, or while it led.</summary>
     public const int LockLost = 10;
 
-    /// <summary>The command of a lock cannot be started. Shells use this number too.</summary>
+    /// <summary>The command of a lock was found, but cannot be executed. Shells use this number too.</summary>
+    public const int NotExecutable = 126;
+
+    /// <summary>The command of a lock was not found. Shells use this number too.</summary>
     public const int NotStarted = 127;
 
     /// <summary>Ctrl-C. Shells use this number too.</summary>
@@ -60,7 +63,8 @@ internal static class ExitCodes
           8    the result could not be written to standard output; the outcome of a change is on standard error
           9    a check or a job has run to its end, and has printed problems that need attention
           10   the lock was lost; otherwise, lock ends with the exit code of its command
-          127  the command of lock cannot be started
+          126  the command of lock cannot be executed
+          127  the command of lock was not found
           130  interrupted by Ctrl-C; what is known about the operation is printed
           141  the reader of standard output has gone; the outcome of a change is on standard error
         """;
