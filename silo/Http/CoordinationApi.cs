@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
-using System.Text;
 using CasPaxos.Coordination;
 using CasPaxos.Coordination.Sessions;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
-using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
@@ -22,9 +20,7 @@ internal sealed class CoordinationApi(
     public const string Locks = "/locks";
 
     private const int WaitSecondsMax = 600;
-
-    /// <summary>Keeps proxies from closing a quiet watch.</summary>
-    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private const string Stops = "This silo stops. Use another one.";
 
     private readonly ConcurrentDictionary<string, LeaseQuota> _quotas = new();
     private int _lasting;
@@ -46,9 +42,11 @@ internal sealed class CoordinationApi(
         var events = isPrefix
             ? coordinator.WatchPrefixAsync(target, stop)
                 .Where(next => next is not WatchEvent.Changed changed || keys.IsOpen(changed.Key.Text))
-            : coordinator.WatchAsync(new RegisterKey(target), ReadPosition(request), stop);
-        return LastAsync(
-            () => watches.CountAsync(caller, isPrefix, () => SendAsync(context, events, target, !isPrefix)));
+            : coordinator.WatchAsync(new RegisterKey(target), EventStream.ReadPosition(request), stop);
+        return LastAsync(() => watches.CountAsync(
+            caller, isPrefix, () => EventStream.SendAsync(context, events, withIds: !isPrefix, MayRead, stop)));
+
+        bool MayRead() => access.Identify(context, count: false).May(AccessRights.Read, target);
     });
 
     public Task HandleLockAsync(HttpContext context, RegisterPath path) => TranslateAsync(context, stop =>
@@ -66,43 +64,6 @@ internal sealed class CoordinationApi(
             _ => Answers.NotAllowedAsync(context, "GET, POST, PUT, DELETE"),
         };
     });
-
-    private static Position? ReadPosition(HttpRequest request) =>
-        (request.Headers["Last-Event-ID"].FirstOrDefault() ?? QueryReader.Text(request, "after")) switch
-        {
-            null => null,
-            var text when Position.TryParse(text, out var position) => position,
-            var text => throw new BadRequestException($"'{text}' is not a position. Use the id of an event."),
-        };
-
-    private async Task SendAsync(HttpContext context, IAsyncEnumerable<WatchEvent> events, string target, bool withIds)
-    {
-        using var end = new CancellationTokenSource();
-        await using var reader = events.GetAsyncEnumerator(end.Token);
-        var next = reader.MoveNextAsync().AsTask();
-        try
-        {
-            // The rights are checked again for each event, because a token can be revoked.
-            while (access.Identify(context, count: false).May(AccessRights.Read, target))
-            {
-                var hasEvent = next.IsCompleted && await next;
-                context.Response.ContentType ??= "text/event-stream";
-                await context.Response.WriteAsync(
-                    hasEvent ? Format(reader.Current, withIds) : ":\n\n", context.RequestAborted);
-                next = hasEvent ? reader.MoveNextAsync().AsTask() : next;
-                await ((Task)next).WaitAsync(Heartbeat).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
-        finally
-        {
-            await end.CancelAsync();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private static string Format(WatchEvent next, bool withId) =>
-        (withId && next is WatchEvent.Changed changed ? $"id: {changed.Position}\n" : "") +
-        $"data: {Encoding.UTF8.GetString(Documents.Write(next.ToDocument()))}\n";
 
     private async Task ShowAsync(HttpContext context, string name, CancellationToken stop)
     {
@@ -240,9 +201,10 @@ internal sealed class CoordinationApi(
                 await (failure switch
                 {
                     _ when context.Response.HasStarted => Task.CompletedTask, // The caller connects again.
+                    _ when EventStream.NeedsSuccess(context.Request) =>
+                        EventStream.PostponeAsync(context, stop.IsCancellationRequested ? Stops : failure.Message),
                     WatchLimitException or LockQueueFullException => Answers.TooManyAsync(context, failure.Message),
-                    OperationCanceledException =>
-                        Answers.UnavailableAsync(context, "This silo stops. Use another one."),
+                    OperationCanceledException => Answers.UnavailableAsync(context, Stops),
                     RegisterGrainException => Answers.UnavailableAsync(context, failure.Message),
                     _ => Answers.BadRequestAsync(context, failure.Message),
                 });

@@ -27,7 +27,7 @@ internal sealed class HttpAccess(
         var token = context.Request.Headers.Authorization is [{ } header]
             && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
                 ? header[Scheme.Length..].Trim()
-                : null;
+                : FindCookie(context);
         var connection = context.Connection;
         var remote = (object?)connection.RemoteIpAddress ?? "an unknown address";
         return _bearerToken?.Identify(token, remote, hasRules: !access.IsOpen)
@@ -83,4 +83,13 @@ internal sealed class HttpAccess(
             audit.Refused(caller, context.Request.Method, target, "status 403");
         }
     }
+
+    /// <summary>
+    /// A page of another site can make a browser send cookies. So one counts only for a watch, which changes nothing,
+    /// and which that page cannot read.
+    /// </summary>
+    private static string? FindCookie(HttpContext context) => CoordinationApi.IsWatch(context.Request)
+        && RegisterPath.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out _)
+            ? context.Request.Cookies[EventStream.TokenCookie]
+            : null;
 }
