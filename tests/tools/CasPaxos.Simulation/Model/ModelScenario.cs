@@ -51,11 +51,11 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
         {
             Clock = 100, Restarts = true, Catches = ["ceiling-forgotten"],
         },
-        new("ceiling and two writers", 13, 16, Proposer("ab", 3), Proposer("c", 3))
+        new("ceiling and two writers", 13, 16, Proposer("ab", 3), Proposer("c", 3, counter: 30))
         {
             Clock = 100, Catches = ["exempt-after-prepare"],
         },
-        new("ceiling and erasure", 13, 16, Proposer("a", 2), Proposer("b", 2, counter: 30), Eraser)
+        new("ceiling and erasure", 15, 18, Proposer("a", 3), Eraser)
         {
             Before = "xD", Clock = 10, Catches = ["memory-hides-floor"],
         },
