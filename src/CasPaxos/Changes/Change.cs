@@ -32,8 +32,9 @@ public abstract partial record Change
     /// <summary>
     /// A read for a caller that takes over from a dead proposer (rule 20). An attempt that a prepare quorum had
     /// promised before the read began does not take effect afterwards, unless the answer contains it. Costs one durable
-    /// write at each acceptor; a <see cref="Read"/> costs none. It does not stop attempts that begin later: a paused
-    /// proposer may resume, and a live one may still serve a client that has died.
+    /// write at each acceptor without a <see cref="Acceptors.PromiseMemory"/>; a <see cref="Read"/> costs none. It does
+    /// not stop attempts that begin later: a paused proposer may resume, and a live one may still serve a client that
+    /// has died.
     /// </summary>
     public sealed record SealedRead : Change;
 
