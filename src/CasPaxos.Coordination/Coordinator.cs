@@ -16,6 +16,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly List<Session> _sessions = []; // Only the last one takes new claims.
+    private readonly LockContext _locks;
     private readonly SessionRecord _terms;
     private readonly string _sessionPrefix;
 
@@ -39,15 +40,14 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
 
     internal Coordinator(WatchHub hub, CoordinationOptions options, string? sessionPrefix = null)
     {
-        (Hub, Observer, _sessionPrefix) =
-            (hub, new SessionObserver(hub.Process), sessionPrefix ?? options.SessionPrefix);
+        (Hub, _locks, _sessionPrefix) = (hub, new LockContext(hub), sessionPrefix ?? options.SessionPrefix);
         _terms = SessionRecord.Of(options.Owner, options.SessionDuration);
-        Leases = new Leases(hub, Observer, NewSession);
+        Leases = new Leases(_locks, options.SessionDuration, NewSession);
     }
 
     internal WatchHub Hub { get; }
 
-    internal SessionObserver Observer { get; }
+    internal SessionObserver Observer => _locks.Observer;
 
     internal Leases Leases { get; }
 
@@ -102,10 +102,16 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
         string name,
         TimeSpan wait = default,
         LockOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        new Acquisition(Hub, Observer, name, options ?? new LockOptions()).RunAsync(NewClaim, wait, cancellationToken);
+        CancellationToken cancellationToken = default)
+    {
+        var place = new LocalQueue.Place(options ?? new LockOptions(), sharesSession: true, Hub.Process.Time);
+        return new Acquisition(_locks, name, place, NewClaim).RunAsync(wait, cancellationToken);
+    }
 
-    /// <summary>Returns the holders of a lock, and then its waiters. Some of them may have died recently.</summary>
+    /// <summary>
+    /// Returns the holders of a lock, and then its waiters. Some of them may have died recently. Further waiters of a
+    /// process wait in that process, and are not listed.
+    /// </summary>
     public async Task<IReadOnlyList<LockEntry>> ReadLockAsync(
         string name, CancellationToken cancellationToken = default) =>
         LockQueue.Read(await Hub.Process.ReadAsync(CoordinationKeys.OfLock(name), cancellationToken));
@@ -136,8 +142,9 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
         from one in Observer.ListAsync(CoordinationKeys.Sessions, cancellationToken)
         let record = SessionRecord.TryRead(one.State)
         where record is not null
+        let heartbeat = record.SilenceAt(one.State.ETag.Version).Heartbeat
         select new SessionInfo(
-            one.Key.Text[CoordinationKeys.Sessions.Length..], record.Owner, record.Duration, one.State.ETag.Version);
+            one.Key.Text[CoordinationKeys.Sessions.Length..], record.Owner, record.Duration, heartbeat);
 
     /// <summary>Does the same as <see cref="ForceReleaseAsync"/> for all locks of a session.</summary>
     /// <returns>False if there is no such session.</returns>
@@ -147,24 +154,32 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     /// <summary>Ends all watches, and frees all locks of this coordinator. Their handles report a loss.</summary>
     public async ValueTask DisposeAsync()
     {
-        Session[] open;
-        lock (_gate)
-        {
-            Hub.Dispose();
-            open = [.. _sessions.Where(static session => session.IsAlive)];
-        }
-
-        await Task.WhenAll(open.Select(static session => session.CloseAsync()));
+        var closing = CloseLocksAsync();
+        Hub.Dispose();
+        await closing;
     }
 
     /// <summary>Does the same as <see cref="DisposeAsync"/>, but does not wait until the locks are free.</summary>
     public void Dispose() => _ = DisposeAsync().AsTask();
 
+    /// <summary>Frees all locks and ends their waiters, for a host that stops. Watches go on.</summary>
+    internal Task CloseLocksAsync()
+    {
+        Session[] open;
+        _locks.Close();
+        lock (_gate)
+        {
+            open = [.. _sessions.Where(static session => session.IsAlive)];
+        }
+
+        return Task.WhenAll(open.Select(static session => session.CloseAsync()));
+    }
+
     private Claim NewClaim()
     {
         lock (_gate)
         {
-            ObjectDisposedException.ThrowIf(Hub.Closed.IsCancellationRequested, this);
+            ObjectDisposedException.ThrowIf(_locks.Closed.IsCancellationRequested, this);
             if (_sessions.LastOrDefault()?.TryClaim() is { } claim)
             {
                 return claim;

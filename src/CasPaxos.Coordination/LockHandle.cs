@@ -10,13 +10,13 @@ public sealed class LockHandle : IAsyncDisposable
     private readonly Lazy<Task<bool>> _release;
     private volatile bool _isReleased;
 
-    internal LockHandle(ProcessContext process, string name, Claim claim, long? number)
+    internal LockHandle(ProcessContext process, string name, LocalQueue queue, Attempt attempt, long? number)
     {
-        (Name, _claim, _token) = (name, claim, number is { } granted ? new FencingToken(name, granted) : null);
-        _release = new(async () =>
+        (Name, _claim, _token) = (name, attempt.Claim, number is { } granted ? new FencingToken(name, granted) : null);
+        _release = new(() =>
         {
-            var wasHeld = claim.IsValid;
-            return await Acquisition.LeaveAsync(process, CoordinationKeys.OfLock(name), claim) && wasHeld;
+            var successor = queue.Release(this);
+            return process.Run(() => attempt.ReleaseAsync(successor));
         });
     }
 

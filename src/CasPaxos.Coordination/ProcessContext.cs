@@ -12,6 +12,9 @@ internal sealed class ProcessContext(IRegisterClient registers, TaskScheduler sc
     /// <summary>The pause after a failure, before the next attempt.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long a call that has failed waits for its cleaning up.</summary>
+    public static readonly TimeSpan CleanUpTime = TimeSpan.FromMilliseconds(250);
+
     private readonly long _origin = registers.Time.GetTimestamp();
 
     public ProcessContext(IRegisterClient registers)
@@ -32,7 +35,29 @@ internal sealed class ProcessContext(IRegisterClient registers, TaskScheduler sc
 
     public static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
 
+    /// <summary>True if its work runs on the thread pool.</summary>
+    public bool UsesThreadPool => scheduler == TaskScheduler.Default;
+
     public Guid NewId() => newId();
+
+    public static async Task IgnoreFailureAsync(Task task) => await task.ConfigureAwait(
+        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>Runs the work of a call apart from the caller's scheduler, which may be blocked or may stop.</summary>
+    public Task<T> Run<T>(Func<Task<T>> work) =>
+        Task.Factory.StartNew(work, default, TaskCreationOptions.DenyChildAttach, scheduler).Unwrap();
+
+    /// <summary>Starts background work, and waits for it at most <see cref="CleanUpTime"/>.</summary>
+    public Task CleanUpAsync(Func<Task> work)
+    {
+        var done = new Signal(Time);
+        _ = Start(async () =>
+        {
+            await IgnoreFailureAsync(work());
+            done.Raise();
+        });
+        return done.WaitAsync(seen: 0, CleanUpTime, CancellationToken.None);
+    }
 
     /// <summary>Starts background work, apart from the caller's scheduler, trace and request context.</summary>
     public Task Start(Func<Task> work)

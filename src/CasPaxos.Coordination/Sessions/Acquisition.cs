@@ -1,173 +1,206 @@
-using CasPaxos.Coordination.Watches;
 using CasPaxos.Locks;
 
 namespace CasPaxos.Coordination.Sessions;
 
-/// <summary>One call that acquires a lock (rule 28). Each of its attempts has a new entry in the queue.</summary>
-internal sealed class Acquisition(WatchHub hub, SessionObserver observer, string name, LockOptions options)
+/// <summary>
+/// One call that acquires a lock (rule 28). Each of its attempts has a new entry in the queue. They run apart from the
+/// caller, so that the call ends on time even if a request hangs.
+/// </summary>
+/// <param name="context">The locks of the coordinator.</param>
+/// <param name="name">The lock.</param>
+/// <param name="place">How the caller wants it.</param>
+/// <param name="newClaim">Returns the claim for an attempt.</param>
+internal sealed class Acquisition(LockContext context, string name, LocalQueue.Place place, Func<Claim> newClaim)
 {
     /// <summary>Attempts after the wait. One is not enough, since it may find and remove dead holders.</summary>
     private const int LateAttemptsMax = 8;
 
-    private readonly ProcessContext _process = hub.Process;
+    /// <summary>The time that a request gets at least. Otherwise a very short wait could not get a free lock.</summary>
+    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(1);
+
+    private readonly ProcessContext _process = context.Process;
     private readonly RegisterKey _key = CoordinationKeys.OfLock(name);
+    private readonly Signal _ended = new(context.Process.Time);
+    private readonly TimeSpan _began = context.Process.Now;
+    private LocalQueue _queue = null!;
     private TimeSpan _deadline;
-    private bool _isBusy;
-    private bool _hasFoundDead;
-
-    /// <summary>What is known about the entry of an attempt.</summary>
-    private enum Joined
-    {
-        No,
-        Yes,
-
-        /// <summary>The entry may arrive at any later time, even after its removal.</summary>
-        Unknown,
-    }
-
-    /// <summary>Removes an entry. If that is not certain, the session withdraws it. Does not throw.</summary>
-    /// <returns>False if the entry was not in the queue.</returns>
-    public static async Task<bool> LeaveAsync(ProcessContext process, RegisterKey key, Claim claim)
-    {
-        var leaving = process.DecideAsync(key, LockQueue.Leave([claim.Id]), CancellationToken.None);
-        await ((Task)leaving).ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        var refusal = leaving.IsCompletedSuccessfully ? (await leaving).Refusal : RefusalReason.Custom;
-        claim.Session.Drop(claim.Id, mayRemain: refusal is not (null or RefusalReason.Absent));
-        return refusal != RefusalReason.Absent;
-    }
+    private long _answeredAt = context.Process.Now.Ticks;
+    private volatile Exception? _failure;
 
     /// <returns>Null if others had the lock until the wait was over.</returns>
-    public async Task<LockHandle?> RunAsync(Func<Claim> newClaim, TimeSpan wait, CancellationToken stop)
+    public async Task<LockHandle?> RunAsync(TimeSpan wait, CancellationToken stop)
     {
-        options.Validate();
+        place.Options.Validate();
         var isEndless = wait == Timeout.InfiniteTimeSpan || wait > TimeSpan.MaxValue / 2;
         ArgumentOutOfRangeException.ThrowIfLessThan(isEndless ? default : wait, TimeSpan.Zero, nameof(wait));
-        var began = _process.Now;
-        _deadline = isEndless ? TimeSpan.MaxValue : began + wait;
-        for (var late = 0; late < LateAttemptsMax;)
+        ThrowIfEnded(stop);
+        _deadline = isEndless ? TimeSpan.MaxValue : _began + wait;
+        _queue = context.Enter(name, place, waits: wait != TimeSpan.Zero);
+        var end = CancellationTokenSource.CreateLinkedTokenSource(stop, context.Closed);
+        var work = _process.Run(() => WorkAsync(end.Token));
+        await WaitAsync(hasLimit: !isEndless && wait > TimeSpan.Zero, end.Token);
+        var handle = _ended.Count > 0 ? await FinishAsync(work, end, stop) : GiveUp(work, end, stop);
+        CoordinationTelemetry.Waited.Record((_process.Now - _began).TotalSeconds);
+        return handle;
+    }
+
+    /// <summary>Waits for the work, as long as the caller allows.</summary>
+    private async Task WaitAsync(bool hasLimit, CancellationToken end)
+    {
+        while (_ended.Count == 0 && !end.IsCancellationRequested
+            && (hasLimit ? FindLimit() : TimeSpan.MaxValue) - _process.Now is var left && left > TimeSpan.Zero)
+        {
+            await _ended.WaitAsync(seen: 0, left, end);
+        }
+
+        if (end.IsCancellationRequested)
+        {
+            await _ended.WaitAsync(seen: 0, ProcessContext.CleanUpTime, CancellationToken.None);
+        }
+    }
+
+    private TimeSpan FindLimit()
+    {
+        var heardAt = Math.Max(Volatile.Read(ref _answeredAt), ProcessContext.Min(_queue.GrantedAt, _deadline).Ticks);
+        return _process.Now < _deadline ? _deadline
+            : _queue.IsBusy ? _deadline + ProcessContext.CleanUpTime
+            : TimeSpan.FromTicks(heardAt) + AnswerTime;
+    }
+
+    private async Task<LockHandle?> FinishAsync(
+        Task<LockHandle?> work, CancellationTokenSource end, CancellationToken stop)
+    {
+        using (end)
+        {
+            await ProcessContext.IgnoreFailureAsync(work);
+            if (work.IsCanceled)
+            {
+                ThrowIfEnded(stop);
+            }
+
+            return await work;
+        }
+    }
+
+    /// <summary>Leaves the work to the background, which releases a lock that comes too late.</summary>
+    private LockHandle? GiveUp(Task<LockHandle?> work, CancellationTokenSource end, CancellationToken stop)
+    {
+        _ = _process.Start(async () =>
+        {
+            using (end)
+            {
+                end.Cancel();
+                await ProcessContext.IgnoreFailureAsync(work);
+                var late = work.IsCompletedSuccessfully ? await work : null;
+                await (late?.ReleaseAsync() ?? Task.CompletedTask);
+            }
+        });
+        ThrowIfEnded(stop);
+        return _queue.IsBusy ? null : throw Unavailable($"No answer came within the wait. {_failure?.Message}");
+    }
+
+    private async Task<LockHandle?> WorkAsync(CancellationToken stop)
+    {
+        var handle = default(LockHandle);
+        try
+        {
+            var passed = await _queue.WaitAsync(place, _deadline, stop);
+            if (place is { Node: not null, IsAdmitted: false } && _queue.IsBusy)
+            {
+                stop.ThrowIfCancellationRequested();
+                return null; // Earlier callers of this process still wait, so the register has nothing to add.
+            }
+
+            return handle = await RepeatAsync(passed, stop);
+        }
+        finally
+        {
+            _queue.Exit(place, handle);
+            _ended.Raise();
+        }
+    }
+
+    private async Task<LockHandle?> RepeatAsync(Attempt? passed, CancellationToken stop)
+    {
+        for (var late = 0; late < LateAttemptsMax; passed = null)
         {
             late += _process.Now < _deadline ? 0 : 1;
-            stop.ThrowIfCancellationRequested();
             try
             {
-                if (await AttemptAsync(newClaim(), stop) is var handle && (handle is not null || _isBusy))
+                if (await AttemptAsync(passed, stop) is var (handle, isBusy) && (handle is not null || isBusy))
                 {
-                    CoordinationTelemetry.Waited.Record((_process.Now - began).TotalSeconds);
                     return handle;
                 }
             }
-            catch (Exception failure) when (ProcessContext.IsTransient(failure) && _process.Now < _deadline)
+            catch (Exception failure) when (ProcessContext.IsTransient(failure))
             {
+                (_failure, _queue.IsBusy) = (failure, false);
+                if (_process.Now >= _deadline)
+                {
+                    throw;
+                }
+
                 await _process.PauseAsync(ProcessContext.RetryDelay, stop);
             }
         }
 
-        throw _process.Registers.ToException(
-            _key, new Outcome.Unavailable("Too few slots answered in time to keep a session alive."));
+        throw Unavailable("Too few slots answered in time to keep a session alive.");
     }
 
-    private async Task<LockHandle?> AttemptAsync(Claim claim, CancellationToken stop)
+    private async Task<(LockHandle? Handle, bool IsBusy)> AttemptAsync(Attempt? attempt, CancellationToken stop)
     {
-        var (session, joined, handle) = (claim.Session, Joined.No, default(LockHandle));
+        var handle = default(LockHandle);
         try
         {
-            await session.OpenAsync(stop);
-            var entry = new LockEntry(claim.Id, session.Id, session.Record.Owner, options.HoldersMax, options.Value);
-            joined = Joined.Unknown;
-            var outcome = await _process.ExecuteAsync(_key, LockQueue.Join(entry, _process.Now < _deadline), stop);
-            joined = outcome is Outcome.Applied ? Joined.Yes : outcome is Outcome.Unknown ? Joined.Unknown : Joined.No;
-            var (state, refusal) = _process.Decided(_key, outcome);
+            var refusal = attempt is null ? await context.Joins.RunAsync(_key, JoinAsync, stop) : null;
+            NoteAnswer();
             if (refusal is not null)
             {
-                _isBusy = !await observer.EvictAsync(_key, LockQueue.Read(state), stop);
-                return _isBusy && refusal == RefusalReason.TooLarge ? throw new LockQueueFullException(name) : null;
+                var isBusy = !await context.Observer.EvictAsync(_key, LockQueue.Read(attempt!.State), stop);
+                NoteAnswer();
+                return isBusy && refusal == RefusalReason.TooLarge
+                    ? throw new LockQueueFullException(name)
+                    : (null, isBusy);
             }
 
-            var atOnce =
-                outcome is Outcome.Applied { Recovered: false } ? FindGrant(LockQueue.Read(state), claim) : null;
-            var version = atOnce ?? await WaitAsync(claim, state, stop);
-            return handle = version is { } granted && claim.IsValid
-                ? new LockHandle(_process, name, claim, options.HoldersMax == 1 ? granted : null)
+            var (version, wait) = (attempt!.GrantedAtOnce, new GrantWait(context, _queue, attempt, _deadline));
+            if (version is null)
+            {
+                _queue.Block(place);
+                version = await wait.RunAsync(stop);
+            }
+
+            stop.ThrowIfCancellationRequested();
+            handle = version is { } granted && attempt.Claim.IsValid
+                ? new LockHandle(_process, name, _queue, attempt, place.IsExclusive ? granted : null)
                 : null;
+            return (handle, wait.IsBusy);
         }
         finally
         {
-            if (handle is null)
+            await (handle is null && attempt is not null ? attempt.AbandonAsync() : Task.CompletedTask);
+        }
+
+        async Task<RefusalReason?> JoinAsync()
+        {
+            attempt = new Attempt(context, _key, newClaim(), place.Options);
+            if (await attempt.Claim.Session.OpenAsync(stop))
             {
-                session.Drop(claim.Id, mayRemain: joined == Joined.Unknown);
-                await (joined == Joined.No ? Task.CompletedTask : LeaveAsync(_process, _key, claim));
+                NoteAnswer();
             }
+
+            return await attempt.JoinAsync(waits: _process.Now < _deadline);
         }
     }
 
-    /// <summary>Watches the lock until it is granted. Meanwhile, checks that those in the way are alive.</summary>
-    /// <returns>The version of the grant; null if the entry is gone or the wait is over.</returns>
-    private async Task<long?> WaitAsync(Claim claim, Snapshot state, CancellationToken stop)
+    private void NoteAnswer() => Volatile.Write(ref _answeredAt, _process.Now.Ticks);
+
+    private void ThrowIfEnded(CancellationToken stop)
     {
-        var (entries, check) = (LockQueue.Read(state), _process.Now + ProcessContext.RetryDelay);
-        while (claim.IsValid && entries.Any(entry => entry.Id == claim.Id))
-        {
-            if (FindGrant(entries, claim) is { } version)
-            {
-                // The session may have been ended during the wait, while the clock of this process stood still.
-                await claim.Session.RenewAsync(stop);
-                return version;
-            }
-
-            if (_process.Now >= ProcessContext.Min(check, _deadline))
-            {
-                var hasEvicted = await TryEvictAsync(entries, claim, stop);
-                _hasFoundDead |= hasEvicted;
-                if (_process.Now >= _deadline)
-                {
-                    return null; // A last attempt without a wait tells a busy lock from a lost quorum.
-                }
-
-                var pause = ProcessContext.Min(claim.Session.Record.Margin / 2, TimeSpan.FromSeconds(1));
-                check = _process.Now + (hasEvicted ? ProcessContext.RetryDelay / 10 : pause);
-            }
-
-            if (await NextAsync(state, ProcessContext.Min(check, _deadline), stop) is { } next)
-            {
-                (state, entries) = (next, LockQueue.Read(next));
-            }
-        }
-
-        return null;
+        stop.ThrowIfCancellationRequested();
+        ObjectDisposedException.ThrowIf(context.Closed.IsCancellationRequested, typeof(Coordinator));
     }
 
-    private async Task<Snapshot?> NextAsync(Snapshot seen, TimeSpan deadline, CancellationToken stop)
-    {
-        try
-        {
-            return (await hub.NextAsync(_key, seen.ETag, deadline, stop))?.State;
-        }
-        catch (WatchLimitException)
-        {
-            await _process.PauseAsync(deadline - _process.Now, stop); // Too many watches must not stop locks.
-            return await _process.ReadAsync(_key, stop);
-        }
-    }
-
-    /// <summary>
-    /// The first waiter checks the holders. Each other one checks only the waiter before it, until it has found a dead
-    /// one. Many may have died together, and their times must then run at once.
-    /// </summary>
-    private async Task<bool> TryEvictAsync(IReadOnlyList<LockEntry> entries, Claim claim, CancellationToken stop)
-    {
-        var ahead = entries.TakeWhile(entry => entry.Id != claim.Id).ToList();
-        var blockers = !_hasFoundDead && ahead is [.., { GrantedAt: null } waiter] ? [waiter] : ahead;
-        try
-        {
-            return await observer.EvictAsync(_key, blockers.Where(entry => !claim.Session.Has(entry.Id)), stop);
-        }
-        catch (Exception failure) when (ProcessContext.IsTransient(failure))
-        {
-            return false; // The waiter keeps its place.
-        }
-    }
-
-    private static long? FindGrant(IReadOnlyList<LockEntry> entries, Claim claim) =>
-        entries.FirstOrDefault(entry => entry.Id == claim.Id)?.GrantedAt;
+    private Exception Unavailable(string reason) =>
+        _process.Registers.ToException(_key, new Outcome.Unavailable(reason.TrimEnd()));
 }

@@ -1,5 +1,4 @@
 using CasPaxos.Changes;
-using CasPaxos.Coordination.Watches;
 using CasPaxos.Locks;
 
 namespace CasPaxos.Coordination.Sessions;
@@ -8,9 +7,15 @@ namespace CasPaxos.Coordination.Sessions;
 /// Locks that their holders renew by explicit calls, in any process. Each lease has a session of its own, whose id is
 /// also the id of the lease.
 /// </summary>
-internal sealed class Leases(WatchHub hub, SessionObserver observer, Func<SessionRecord, Session> newSession)
+/// <param name="context">The locks of the coordinator.</param>
+/// <param name="waitingDuration">
+/// The longest duration of a session whose lease is not granted yet. If this process dies, its entry blocks the lock
+/// for so long, and not for the duration of a lease that nobody has got.
+/// </param>
+/// <param name="newSession">Makes a session.</param>
+internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func<SessionRecord, Session> newSession)
 {
-    private readonly ProcessContext _process = hub.Process;
+    private readonly ProcessContext _process = context.Process;
 
     /// <returns>Null if others had the lock until the wait was over.</returns>
     public async Task<(string Id, FencingToken? Token)?> TryAcquireAsync(
@@ -18,20 +23,31 @@ internal sealed class Leases(WatchHub hub, SessionObserver observer, Func<Sessio
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(terms.Duration, CoordinationOptions.DurationMin, "duration");
         ArgumentOutOfRangeException.ThrowIfGreaterThan(terms.Duration, CoordinationOptions.DurationMax, "duration");
-        var (session, handle) = (default(Session), default(LockHandle));
+        var waiting = terms with { Lock = name, Duration = ProcessContext.Min(terms.Duration, waitingDuration) };
+        var (session, isGranted, endsAt) = (default(Session), false, TimeSpan.Zero);
         try
         {
-            handle = await new Acquisition(hub, observer, name, options).RunAsync(
-                () => session?.TryClaim() ?? (session = newSession(terms with { Lock = name })).TryClaim()!,
-                wait,
-                stop);
-            return handle is null ? null : (session!.Id, handle.IsExclusive ? handle.Token : null);
+            var place = new LocalQueue.Place(options, sharesSession: false, _process.Time);
+            if (await new Acquisition(context, name, place, NewClaim).RunAsync(wait, stop) is not { } handle)
+            {
+                return null;
+            }
+
+            session!.Detach();
+            endsAt = _process.Now + terms.Duration;
+            isGranted = waiting.Duration == terms.Duration
+                || await UpdateAsync(session.Id, record => record with { Duration = terms.Duration }, stop) is not null;
+            return isGranted ? (session.Id, handle.IsExclusive ? handle.Token : null)
+                : throw _process.Registers.ToException(
+                    CoordinationKeys.OfLock(name), new Outcome.Unavailable("The lease ended before it was granted."));
         }
         finally
         {
-            session?.Detach();
-            await (handle is null && session is not null ? session.CloseAsync() : Task.CompletedTask);
+            await (session is null || isGranted ? Task.CompletedTask
+                : _process.CleanUpAsync(() => EndAsync(session, endsAt)));
         }
+
+        Claim NewClaim() => session?.TryClaim() ?? (session = newSession(waiting)).TryClaim()!;
     }
 
     /// <returns>False if the lease is lost.</returns>
@@ -73,6 +89,25 @@ internal sealed class Leases(WatchHub hub, SessionObserver observer, Func<Sessio
         }
 
         return null;
+    }
+
+    /// <summary>Ends the session of a lease that nobody has got. Keeps trying if it may be extended.</summary>
+    private async Task EndAsync(Session session, TimeSpan until)
+    {
+        session.Detach();
+        do
+        {
+            try
+            {
+                await _process.DecideAsync(SessionRecord.KeyOf(session.Id), new Change.Delete(null), default);
+                return;
+            }
+            catch (Exception failure) when (ProcessContext.IsTransient(failure))
+            {
+                await _process.PauseAsync(10 * ProcessContext.RetryDelay, context.Closed);
+            }
+        }
+        while (_process.Now < until && !context.Closed.IsCancellationRequested);
     }
 
     private async Task<IEnumerable<LockEntry>> FindEntriesAsync(string name, string id, CancellationToken stop) =>

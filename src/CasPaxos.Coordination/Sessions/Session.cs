@@ -11,8 +11,8 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     /// <summary>With so many withdrawn entries, a session takes no new claims. That limits its record.</summary>
     private const int WithdrawnSoftMax = 64;
 
-    /// <summary>With so many, it ends.</summary>
-    private const int WithdrawnMax = 4096;
+    /// <summary>With so many, it withdraws only the entries that may still arrive. Few joins are in flight.</summary>
+    private const int WithdrawnMax = 1024;
 
     private readonly Lock _gate = new();
     private readonly RegisterKey _key = SessionRecord.KeyOf(id);
@@ -22,6 +22,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     private readonly Signal _renewed = new(process.Time);
     private TimeSpan _validUntil = TimeSpan.MaxValue;
     private TimeSpan _usedAt;
+    private TimeSpan _renewedAt = process.Now;
     private ETag _etag;
     private long _beatsSent;
     private long _lastBeat; // The number of the last heartbeat that was applied.
@@ -47,6 +48,18 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
                 }
 
                 return !_hasEnded;
+            }
+        }
+    }
+
+    /// <summary>True if the next heartbeat should have been applied by now.</summary>
+    public bool IsOverdue
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return process.Now - _renewedAt > record.Duration * 0.3;
             }
         }
     }
@@ -90,14 +103,29 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
         }
     }
 
-    /// <summary>Waits until the register exists. Before that, others would take the session for ended.</summary>
-    public async Task OpenAsync(CancellationToken cancellationToken)
+    /// <summary>Withdraws an entry whose removal has failed. Returns false if the record is full.</summary>
+    public bool TryWithdraw(Guid claim)
     {
+        lock (_gate)
+        {
+            var hasRoom = _withdrawn.Count < WithdrawnMax;
+            Drop(claim, mayRemain: hasRoom);
+            return hasRoom || !IsAlive;
+        }
+    }
+
+    /// <summary>Waits until the register exists. Before that, others would take the session for ended.</summary>
+    /// <returns>False if it existed before this call.</returns>
+    public async Task<bool> OpenAsync(CancellationToken cancellationToken)
+    {
+        var isNew = Volatile.Read(ref _lastBeat) == 0;
         await WaitForBeatAsync(after: 0, cancellationToken);
         if (Volatile.Read(ref _failure) is { } failure)
         {
             System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(failure);
         }
+
+        return isNew;
     }
 
     /// <summary>Waits for a heartbeat that is sent after this call, or for the end of the session.</summary>
@@ -136,6 +164,11 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
 
     private async Task RunAsync()
     {
+        if (process.UsesThreadPool)
+        {
+            ThreadPoolGuard.Add(this);
+        }
+
         // The timer ends the session in time, even while a heartbeat hangs.
         var check = record.Margin / 4;
         using (process.Time.CreateTimer(state => _ = IsAlive, state: null, check, check))
@@ -161,7 +194,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     {
         lock (_gate)
         {
-            if (_withdrawn.Count > WithdrawnMax || (_claims.Count == 0 && process.Now - _usedAt >= record.Duration))
+            if (_claims.Count == 0 && process.Now - _usedAt >= record.Duration)
             {
                 End();
             }
@@ -223,6 +256,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
             {
                 // Others may have seen the heartbeat long before its answer arrived here.
                 (_validUntil, _lastBeat) = (sentAt + record.Duration - record.Margin, _beatsSent);
+                _renewedAt = sentAt;
                 _renewed.Raise();
             }
 
@@ -251,9 +285,8 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     }
 
     /// <summary>Tries to delete the register. If this fails, an observer does it later.</summary>
-    private async Task DeleteAsync() => await process
-        .Start(() => process.ExecuteAsync(_key, new Change.Delete(null), default, TimeSpan.FromSeconds(2)))
-        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    private Task DeleteAsync() => ProcessContext.IgnoreFailureAsync(
+        process.Start(() => process.ExecuteAsync(_key, new Change.Delete(null), default, TimeSpan.FromSeconds(2))));
 }
 
 /// <summary>One attempt of a session to acquire one lock.</summary>

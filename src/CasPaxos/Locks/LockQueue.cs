@@ -44,6 +44,23 @@ public static class LockQueue
     public static Change Leave(IEnumerable<Guid> ids, bool isForced = false) =>
         new Change.Custom(isForced ? ForceName : LeaveName, JsonSerializer.SerializeToUtf8Bytes(ids.ToArray(), Json));
 
+    /// <summary>
+    /// Removes one entry and adds another at the end, in one write. Refused if the lock has changed meanwhile. It is a
+    /// compare-and-swap, so proposers of every release can apply it.
+    /// </summary>
+    /// <param name="state">The lock, as the caller has last seen it.</param>
+    /// <param name="id">The entry to remove.</param>
+    /// <param name="entry">The entry to add.</param>
+    /// <returns>Null if the queue lacks the entry to remove.</returns>
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public static Change? Replace(Snapshot state, Guid id, LockEntry entry)
+    {
+        var entries = Read(state).ToList();
+        return entries.RemoveAll(one => one.Id == id) == 0
+            ? null
+            : new Change.CompareAndSwap(state.ETag, Write(Append(entries, entry)).Payload);
+    }
+
     /// <summary>Returns the entries of a lock; none if its register does not exist.</summary>
     /// <exception cref="FormatException">The register holds something else, or a newer format.</exception>
     public static IReadOnlyList<LockEntry> Read(Snapshot state) => TryRead(state)
@@ -74,9 +91,7 @@ public static class LockQueue
 
     private static ChangeResult Add(Snapshot current, ReadOnlyMemory<byte> arguments, bool waits)
     {
-        var entry = JsonSerializer.Deserialize<LockEntry>(arguments.Span, Json);
-        var entries = IsValid(entry) ? Grant([.. Read(current), entry! with { GrantedAt = null }])
-            : throw new FormatException("The entry of the lock is not valid.");
+        var entries = Append(Read(current), JsonSerializer.Deserialize<LockEntry>(arguments.Span, Json));
         return !waits && entries[^1].GrantedAt is null ? new ChangeResult.Refuse(RefusalReason.Custom)
             : entries.Count > EntriesMax ? new ChangeResult.Refuse(RefusalReason.TooLarge)
             : Write(entries);
@@ -90,6 +105,10 @@ public static class LockQueue
             : entries.Count == 0 ? new ChangeResult.Delete()
             : Write(Grant(entries));
     }
+
+    private static List<LockEntry> Append(IReadOnlyList<LockEntry> entries, LockEntry? entry) => IsValid(entry)
+        ? Grant([.. entries, entry! with { GrantedAt = null }])
+        : throw new FormatException("The entry of the lock is not valid.");
 
     /// <summary>Makes the first entries holders, as far as they tolerate each other. Nobody passes a waiter.</summary>
     private static List<LockEntry> Grant(List<LockEntry> entries)

@@ -58,6 +58,7 @@ internal sealed class TestProcess : TimeProvider, IRegisterClient
 
     private readonly IRegisterClient _registers;
     private long _skipped;
+    private volatile TaskCompletionSource? _outage;
 
     public TestProcess(IRegisterClient registers)
     {
@@ -72,8 +73,19 @@ internal sealed class TestProcess : TimeProvider, IRegisterClient
     /// <summary>The keys of its changes.</summary>
     public ConcurrentQueue<string> Writes { get; } = [];
 
+    /// <summary>The keys of its reads.</summary>
+    public ConcurrentQueue<string> Reads { get; } = [];
+
     /// <summary>Gets each change of a lock, and decides whether and when to execute it.</summary>
     public Func<Func<Task<Outcome>>, Task<Outcome>>? Network { get; set; }
+
+    /// <summary>Gets each outcome, and returns the one that the process learns.</summary>
+    public Func<RegisterKey, Changes.Change, Outcome, Outcome>? Answer { get; set; }
+
+    /// <summary>Holds all requests until <see cref="Reconnect"/>. None times out.</summary>
+    public void CutOff() => _outage = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public void Reconnect() => _outage?.SetResult();
 
     public void Skip(double durations) =>
         Interlocked.Add(ref _skipped, (long)(durations * Duration.TotalSeconds * TimestampFrequency));
@@ -96,13 +108,19 @@ internal sealed class TestProcess : TimeProvider, IRegisterClient
     {
         if (operation.Change.IsRead)
         {
+            Reads.Enqueue(key.Text);
             return SendAsync();
         }
 
         Writes.Enqueue(key.Text);
         return operation.Change is Changes.Change.Custom && Network is { } network ? network(SendAsync) : SendAsync();
 
-        Task<Outcome> SendAsync() => _registers.ExecuteAsync(key, operation, timeout: null, stop);
+        async Task<Outcome> SendAsync()
+        {
+            await (_outage?.Task.WaitAsync(stop) ?? Task.CompletedTask).ConfigureAwait(false);
+            var outcome = await _registers.ExecuteAsync(key, operation, timeout: null, stop).ConfigureAwait(false);
+            return Answer?.Invoke(key, operation.Change, outcome) ?? outcome;
+        }
     }
 
     public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken stop) =>

@@ -13,6 +13,7 @@ internal sealed class CoordinationJudge
     private readonly HashSet<FencingToken> _tokens = [];
     private readonly HashSet<FencingToken> _grantedToEnded = [];
     private readonly List<(LockHandle Handle, int HoldersMax, SimulatedProcess Process)> _holders = [];
+    private readonly Dictionary<string, Func<bool>> _leases = [];
 
     /// <summary>The first violation; null if there is none.</summary>
     public string? Violation { get; private set; }
@@ -42,6 +43,7 @@ internal sealed class CoordinationJudge
         Require(!isSession || record.IsTombstone || !HasEnded(before), "an ended session has returned");
         var believes = isSession && record.IsTombstone && _holders.Exists(one => !one.Process.WasSuspended
             && key.Text.EndsWith(one.Handle.SessionId, StringComparison.Ordinal) && one.Handle.IsHeld);
+        believes |= record.IsTombstone && _leases.GetValueOrDefault(key.Text)?.Invoke() == true;
         Require(HasOperator || !believes, "a session was ended while its owner believed in it");
         if (key.Text.StartsWith(CoordinationKeys.Locks, StringComparison.Ordinal))
         {
@@ -85,6 +87,9 @@ internal sealed class CoordinationJudge
         var together = _holders.FindAll(one => one.Handle.Name == handle.Name);
         Require(HasOperator || together.TrueForAll(one => together.Count <= one.HoldersMax), "too many holders");
     }
+
+    /// <summary>Notes that a lease was acquired or renewed, and how to ask whether its holder relies on it.</summary>
+    public void TakeLease(string id, Func<bool> believes) => _leases[CoordinationKeys.Sessions + id] = believes;
 
     /// <summary>Judges an event.</summary>
     /// <param name="next">The event.</param>

@@ -7,7 +7,8 @@ namespace CasPaxos.Simulation.Coordinating;
 
 /// <summary>
 /// One seed. Processes with drifting clocks run the shipped coordinator: odd seeds its locks, even seeds its watches.
-/// After a time with faults, every live process must get its lock, and every watch must have the last state.
+/// Every tenth seed runs leases instead of locks. After a time with faults, every live process must get its lock, and
+/// every watch must have the last state.
 /// </summary>
 internal sealed class CoordinationRun
 {
@@ -48,7 +49,7 @@ internal sealed class CoordinationRun
     {
         var (run, context) = (new CoordinationRun(seed), SynchronizationContext.Current);
         SynchronizationContext.SetSynchronizationContext(null);
-        Action workload = run._locks ? run.RunLocks : run.RunWatches;
+        Action workload = seed % 10 == 3 ? run.RunLeases : run._locks ? run.RunLocks : run.RunWatches;
         run.Inject();
         workload();
         SynchronizationContext.SetSynchronizationContext(context);
@@ -132,6 +133,11 @@ internal sealed class CoordinationRun
     private void RunLocks()
     {
         Array.ForEach([.. _members, _members[0]], member => Start(member, CompeteAsync));
+        if (_random.Chance(0.3))
+        {
+            Array.ForEach([_members[0], _members[0], _members[^1]], member => Start(member, CrowdAsync));
+        }
+
         var working = _started.ToList();
 
         // These keep the sessions alive, so that a forgotten entry would block the lock forever.
@@ -142,6 +148,31 @@ internal sealed class CoordinationRun
         _judge.Require(AreDone(), "a live process never got the lock");
 
         bool AreDone() => working.TrueForAll(static one => one.Work.IsCompleted || one.Member.Threads.IsDead);
+    }
+
+    private void RunLeases()
+    {
+        var leases = new LeaseWorkload(_events, _random, _judge);
+        foreach (var member in _members)
+        {
+            Start(member, _ => leases.HoldAsync(member.Coordinator, member.Threads, Calm));
+            Start(member, _ => LeaseWorkload.ObserveAsync(member.Coordinator, () => _events.Now < Calm));
+        }
+
+        _events.After(2 * Calm, () => Start(_members[0], member => leases.AbandonAsync(member.Coordinator)));
+        RunUntil(() => _events.Now > 3 * Calm);
+    }
+
+    /// <summary>Holds the lock so briefly that its release can carry the entry of the next caller.</summary>
+    private async Task CrowdAsync(Member member)
+    {
+        for (; _events.Now < Calm; await member.Process.PauseAsync(Draw(0.3), default))
+        {
+            var options = new LockOptions { HoldersMax = _random.Pick([1, 1, 1, 1024]) };
+            await using var handle = await member.Coordinator.AcquireAsync(Contended, options);
+            _judge.TakeHandle(handle, options.HoldersMax, member.Threads);
+            await member.Process.PauseAsync(Draw(0.01), default);
+        }
     }
 
     private async Task CompeteAsync(Member member)

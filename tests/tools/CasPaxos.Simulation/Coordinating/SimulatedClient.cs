@@ -77,6 +77,8 @@ internal sealed class SimulatedClient(SimulatedService service, TimeProvider tim
     {
         private bool _isAttached;
 
+        public override bool HasNotices => service.Bypassing == 0;
+
         public override async Task<ChosenState?> ReadAsync(RegisterKey key, bool mayWrite, CancellationToken stop) =>
             await Process.ExecuteAsync(key, new Change.Read(), stop) is Outcome.Applied read
                 ? new ChosenState(key, read.Current, read.Position!.Value)

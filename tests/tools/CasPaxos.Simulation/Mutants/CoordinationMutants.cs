@@ -111,21 +111,52 @@ internal static class CoordinationMutants
         new(
             "grant-without-heartbeat",
             "A waiter trusts its session.",
-            new Patch("coordination/Acquisition.cs", "await claim.Session.RenewAsync(stop);", ""))
+            new Patch("coordination/GrantWait.cs", "await _claim.Session.RenewAsync(stop);", ""))
         {
             From = 121,
         },
         new(
             "unknown-join-is-forgotten",
             "An entry that may still arrive is not withdrawn.",
-            new Patch("coordination/Acquisition.cs", "mayRemain: joined == Joined.Unknown", "false")),
+            new Patch("coordination/Attempt.cs", "mayRemain: _joined == Joined.Unknown", "false")),
         new(
             "failed-release-is-forgotten",
             "An entry that may remain is not withdrawn.",
-            new Patch("coordination/Acquisition.cs", "refusal is not (null or RefusalReason.Absent)", "false"))
+            new Patch("coordination/Attempt.cs", "refusal is not (null or RefusalReason.Absent)", "false"))
         {
             From = 35,
         },
+        new(
+            "replace-is-blind",
+            "A release that carries the next entry has no condition.",
+            new Patch("core/LockQueue.cs", "CompareAndSwap(state.ETag, ", "Put(")),
+        new(
+            "successor-keeps-token",
+            "The next caller of a process inherits the token of the holder.",
+            new Patch(
+                "coordination/Attempt.cs",
+                "successor?.Passed!",
+                "next?.GrantedAtOnce = next.GrantedAtOnce is null ? null : GrantedAtOnce; successor?.Passed!")),
+        new(
+            "abandoned-entry-stays",
+            "An entry stays although its caller has given up.",
+            new Patch("coordination/Attempt.cs", "_process.CleanUpAsync(LeaveAsync)", "Task.CompletedTask")),
+        new(
+            "note-outlives-heartbeat",
+            "The note of an observer still counts after a renewal.",
+            new Patch("coordination/SessionRecord.cs", "Note?.Version == version", "Note is not null")),
+        new(
+            "note-is-blind",
+            "An observer writes its note without a condition.",
+            new Patch("coordination/SessionObserver.cs", "CompareAndSwap(state.ETag, ", "Put(")),
+        new(
+            "note-counts-twice",
+            "An observer adds a note to its own count.",
+            new Patch("coordination/SessionObserver.cs", "process.Now - noted", "sighting.Since - noted")),
+        new(
+            "no-notes",
+            "The count begins anew with each observer.",
+            new Patch("coordination/SessionObserver.cs", "record.Duration >= NotedMin", "false")),
         new(
             "watch-trusts-its-process",
             "A resumed watch gets whatever its new process knows.",
