@@ -59,6 +59,7 @@ public static class CasPaxosClientBuilderExtensions
             services.GetRequiredService<IRegisterClient>(),
             services.GetRequiredService<IOptions<GrainRegisterClientOptions>>().Value.Coordination));
         builder.Services.TryAddSingleton<IRegisterLock>(static services => services.GetRequiredService<Coordinator>());
+        builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, LockShutdown>();
         return builder;
     }
 }

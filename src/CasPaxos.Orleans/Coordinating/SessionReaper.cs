@@ -9,7 +9,8 @@ namespace CasPaxos.Orleans.Coordinating;
 
 /// <summary>
 /// Ends the sessions of dead processes, and frees their locks even if nobody waits for them (rule 27). The silo with
-/// the first acceptor does it. Two at a time are harmless.
+/// the first acceptor does it. Two at a time are harmless. The other silos look less often, together about as often as
+/// that one, so that their counts go on when it stops. When this silo stops, it frees its own locks.
 /// </summary>
 internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
@@ -18,10 +19,13 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
 
     private readonly PeriodicSweep _checks;
     private readonly Coordinator _coordinator;
+    private readonly IServiceProvider _services;
     private readonly ILogger _logger;
+    private readonly Func<bool> _isCaretaker;
     private string[] _known = [];
     private Task _sweep = Task.CompletedTask;
     private TimeSpan _sweepDue = SweepInterval;
+    private long _turns;
 
     public SessionReaper(
         Coordinator coordinator,
@@ -29,16 +33,22 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
         AcceptorMap map,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
+        IServiceProvider services,
         ILogger<SessionReaper> logger)
     {
-        (_coordinator, _logger) = (coordinator, logger);
+        (_coordinator, _services, _logger) = (coordinator, services, logger);
+        _isCaretaker = () => silo.SiloAddress.Equals(map.FindCaretaker());
         _checks = new PeriodicSweep(
             options.Value.SessionCheckInterval,
-            isMine: () => stores.CanList && silo.SiloAddress.Equals(map.FindCaretaker()),
+            isMine: () => stores.CanList && (_isCaretaker() || _turns++ % Math.Max(map.Silos().Count, 1) == 0),
             stop => PaceAsync(() => CheckAsync(stop), stop));
     }
 
-    public void Participate(ISiloLifecycle lifecycle) => _checks.Participate(lifecycle, nameof(SessionReaper));
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        _checks.Participate(lifecycle, nameof(SessionReaper));
+        LockShutdown.Subscribe(lifecycle, _services);
+    }
 
     public void Dispose() => _checks.Dispose();
 
@@ -46,7 +56,7 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
     {
         var (alive, now) = (await _coordinator.Observer.CheckSessionsAsync(stop), _coordinator.Hub.Process.Now);
         (_sweepDue, _known) = (_known.All(alive.ContainsKey) ? _sweepDue : now, [.. alive.Keys]);
-        if (now >= _sweepDue && _sweep.IsCompleted)
+        if (now >= _sweepDue && _sweep.IsCompleted && _isCaretaker())
         {
             _sweepDue = now + SweepInterval;
             _sweep = PaceAsync(() => _coordinator.Observer.SweepLocksAsync(alive, stop), stop);
