@@ -29,6 +29,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private readonly Admission.Place _place;
     private readonly Dictionary<long, TaskCompletionSource<Outcome>> _calls = [];
     private readonly ProposerTimer _timer;
+    private readonly TimeProvider _time;
     private Configuration _configuration; // That of the proposer.
     private List<Mail> _mail = [];
     private List<Mail> _reading = [];
@@ -64,6 +65,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         _proposer = make(_configuration);
         _shard = shard;
         _hosts = hosts;
+        _time = time;
         _place = new Admission.Place(this);
         _timer = new ProposerTimer(time, static host => ((ProposerHost)host!).Post(new Mail.TimerFired()), this);
     }
@@ -216,7 +218,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                 while (_isAdmitted) // Only now, so that all operations in the mailbox share the attempt.
                 {
                     _isAdmitted = false;
-                    CarryOut(_proposer.Admit(Admission.AttemptDuration));
+                    CarryOut(Admit());
                 }
             }
 #pragma warning disable CA1031 // A defect in this library. Callers must get the exception, and not wait forever.
@@ -261,12 +263,18 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                 return _proposer.AbandonUnsent(unsent.Ticket, unsent.Reason);
             case Mail.Admitted:
                 // The proposer may have left since, and may be waiting again.
-                return Admission.IsInside(_place) ? _proposer.Admit(Admission.AttemptDuration) : [];
+                return Admission.IsInside(_place) ? Admit() : [];
             case Mail.Learned:
                 return []; // The proposer already has the configuration.
             default:
                 return _timer.FindDue() is { } timer ? _proposer.TimerFired(timer) : [];
         }
+    }
+
+    private IReadOnlyList<Effect> Admit()
+    {
+        _proposer.TellTime(Ballot.CounterAt(_time.GetUtcNow()));
+        return _proposer.Admit(Admission.AttemptDuration);
     }
 
     private void CarryOut(IReadOnlyList<Effect> effects)
