@@ -196,7 +196,7 @@ internal sealed partial class CasPaxosGrainStorage(
     }
 
     private static Operation NewOperation(Call call, Change change) =>
-        new(new OperationId(Guid.NewGuid()), change) { Token = call.Fence?.Token };
+        new(new OperationId(Guid.NewGuid()), change) { Token = call.Fence?.Token, IsSoleWriter = true };
 
     private async Task<Outcome> ExecuteAsync(Call call, Operation operation)
     {
