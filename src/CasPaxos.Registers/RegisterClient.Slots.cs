@@ -81,6 +81,17 @@ public sealed partial class RegisterClient
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellationToken)).Result;
     }
 
+    /// <summary>Gives the record of a register at least this version (rule 30).</summary>
+    internal async Task<RewriteResult> RaiseVersionAsync(RegisterKey key, long version, CancellationToken cancellation)
+    {
+        var rewriter = new Rewriter(key, new(Guid.NewGuid()), Microseconds(), Configuration, _options.Proposer)
+        {
+            VersionMin = version,
+        };
+        using var host = new TaskHost(key, rewriter, ShardOf(key), _time);
+        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellation)).Result;
+    }
+
     internal Rewriter NewRewriter(RegisterKey key, Configuration configuration, bool acceptsLoss = false) =>
         new(key, new ProposerId(Guid.NewGuid()), Microseconds(), configuration, _options.Proposer)
         {

@@ -81,6 +81,10 @@ public static class LockQueue
         }
     }
 
+    /// <summary>Returns the same queue for a record with another version. Its holders keep their tokens.</summary>
+    internal static ReadOnlyMemory<byte> WithTokens(Snapshot state) =>
+        TryRead(state) is [_, ..] entries ? Write([.. entries]).Payload : state.Payload;
+
     internal static ChangeFunction? FindChange(string name) => name switch
     {
         JoinName => static (current, entry) => Add(current, entry, waits: true),

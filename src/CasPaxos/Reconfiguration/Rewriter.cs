@@ -14,9 +14,7 @@ namespace CasPaxos.Reconfiguration;
 /// </remarks>
 public sealed class Rewriter : RegisterTask
 {
-    // More changes than a slot can have missed: 30,000 in each second of a year.
-    private const long VersionsSkipped = 1_000_000_000_000;
-
+    private readonly RegisterKey _key;
     private readonly TimeSpan _stragglerTimeout;
     private SlotSet _accepted;
     private SlotSet _implausible; // Slots whose stored ballot is damaged.
@@ -31,7 +29,8 @@ public sealed class Rewriter : RegisterTask
     /// <param name="settings">Only the timeouts are used.</param>
     public Rewriter(
         RegisterKey key, ProposerId id, long counter, Configuration configuration, ProposerSettings settings)
-        : base(key, id, counter, configuration, settings) => _stragglerTimeout = settings.StragglerTimeout;
+        : base(key, id, counter, configuration, settings) =>
+        (_key, _stragglerTimeout) = (key, settings.StragglerTimeout);
 
     /// <summary>
     /// True if an operator accepts that changes may be lost. If a quorum answers, but too many of its values are
@@ -40,6 +39,9 @@ public sealed class Rewriter : RegisterTask
     /// 19). All slots that stay must answer. Default false.
     /// </summary>
     public bool AcceptsLoss { get; init; }
+
+    /// <summary>A record with a lower version gets this one, and so a new ETag (rule 30). Default 0.</summary>
+    public long VersionMin { get; init; }
 
     private protected override void OnTimeout() => Proceed();
 
@@ -112,6 +114,10 @@ public sealed class Rewriter : RegisterTask
         {
             End(IsHiddenByDamage ? RewriteResult.Damaged : RewriteResult.Incomplete);
         }
+        else if (VersionMin > 0 && Request is AcceptorRequest.Prepare)
+        {
+            Raise();
+        }
         else if (Request is AcceptorRequest.Accept || Promises.AgreeingOnHighest == Configuration.All)
         {
             End(RewriteResult.Rewritten); // Enough slots hold the record, and refuse every older ballot.
@@ -127,12 +133,26 @@ public sealed class Rewriter : RegisterTask
         }
     }
 
+    private void Raise()
+    {
+        try
+        {
+            var found = Promises.Decode(Promises.Highest);
+            AskToAccept(RecordCodec.Encode(VersionClock.Raise(_key, found, VersionMin) ?? found).Bytes.ToArray());
+        }
+        catch (RecordFormatException)
+        {
+            End(RewriteResult.Unreadable);
+        }
+    }
+
     private void Salvage()
     {
         try
         {
             var found = Promises.Slots.Count > 0 ? Promises.Decode(Promises.Highest) : RegisterRecord.None;
-            var record = RegisterRecord.Absent(found.Version + VersionsSkipped) with { Fence = found.Fence };
+            var version = VersionClock.FindAbove(Math.Max(found.Version, Configuration.Floors.Version), FirstCounter);
+            var record = RegisterRecord.Absent(version) with { Fence = found.Fence };
             if (!found.IsTombstone)
             {
                 record = record with
