@@ -124,6 +124,7 @@ internal static partial class CommandLineProgram
             LockCommand.Elect(),
             LockCommand.Session(),
             OperationCommand.Fence(),
+            UnfenceCommand.Create(),
             StatusCommand.Create(),
             TopCommand.Create(),
             InitCommand.Create(),

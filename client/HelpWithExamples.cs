@@ -84,6 +84,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos fence report --fence "$CASPAXOS_FENCING_TOKEN"
               caspaxos fence report --fence 17@nightly --remove
             """,
+        ["unfence"] = "  caspaxos unfence --prefix grains/ --dry-run",
         ["status"] =
             """
               caspaxos status

@@ -1,3 +1,3 @@
 using CasPaxos.Client;
 
-return await CommandLineProgram.RunAsync(args);
+return args is [Keeper.Flag, _, _, _, _, ..] ? Keeper.Run(args) : await CommandLineProgram.RunAsync(args);

@@ -1,97 +1,177 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Text;
 using CasPaxos.Coordination;
 
 namespace CasPaxos.Client;
 
-/// <summary>Runs a command for as long as a lock is held.</summary>
-internal static class ChildProcess
+/// <summary>Runs a command while a lock is held. On Linux, a <see cref="Keeper"/> starts and ends it.</summary>
+/// <param name="line">The program and its arguments.</param>
+/// <param name="context">Stops handling signals, because this process must not end before its child.</param>
+internal sealed class ChildProcess(string[] line, CommandContext context)
 {
     public const string TokenVariable = "CASPAXOS_FENCING_TOKEN";
 
-    private const int SigKill = 9;
-    private const int SigTerm = 15;
+    /// <summary>While its heartbeats succeed, a lock is held for at least this share of its duration.</summary>
+    private const double ShareLeft = 0.65;
 
-    private static readonly (PosixSignal Name, int Number)[] Passed =
-        [(PosixSignal.SIGHUP, 1), (PosixSignal.SIGINT, 2), (PosixSignal.SIGQUIT, 3), (PosixSignal.SIGTERM, SigTerm)];
+    private static readonly TimeSpan GraceMax = TimeSpan.FromSeconds(5);
 
-    /// <param name="line">The program and its arguments.</param>
+    private bool _wasInterrupted;
+
     /// <param name="handle">The lock.</param>
-    /// <param name="grace">The time between SIGTERM and SIGKILL after a loss. It ends before others take over.</param>
-    /// <param name="interruption">Stops handling signals: this process must not end before the command.</param>
+    /// <param name="duration">The duration of its session.</param>
     /// <returns>The exit code of the command.</returns>
-    public static async Task<int> RunAsync(string[] line, LockHandle handle, TimeSpan grace, Interruption interruption)
+    public async Task<int> RunAsync(LockHandle handle, TimeSpan duration)
     {
-        interruption.Token.ThrowIfCancellationRequested();
-        using var child = Start(line, handle);
-        int[] family = []; // A shell that ends leaves its children behind, so they are found before each signal.
-        var signals = Array.ConvertAll(Passed, signal => PosixSignalRegistration.Create(signal.Name, received =>
+        // The time between SIGTERM and SIGKILL after a loss. It ends before others take over.
+        var grace = duration / 10 < GraceMax ? duration / 10 : GraceMax;
+        var token = handle.IsExclusive ? $"{handle.Token}" : null;
+        var (end, number) = await (OperatingSystem.IsLinux()
+            ? KeepAsync(handle, token, duration, grace)
+            : RunPortablyAsync(handle, token, grace));
+        _wasInterrupted = end == CommandEnd.Interrupted;
+        if (end == CommandEnd.LeftOthers)
         {
-            received.Cancel = true;
-            family = FamilyOf([child.Id, .. family]);
-            Signal([child.Id], signal.Number);
-        }));
-        interruption.StopListening();
-        Signal(interruption.Happened ? [child.Id] : [], SigTerm); // The signal arrived during the start.
-        await child.WaitForExitAsync(handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        family = child.HasExited && family is [] ? [] : FamilyOf([child.Id, .. family]);
-        if (!child.HasExited || family.Length > 0)
-        {
-            Signal(family, SigTerm);
-            await Task.Delay(ProcessContext.Min(grace, TimeSpan.FromSeconds(5)));
-            child.Kill(entireProcessTree: true);
-            Signal(FamilyOf(family), SigKill);
-            await child.WaitForExitAsync();
+            context.Printer.Note($"'{line[0]}' left processes behind. They were ended, because the lock is released.");
         }
 
-        Array.ForEach(signals, static signal => signal.Dispose());
-        return child.ExitCode;
+        return end switch
+        {
+            CommandEnd.NotStarted => throw new CommandFailedException(
+                number == 2 ? ExitCodes.NotStarted : ExitCodes.NotExecutable, // ENOENT, also on Windows.
+                $"'{line[0]}' cannot be started: {Marshal.GetPInvokeErrorMessage(number)}."),
+            CommandEnd.Expired when handle.IsHeld => throw new CommandFailedException(
+                ExitCodes.LockLost, $"'{line[0]}' was ended, because this process was paused, and its lock ran out."),
+            CommandEnd.Expired => ExitCodes.LockLost,
+            _ => number,
+        };
     }
 
-    private static Process Start(string[] line, LockHandle handle)
+    /// <summary>
+    /// If Ctrl-C has ended the command, ends this process in the same way. A shell takes an exit code as a sign that
+    /// the signal was handled, and would go on with its script.
+    /// </summary>
+    public async Task PassInterruptOnAsync()
     {
-        var start = new ProcessStartInfo(line[0], line[1..]);
-        start.Environment[TokenVariable] = handle.IsExclusive ? $"{handle.Token}" : null;
+        if (_wasInterrupted && Linux.Kill(Environment.ProcessId, Linux.SigInt) == 0)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(5));
+        }
+    }
+
+    private async Task<(CommandEnd, int)> KeepAsync(LockHandle handle, string? token, TimeSpan duration, TimeSpan grace)
+    {
+        var (orders, reports) = (Linux.Pipe(), Linux.Pipe());
+        Confirm();
+        using var signals = TakeSignals(Linux.FindForeignSignals(), signal => Linux.Send(orders.Writer, -signal));
+        var keeper = StartKeeper(orders.Reader, reports.Writer, token, grace);
+        var report = Task.Factory.StartNew(
+            () => Linux.Receive(reports.Reader, 2), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        while (!report.IsCompleted)
+        {
+            var lost = handle.Lost.IsCancellationRequested ? default : handle.Lost;
+            Confirm();
+            await ((Task)report).WaitAsync(duration / 20, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (await report is not [var end, var number])
+        {
+            Descendants.End(grace);
+            throw new CommandFailedException(
+                ExitCodes.Failed, $"'{line[0]}' was ended, because the process that watches over it has died.");
+        }
+
+        Linux.Reap(keeper, waits: true);
+        return ((CommandEnd)end, (int)number);
+
+        void Confirm()
+        {
+            var deadline = Environment.TickCount64 + (long)(ShareLeft * duration.TotalMilliseconds);
+            Linux.Send(orders.Writer, handle.IsHeld && !handle.Lost.IsCancellationRequested ? deadline : 0);
+        }
+    }
+
+    private int StartKeeper(int orders, int reports, string? token, TimeSpan grace)
+    {
+        var (host, name) = (Environment.ProcessPath!, Encoding.UTF8.GetBytes($"{TokenVariable}="));
+        string[] program = Path.GetFileName(host) == "dotnet" ? [host, typeof(Keeper).Assembly.Location] : [host];
+        var environment = Linux.ReadEnvironment().FindAll(variable => !variable.AsSpan().StartsWith(name));
+        environment.AddRange(token is null ? [] : [Encoding.UTF8.GetBytes($"{TokenVariable}={token}")]);
+        Linux.AdoptOrphans(); // In case the keeper is killed.
+        Array.ForEach([orders, reports], static end => Linux.SetInherited(end, true));
+        var keeper = Linux.Spawn(
+            [.. program, Keeper.Flag, $"{orders}", $"{reports}", $"{(int)grace.TotalMilliseconds}", .. line],
+            environment,
+            isShielded: true);
+        Array.ForEach([orders, reports], static end => _ = Linux.Close(end));
+        return keeper;
+    }
+
+    /// <summary>Other systems cannot find all descendants, and nothing ends them if this process is killed.</summary>
+    private async Task<(CommandEnd, int)> RunPortablyAsync(LockHandle handle, string? token, TimeSpan grace)
+    {
+        using var child = new Process { StartInfo = new(line[0], line[1..]) };
+        child.StartInfo.Environment[TokenVariable] = token;
+        var started = new TaskCompletionSource<int>();
+        using var signals = TakeSignals([1, Linux.SigInt, 3, Linux.SigTerm], Pass);
         try
         {
-            return Process.Start(start)!;
+            child.Start();
+            started.SetResult(child.Id);
         }
         catch (Win32Exception failure)
         {
-            var reason = Marshal.GetPInvokeErrorMessage(failure.NativeErrorCode);
-            throw new CommandFailedException(ExitCodes.NotStarted, $"'{line[0]}' cannot be started: {reason}.");
+            return (CommandEnd.NotStarted, failure.NativeErrorCode);
         }
-    }
 
-    /// <summary>Returns the processes that still exist and, on Linux, their descendants.</summary>
-    private static int[] FamilyOf(int[] ids)
-    {
-        var children = (OperatingSystem.IsLinux() ? Process.GetProcesses() : []).Select(static one => one.Id)
-            .ToLookup(FindParent);
-        return [.. ids.SelectMany(Below).Distinct()
-            .Where(static id => !OperatingSystem.IsLinux() || FindParent(id) is not null)];
-
-        IEnumerable<int> Below(int id) => [id, .. children[$"{id}"].SelectMany(Below)];
-    }
-
-    private static string? FindParent(int id)
-    {
-        try
+        await child.WaitForExitAsync(handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (child.HasExited)
         {
-            return File.ReadAllText($"/proc/{id}/stat").Split(") ")[^1].Split(' ').ElementAtOrDefault(1);
+            return (CommandEnd.Exited, child.ExitCode);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+
+        Pass(Linux.SigTerm);
+        await Task.Delay(grace);
+        child.Kill(entireProcessTree: true);
+        await child.WaitForExitAsync();
+        return (CommandEnd.Expired, 0);
+
+        // Windows has no signals. Its console tells the command of Ctrl-C. Other systems have the same call as Linux.
+        void Pass(int signal) => _ = started.Task.ContinueWith(
+            id => OperatingSystem.IsWindows() ? 0 : Linux.Kill(id.Result, signal), TaskScheduler.Default);
     }
 
-    /// <summary>Windows has no signals. Its console tells the command of Ctrl-C.</summary>
-    private static void Signal(int[] ids, int signal) =>
-        Array.ForEach(OperatingSystem.IsWindows() ? [] : ids, id => _ = Kill(id, signal));
+    private Signals TakeSignals(int[] numbers, Action<int> pass)
+    {
+        var signals = new Signals(numbers, pass);
+        context.Interruption.StopListening();
+        context.Token.ThrowIfCancellationRequested();
+        return signals;
+    }
 
-    [DllImport("libc", EntryPoint = "kill")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Kill(int id, int signal);
+    /// <summary>Handles signals until it is disposed.</summary>
+    private sealed class Signals(int[] numbers, Action<int> pass) : IDisposable
+    {
+        private readonly PosixSignalRegistration[] _registrations = Array.ConvertAll(
+            numbers,
+            number => PosixSignalRegistration.Create(NameOf(number), received =>
+            {
+                received.Cancel = true;
+                pass(number);
+            }));
+
+        public void Dispose() => Array.ForEach(_registrations, static registration => registration.Dispose());
+
+        /// <summary>Windows takes only the names.</summary>
+        private static PosixSignal NameOf(int number) => number switch
+        {
+            1 => PosixSignal.SIGHUP,
+            Linux.SigInt => PosixSignal.SIGINT,
+            3 => PosixSignal.SIGQUIT,
+            Linux.SigTerm => PosixSignal.SIGTERM,
+            _ => (PosixSignal)number,
+        };
+    }
 }

@@ -44,11 +44,9 @@ internal static class LockCommand
     public static Command Lock() => CommandLineProgram.Of(
         "lock",
         $"Runs a command while it holds a lock, with the fencing token in {ChildProcess.TokenVariable}. Passes " +
-        "signals and the exit code on. If the lock is lost, it ends the command, with exit code 10.",
-        context => HoldAsync(
-            context,
-            new LockOptions { HoldersMax = context.Get(Holders) ?? 1 },
-            (handle, grace) => ChildProcess.RunAsync(context.Get(Line), handle, grace, context.Interruption)),
+        "signals and the exit code on. If the lock is lost, it ends the command, with exit code 10. No process of " +
+        "the command outlasts the lock.",
+        LockAsync,
         Name,
         Line,
         Wait,
@@ -103,6 +101,14 @@ internal static class LockCommand
         ? $"Holder since version {version}: {entry.Owner}, session {entry.Session}"
         : $"Waiter: {entry.Owner}, session {entry.Session}");
 
+    private static async Task<int> LockAsync(CommandContext context)
+    {
+        var (child, holders) = (new ChildProcess(context.Get(Line), context), context.Get(Holders) ?? 1);
+        var exitCode = await HoldAsync(context, new LockOptions { HoldersMax = holders }, child.RunAsync);
+        await child.PassInterruptOnAsync();
+        return exitCode;
+    }
+
     private static Task<int> ElectAsync(CommandContext context) => context.Parsed.GetValue(Value) is not { } value
         ? WatchCommand.PrintAsync(context, coordinator => coordinator.ObserveLeaderAsync(context.Get(Name)).Select(
             static leader => ((object)new { leader },
@@ -130,7 +136,7 @@ internal static class LockCommand
         {
             await using var handle = await coordinator.TryAcquireAsync(name, wait, options, context.Token)
                 ?? throw new CommandFailedException(ExitCodes.Refused, $"Others hold lock '{name}', or wait for it.");
-            var exitCode = await work(handle, settings.SessionDuration / 10);
+            var exitCode = await work(handle, settings.SessionDuration);
             if (await handle.ReleaseAsync())
             {
                 return exitCode;
