@@ -122,7 +122,7 @@ install_programs() {
     fi
     scripts/postgres-available.sh || missing=true
     if [[ $mode == all || $mode == slow ]]; then
-        scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server \
+        scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
             "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
     fi
     if [ "$mode" != default ]; then

@@ -73,6 +73,7 @@ internal static class Endpoints
         "/health/ready" => Answers.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, new { ready = false }),
         "/health/may-stop" =>
             Answers.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, new { mayStop = false }),
+        _ when EventStream.NeedsSuccess(context.Request) => EventStream.PostponeAsync(context, "This silo starts."),
         _ => Answers.UnavailableAsync(
             context, "This silo is starting. It may wait for other nodes, or for 'caspaxos init'; its log says which."),
     };
