@@ -20,7 +20,8 @@ internal static class RestoreCommand
 
     private static readonly Option<bool> Overwrite = new("--overwrite")
     {
-        Description = "Overwrites registers that have another value. Their later changes are then lost.",
+        Description = "Overwrites registers that have another value, and brings removed fences back. Later changes " +
+            "are then lost.",
     };
 
     private static readonly Option<bool> AcceptLoss = new("--accept-loss")
@@ -28,18 +29,24 @@ internal static class RestoreCommand
         Description = "Accepts a file of salvage, which may lack acknowledged changes.",
     };
 
+    private static readonly Option<bool> IgnoreFileTime = new("--ignore-file-time")
+    {
+        Description = "Accepts a file from the future. Use it only if the clock of this machine is right.",
+    };
+
     public static Command Import() => CommandLineProgram.Of(
         "import",
         "Creates the registers of a file in this or another cluster. A register with another value keeps it, and is " +
         "reported with exit code 9. Locks, Orleans' membership and the grain directory are left out. Needs --direct.",
         context => RunAsync(context, isRestore: false),
-        Source, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, ImportCommand.ValueBytesMax);
+        Source, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, IgnoreFileTime,
+        ImportCommand.ValueBytesMax);
 
     public static Command Restore() => CommandLineProgram.Of(
         "restore",
         "Imports a whole backup into a new, empty cluster, and refuses any other cluster. Needs --direct.",
         context => RunAsync(context, isRestore: true),
-        Source, Job.Rate, DryRun, AcceptLoss, ImportCommand.ValueBytesMax);
+        Source, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ImportCommand.ValueBytesMax);
 
     private static async Task<int> RunAsync(CommandContext context, bool isRestore)
     {
@@ -51,6 +58,7 @@ internal static class RestoreCommand
             Overwrite = context.Get(Overwrite),
             DryRun = context.Get(DryRun),
             AcceptLoss = context.Get(AcceptLoss),
+            IgnoreFileTime = context.Get(IgnoreFileTime),
         };
         var pace = Job.ReadPace(context, options.DryRun ? "compared" : "imported");
         await using var file = UserFiles.Open(context.Get(Source), new FileStreamOptions());
@@ -76,6 +84,7 @@ internal static class RestoreCommand
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
+        var counts = summary.Counts.Where(static one => one is not { Key: ImportResult.Fenced, Value: 0 });
         return context.Finish(
             summary.Problems == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             summary,
@@ -83,7 +92,7 @@ internal static class RestoreCommand
                 $"The {Job.NameOf(summary.File.Kind)} of cluster {summary.File.ClusterId} began at " +
                 $"{summary.File.Began:u}.",
                 (options.DryRun ? "Nothing was changed. Without --dry-run: " : "Registers: ")
-                + string.Join(", ", summary.Counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + ".",
+                + string.Join(", ", counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + ".",
             ]);
     }
 

@@ -24,6 +24,15 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
 
     /// <summary>True to accept a file from <see cref="Salvage"/>.</summary>
     public bool AcceptLoss { get; init; }
+
+    /// <summary>True if the time in the file is wrong, and the clock of this process is right.</summary>
+    public bool IgnoreFileTime { get; init; }
+
+    /// <summary>True if the options include a register.</summary>
+    public bool Wants(RegisterKey key) => !(key <= After)
+        && !SystemKeys.Contains(key)
+        && key.Text.StartsWith(Prefix, StringComparison.Ordinal)
+        && !LeftOut.Any(prefix => key.Text.StartsWith(prefix, StringComparison.Ordinal));
 }
 
 /// <summary>What an import has done with a register of its file.</summary>
@@ -35,7 +44,7 @@ internal enum ImportResult
     /// <summary>The register already had this value.</summary>
     Unchanged,
 
-    /// <summary>The register has another value, and keeps it.</summary>
+    /// <summary>The register has another value, or its fence was removed. It stays as it is.</summary>
     Conflict,
 
     /// <summary>The file has no value for the register.</summary>
@@ -43,6 +52,9 @@ internal enum ImportResult
 
     /// <summary>The options exclude the register.</summary>
     Skipped,
+
+    /// <summary>The register already had this value, and has got the fence of the file.</summary>
+    Fenced,
 }
 
 /// <summary>A register that an import has not given the value of its file.</summary>

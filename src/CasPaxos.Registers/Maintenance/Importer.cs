@@ -1,8 +1,6 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Changes;
-using CasPaxos.Erasing;
 using CasPaxos.Locks;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
@@ -15,20 +13,14 @@ namespace CasPaxos.Registers.Maintenance;
 /// </summary>
 internal sealed class Importer
 {
-    /// <summary>
-    /// The source may have gone on after the export. This is more than it can have added to a version: 30,000 in each
-    /// second of a year.
-    /// </summary>
-    private const long VersionsSkipped = 1_000_000_000_000;
+    /// <summary>Leaves room for 30,000 changes in each second of a year, before JSON readers round versions.</summary>
+    private const long FloorMax = ExportReader.VersionMax - 1_000_000_000_000;
 
-    /// <summary>Leaves room, so that the backups of the cluster can still be read.</summary>
-    private const long FloorMax = ExportReader.VersionMax / 2;
+    /// <summary>Leaves far more room, so that an import cannot spoil the backups of a cluster in use.</summary>
+    private const long ImportedMax = ExportReader.VersionMax / 2;
 
     private const int PageBytesMax = 4 * 1024 * 1024;
 
-    private static readonly DateTimeOffset ClockOrigin = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-
-    private readonly ConcurrentDictionary<RegisterKey, Lazy<Task<ErasureResult>>> _erasures = [];
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
     private readonly Stream _file;
@@ -45,7 +37,10 @@ internal sealed class Importer
         while (reader.Read() is { } line)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            _versionMax = Math.Max(_versionMax, line.Version ?? 0);
+
+            // Callers can make a token up. No lock has given one that is impossibly high.
+            var token = line.Fence is null ? 0 : FencingToken.Parse(line.Fence).Number;
+            _versionMax = Math.Max(_versionMax, Math.Max(line.Version ?? 0, token <= ImportedMax ? token : 0));
             _total += IsWanted(line.Key!) ? 1 : 0;
             if (line.Value?.Length > registers.Catalog.PayloadBytesMax && IsWanted(line.Key!))
             {
@@ -60,6 +55,9 @@ internal sealed class Importer
     }
 
     public ImportSummary Summary { get; }
+
+    /// <summary>True if the file is from this cluster, whose versions have only risen since.</summary>
+    private bool IsOwn => Summary.File.ClusterId == _registers.Configuration.ClusterId;
 
     private string Begun => $"begun: {_name}";
 
@@ -88,13 +86,15 @@ internal sealed class Importer
     public async IAsyncEnumerable<IReadOnlyList<ImportProblem>> RunAsync(
         Pace pace, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await RecordAsync(RaiseVersions, Begun, cancellationToken);
+        var raising = new Lazy<Task<VersionRaiser>>(() => RaiseVersionsAsync(pace, cancellationToken));
+        await (IsOwn || _options.DryRun ? RecordAsync(Begun, cancellationToken) : raising.Value);
         pace.Expect(_total);
         using var reader = new ExportReader(_file);
         foreach (var page in ReadPages(reader, pace.PageSize))
         {
             var results = await Task.WhenAll(page.Select(async line => new ImportProblem(
-                line.Key!, await pace.RetryAsync(() => ImportAsync(line, cancellationToken), cancellationToken))));
+                line.Key!,
+                await pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
             Summary.After = page[^1].Key;
             yield return Array.FindAll(
@@ -102,7 +102,7 @@ internal sealed class Importer
             await pace.AddAsync(page.Count, page.Sum(static line => line.Value?.Length ?? 0L), cancellationToken);
         }
 
-        await RecordAsync(static record => record, Finished, cancellationToken);
+        await RecordAsync(Finished, cancellationToken);
     }
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
@@ -118,25 +118,22 @@ internal sealed class Importer
             return "A change of the members is under way. Finish or abort it first.";
         }
 
-        // Only a restore may go beyond. Otherwise one import could leave a cluster whose backups nobody accepts.
-        if (!_options.IsRestore && _versionMax > FloorMax && file.ClusterId != record.Configuration.ClusterId)
+        if (!IsOwn && FindRefusal(_registers.Time.GetUtcNow()) is { } refusal)
         {
-            return $"The file has the version {_versionMax}, but an import takes at most {FloorMax}. Use restore.";
+            return refusal;
         }
 
         const string Instead = "Restore into a new cluster, or use import.";
         return !_options.IsRestore ? null
             : file.Prefix.Length > 0 ? $"The file contains only the keys that begin with '{file.Prefix}'. Use import."
-            : file.ClusterId == record.Configuration.ClusterId ? $"The file is from this cluster. {Instead}"
+            : IsOwn ? $"The file is from this cluster. {Instead}"
             : record.History.Any(one => one.What == Finished) ? $"The file was already restored here. {Instead}"
             : record.History.Any(one => one.What == Begun) ? null
             : await FindDataAsync(cancellationToken) is { } key ? $"The cluster has already used '{key}'. {Instead}"
             : null;
     }
 
-    /// <summary>
-    /// Finds a register. A deleted one counts too, because it would continue from its own, low version.
-    /// </summary>
+    /// <summary>Finds a register. A deleted one counts too, because it shows that the cluster is in use.</summary>
     private async Task<RegisterKey?> FindDataAsync(CancellationToken cancellationToken)
     {
         for (var query = new ListQuery(""); ;)
@@ -154,27 +151,43 @@ internal sealed class Importer
         }
     }
 
-    /// <summary>Applications may use versions as fencing tokens, so they must not fall in the new cluster.</summary>
-    private ConfigurationRecord RaiseVersions(ConfigurationRecord record)
-    {
-        var (configuration, needed) = (record.Configuration, _versionMax + VersionsSkipped);
+    private long? FindFloor(DateTimeOffset now) =>
+        VersionClock.FindFloor(_versionMax, _options.IgnoreFileTime ? now : Summary.File.Began, now);
 
-        // With the time, a second restore of one file begins above the versions that the first one has reached.
-        var byClock = Math.Min((long)(_registers.Time.GetUtcNow() - ClockOrigin).TotalMicroseconds, FloorMax);
-        return configuration.ClusterId == Summary.File.ClusterId || configuration.Floors.Version >= needed
-            ? record
-            : new ConfigurationRecord(configuration.RaiseVersionFloor(Math.Max(needed, byClock)));
+    /// <summary>Explains why versions or tokens could repeat or fall; null if they cannot (rule 30).</summary>
+    private string? FindRefusal(DateTimeOffset now) => FindFloor(now) switch
+    {
+        _ when !_options.IsRestore && _versionMax > ImportedMax =>
+            $"The file has the version {_versionMax}, but an import takes at most {ImportedMax}. Use restore.",
+        null when now < Summary.File.Began && !_options.IgnoreFileTime =>
+            $"The file was begun at {Summary.File.Began:u}, but the clock of this machine shows {now:u}. Fencing " +
+            "tokens could repeat. Correct the clock. If the time of the file is wrong, add --ignore-file-time.",
+        null =>
+            $"The version {_versionMax} of the file is ahead of the clock of this machine, {now:u}. Fencing tokens " +
+            "could repeat. Correct the clock. If it is right, try again later; the wait is at most a day.",
+        > FloorMax and var floor =>
+            $"Versions would continue at {floor}, but the limit is {FloorMax}. Check the clock of this machine, " +
+            $"{now:u}, and the greatest version of the file, {_versionMax}.",
+        _ => null,
+    };
+
+    /// <summary>Applications may use versions as fencing tokens, so they must not fall in this cluster.</summary>
+    private async Task<VersionRaiser> RaiseVersionsAsync(Pace pace, CancellationToken cancellationToken)
+    {
+        var now = _registers.Time.GetUtcNow();
+        var floor = FindRefusal(now) is { } refusal ? throw new InvalidOperationException(refusal) : FindFloor(now);
+        var raised = await _history.RecordAsync(
+            record => new(record.Configuration.RaiseVersionFloor(floor!.Value)), _options.By, Begun, cancellationToken);
+        var raiser = new VersionRaiser(_registers, raised.Configuration.Floors.Version);
+        await raiser.RaiseRowsAsync(_options, pace, cancellationToken);
+        return raiser;
     }
 
-    private Task RecordAsync(
-        Func<ConfigurationRecord, ConfigurationRecord> next, string what, CancellationToken cancellationToken) =>
-        _options.DryRun ? Task.CompletedTask : _history.RecordAsync(next, _options.By, what, cancellationToken);
+    private Task RecordAsync(string what, CancellationToken cancellation) => _options.DryRun
+        ? Task.CompletedTask
+        : _history.RecordAsync(static record => record, _options.By, what, cancellation);
 
-    private bool IsWanted(string text) => new RegisterKey(text) is var key
-        && !(key <= _options.After)
-        && !SystemKeys.Contains(key)
-        && text.StartsWith(_options.Prefix, StringComparison.Ordinal)
-        && !_options.LeftOut.Any(prefix => text.StartsWith(prefix, StringComparison.Ordinal));
+    private bool IsWanted(string text) => _options.Wants(new RegisterKey(text));
 
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)
     {
@@ -202,7 +215,8 @@ internal sealed class Importer
         }
     }
 
-    private async Task<ImportResult> ImportAsync(ExportLine line, CancellationToken cancellationToken)
+    private async Task<ImportResult> ImportAsync(
+        ExportLine line, Lazy<Task<VersionRaiser>> raising, CancellationToken cancellationToken)
     {
         if (line is { Value: null, Fence: null })
         {
@@ -210,22 +224,44 @@ internal sealed class Importer
         }
 
         var (key, fence) = (new RegisterKey(line.Key!), line.Fence is null ? null : FencingToken.Parse(line.Fence));
-        if (fence is not null && !_options.DryRun && !await TryRaiseLockAsync(fence, cancellationToken))
+        if (fence is not null && await IsHeldBelowAsync(fence, raising, cancellationToken))
         {
             return ImportResult.Conflict;
         }
 
-        if (!_options.DryRun && line.Value is { } first && await TryAsync(new Change.Create(first)) is not null)
+        var (result, before, after) = await WriteAsync(key, line.Value, fence, cancellationToken);
+
+        // If the cluster is behind its own file, all its stores were put back to an earlier state.
+        if (!_options.DryRun && (raising.IsValueCreated || before < line.Version))
         {
-            return ImportResult.Created;
+            var raiser = await raising.Value;
+            await raiser.RaiseAsync(key, result == ImportResult.Conflict ? long.MaxValue : after, cancellationToken);
+        }
+
+        return result;
+    }
+
+    /// <returns>The result, and the version of the register before and after it.</returns>
+    private async Task<(ImportResult Result, long Before, long After)> WriteAsync(
+        RegisterKey key, ReadOnlyMemory<byte>? value, FencingToken? fence, CancellationToken cancellationToken)
+    {
+        // A cluster keeps its fences, even those of deleted registers. So if it lacks one, somebody has removed it.
+        var mayBeRemoved = fence is not null && !_options.Overwrite && !_options.IsRestore;
+        if (!_options.DryRun && !(mayBeRemoved && IsOwn) && value is { } first
+            && await TryAsync(new Change.Create(first)) is { ETag.Version: var created })
+        {
+            return (ImportResult.Created, created - 1, created);
         }
 
         var found = (await TryAsync(new Change.Read()))!;
-        fence = found.Fence?.Admits(fence) == false ? found.Fence : fence; // An import never lowers a fence.
-        var (result, change) = Plan(found.Current, line.Value, raisesFence: fence != found.Fence);
-        return change is null || _options.DryRun || await TryAsync(change) is not null
-            ? result
-            : ImportResult.Conflict; // Somebody is using the register right now.
+        var (version, isRemoved) =
+            (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (IsOwn || found.Current.Exists));
+        fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // No fence is ever lowered.
+        var (result, change) = Plan(found.Current, value, raisesFence: fence != found.Fence);
+        return result == ImportResult.Unchanged && isRemoved ? (ImportResult.Conflict, version, version)
+            : change is null || _options.DryRun ? (result, version, version)
+            : await TryAsync(change) is not null ? (result, version, version + 1)
+            : (ImportResult.Conflict, version, version); // Somebody is using the register right now.
 
         async Task<Outcome.Applied?> TryAsync(Change next) =>
             await (fence is null ? _registers : _registers.WithToken(fence)).ExecuteAsync(key, next, cancellationToken)
@@ -234,23 +270,24 @@ internal sealed class Importer
                 : throw _registers.ToException(key, outcome);
     }
 
-    /// <summary>
-    /// A lock that this cluster has already used continues from its own low version, so the fence would refuse all its
-    /// holders. After an erasure, it continues from the raised floor.
-    /// </summary>
-    /// <returns>False if the lock is in use.</returns>
-    private async Task<bool> TryRaiseLockAsync(FencingToken fence, CancellationToken cancellationToken)
+    /// <summary>True if the fence would refuse the present holder of its lock. Later ones get greater tokens.</summary>
+    private async Task<bool> IsHeldBelowAsync(
+        FencingToken fence, Lazy<Task<VersionRaiser>> raising, CancellationToken cancellationToken)
     {
         if (!RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(LockQueue.KeyPrefix + fence.LockName), out var key))
         {
-            return true;
+            return false;
         }
 
         var outcome = await _registers.GetAsync(key, cancellationToken);
         var read = outcome as Outcome.Applied ?? throw _registers.ToException(key, outcome);
-        return read.Position?.Version >= fence.Number
-            || await _erasures.GetOrAdd(key, _ => new(() => _registers.EraseAsync(key, cancellationToken))).Value
-                == ErasureResult.Erased;
+        if (raising.IsValueCreated)
+        {
+            // Slots in grain storage have not listed the lock.
+            await (await raising.Value).RaiseAsync(key, read.Position?.Version ?? 0, cancellationToken);
+        }
+
+        return LockQueue.TryRead(read.Current) is [{ GrantedAt: var token }, ..] && token < fence.Number;
     }
 
     /// <param name="current">The state in the cluster.</param>
@@ -259,7 +296,7 @@ internal sealed class Importer
     private (ImportResult Result, Change? Change) Plan(
         Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence) =>
         wanted is not { } value || (current.Exists && current.Payload.Span.SequenceEqual(value.Span))
-            ? (ImportResult.Unchanged, raisesFence ? new Change.Fence() : null)
+            ? raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null)
             : !current.Exists ? (ImportResult.Created, new Change.Create(value))
             : _options.Overwrite ? (ImportResult.Overwritten, new Change.CompareAndSwap(current.ETag, value))
             : (ImportResult.Conflict, null);

@@ -1,8 +1,7 @@
-using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
+using static CasPaxos.Registers.Tests.Imports;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -41,17 +40,6 @@ public sealed class ImporterTests
 
         var (before, after) = (await _target.ListAsync(""), await third.ListAsync(""));
         Assert.True(after.Registers.Min(one => one.ETag.Version) > before.Registers.Max(one => one.ETag.Version));
-    }
-
-    [Fact]
-    public async Task A_second_restore_of_one_file_does_not_repeat_the_versions_of_the_first()
-    {
-        var (file, second) = (await ExportAsync(_source), NewCluster());
-
-        await ImportAsync(_target, file, Restore);
-        await ImportAsync(second, file, Restore);
-
-        Assert.True(second.Configuration.Floors.Version > _target.Configuration.Floors.Version);
     }
 
     [Theory]
@@ -99,7 +87,8 @@ public sealed class ImporterTests
             var flipped = file.ToArray();
             flipped[at] ^= (byte)(1 << (at % 8));
             await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, flipped, Import));
-            await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, file[..at], Import));
+            var cut = file[..Math.Min(at, file.Length - 2)]; // Only the last line break may be missing.
+            await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, cut, Import));
         }
 
         await Assert.ThrowsAsync<InvalidDataException>(() => ImportAsync(_target, [.. file, .. file], Import));
@@ -149,47 +138,4 @@ public sealed class ImporterTests
         Assert.Equal([old, later, old], reads.Select(read => ((Outcome.Applied)read).Fence));
         Assert.Equal("a=1 b=2", await ListAsync(_target));
     }
-
-    private static RegisterClient NewCluster(ChangeCatalog? catalog = null)
-    {
-        var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
-        return new RegisterClient(
-            configuration,
-            [.. configuration.Incarnations.Select(one => new MemoryAcceptor(one, configuration))],
-            catalog);
-    }
-
-    private static async Task PutAsync(RegisterClient cluster, params string[] registers)
-    {
-        foreach (var parts in registers.Select(register => register.Split('=')))
-        {
-            Assert.IsType<Outcome.Applied>(await cluster.PutAsync(new RegisterKey(parts[0]), Bytes(parts[1])));
-        }
-    }
-
-    private static async Task<string> ListAsync(RegisterClient cluster) => string.Join(
-        ' ',
-        (await cluster.ListAsync(new ListQuery("") { WithValues = true })).Registers
-            .Select(one => $"{one.Key}={Encoding.UTF8.GetString(one.Value.Span)}"));
-
-    private static async Task<byte[]> ExportAsync(RegisterClient cluster, string prefix = "")
-    {
-        using var tally = new ExportTally();
-        var (file, pace) = (new MemoryStream(), new Pace(cluster.Time));
-        var writer = new ExportWriter(file, tally);
-        await writer.BeginAsync(await Exporter.DescribeAsync(cluster, ExportKind.Export, prefix, default), default);
-        await writer.FinishAsync(Exporter.ReadAsync(cluster, prefix, after: null, pace), pace, default);
-        return file.ToArray();
-    }
-
-    private static async Task<string> ImportAsync(RegisterClient cluster, byte[] file, ImportOptions options)
-    {
-        var importer = await Importer.CheckAsync(cluster, new MemoryStream(file), options, default);
-        await importer.RunAsync(new Pace(cluster.Time), default).CountAsync();
-        return string.Join(
-            ", ", importer.Summary.Counts.Where(one => one.Value > 0).Select(one => $"{one.Value} {one.Key}"));
-    }
-
-    private static async Task<string> RefusalAsync(RegisterClient cluster, byte[] file, ImportOptions options) =>
-        (await Assert.ThrowsAsync<InvalidOperationException>(() => ImportAsync(cluster, file, options))).Message;
 }

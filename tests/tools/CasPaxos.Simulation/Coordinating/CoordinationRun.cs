@@ -54,7 +54,8 @@ internal sealed class CoordinationRun
         workload();
         SynchronizationContext.SetSynchronizationContext(context);
         var (judge, failure) = (run._judge, run._started.Find(static one => one.Work.IsFaulted).Work?.Exception);
-        return (judge.Violation ?? failure?.ToString(), judge.Acquisitions, judge.FencedOut, judge.Deliveries);
+        var violation = judge.Violation ?? failure?.ToString() ?? (run._locks ? RestoreRun.FindViolation(seed) : null);
+        return (violation, judge.Acquisitions, judge.FencedOut, judge.Deliveries);
     }
 
     private Member NewMember(int number)

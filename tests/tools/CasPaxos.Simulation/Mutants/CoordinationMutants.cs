@@ -214,5 +214,6 @@ internal static class CoordinationMutants
         {
             From = 70,
         },
+        .. RestoreMutants.All,
     ];
 }

@@ -1,0 +1,100 @@
+using CasPaxos.Locks;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Records;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>
+/// Raises rows to the version floor that an import has set (rule 30). They would otherwise continue from their own, low
+/// versions.
+/// </summary>
+internal sealed class VersionRaiser(RegisterClient registers, long floor)
+{
+    /// <summary>A pace counts so many bytes as one register. This limits the rate, and is no progress.</summary>
+    private const int BytesPerRegister = 4096;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Slots in grain storage cannot list their rows.</summary>
+    private bool CanList => registers.Configuration.Members.Count(static member => member.Incarnation != Guid.Empty
+            && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true)
+        >= registers.Configuration.ReadQuorum;
+
+    /// <summary>
+    /// Raises all locks, because the file shows only those that were held. Also raises the deleted registers that the
+    /// import may concern. Those that exist keep their ETags, unless this is a restore.
+    /// </summary>
+    public async Task RaiseRowsAsync(ImportOptions options, Pace pace, CancellationToken cancellationToken)
+    {
+        if (CanList)
+        {
+            await RaiseRowsAsync(LockQueue.KeyPrefix, static (_, _) => true, pace, cancellationToken);
+            await RaiseRowsAsync(
+                options.Prefix,
+                (key, head) => options.Wants(key) && (options.IsRestore || head?.IsTombstone != false),
+                pace,
+                cancellationToken);
+        }
+    }
+
+    /// <summary>Raises one register, unless the version that it has reached is high enough.</summary>
+    /// <exception cref="AcceptorUnavailableException">Too few slots answer.</exception>
+    /// <exception cref="InvalidOperationException">The register cannot be read.</exception>
+    public async Task RaiseAsync(RegisterKey key, long reached, CancellationToken cancellationToken)
+    {
+        for (var began = registers.Time.GetTimestamp(); reached < floor;)
+        {
+            switch (await registers.RaiseVersionAsync(key, floor, cancellationToken))
+            {
+                case RewriteResult.Rewritten:
+                    return;
+                case RewriteResult.Unreadable:
+                case RewriteResult.Damaged when registers.Time.GetElapsedTime(began) > Patience:
+                    throw new InvalidOperationException(
+                        $"The version of '{key}' cannot be raised, because the register cannot be read. Repair it.");
+                case RewriteResult.Incomplete when registers.Time.GetElapsedTime(began) > Patience:
+                    throw new AcceptorUnavailableException(
+                        $"The version of '{key}' was not raised: too few slots answered.", mayHaveTakenEffect: true);
+            }
+
+            await Task.Delay(RetryAfter, registers.Time, cancellationToken);
+            await registers.Configurations.ExchangeAsync(cancellationToken); // The members may have changed.
+        }
+    }
+
+    private async Task RaiseRowsAsync(
+        string prefix, Func<RegisterKey, RecordHead?, bool> isWanted, Pace pace, CancellationToken cancellationToken)
+    {
+        var (query, awaited) = (new ListQuery(prefix) { Limit = pace.PageSize }, registers.Configuration.All);
+        do
+        {
+            var page = await pace.RetryAsync(
+                () => registers.ScanAsync(query, awaited, isPatient: false, cancellationToken), cancellationToken);
+
+            // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
+            var low = page.Rows.Where(rows => rows.Select(static found => HeadOf(found.Row))
+                .Any(head => !(head?.Version >= floor) && isWanted(rows.Key, head))).ToList();
+            await Task.WhenAll(low.Select(rows => RaiseAsync(rows.Key, reached: 0, cancellationToken)));
+            await pace.AddAsync(registers: 0, (long)low.Count * BytesPerRegister, cancellationToken);
+            (query, awaited) = (query with { After = page.Next }, page.Answered);
+        }
+        while (query.After is not null);
+    }
+
+    /// <returns>Null for a row with only a promise, and for one that cannot be read.</returns>
+    private static RecordHead? HeadOf(ScannedRow row)
+    {
+        try
+        {
+            var isIntact = new ValueChecksum(row.Key).IsHeadIntact(row.Value.Span, row.AcceptedBallot);
+            return isIntact && !row.AcceptedBallot.IsZero ? RecordCodec.DecodeHead(row.Value.Span) : null;
+        }
+        catch (RecordFormatException)
+        {
+            return null;
+        }
+    }
+}
