@@ -57,6 +57,12 @@ internal sealed partial class SiloNode
     /// <summary>The TLS of the connections to nodes; null for none.</summary>
     public NodeTls? Tls => _cluster.Tls;
 
+    /// <summary>The settings of the connections to nodes.</summary>
+    public PeerOptions Peers => _peers.Value;
+
+    /// <summary>True until the slots let the silo start.</summary>
+    public bool IsWaiting { get; private set; } = true;
+
     private CasPaxosOptions Registers => _services.GetRequiredService<IOptions<CasPaxosOptions>>().Value;
 
     /// <inheritdoc/>
@@ -105,6 +111,7 @@ internal sealed partial class SiloNode
         }
 
         await new StartGate(_cluster, _services, _logger).WaitAsync(cancellationToken);
+        IsWaiting = false;
         if (_hosted is { } hosted)
         {
             _watch = new StoreWatch(

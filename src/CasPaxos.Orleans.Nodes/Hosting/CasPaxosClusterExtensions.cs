@@ -24,9 +24,8 @@ public static class CasPaxosClusterExtensions
     /// <param name="configure">Sets the options. The nodes are required.</param>
     /// <remarks>
     /// <para>
-    /// Initialise the cluster once, while all its nodes run: see
-    /// <see cref="CasPaxos.Grpc.GrpcCluster.InitializeAsync"/>. The start of a silo waits until the cluster is
-    /// initialised and a quorum of the nodes can be used. Only the host limits this time.
+    /// Initialise the cluster once, while all its nodes run, with <c>caspaxos init</c>. The start of a silo waits until
+    /// the cluster is initialised and a quorum of the nodes can be used. Only the host limits this time.
     /// </para>
     /// <para>
     /// When a node stops, it continues to serve its slot for 5 s after its silo has left, for 20 s if the other silos
@@ -71,6 +70,8 @@ public static class CasPaxosClusterExtensions
         }
 
         services.AddSingleton<SiloNode>();
+        services.AddSingleton<IInitStores, NodeInitStores>();
+        StoppableHost.AddTo(services);
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

@@ -19,9 +19,12 @@ internal static class ClusterSections
     private const string Client = "Client";
     private const string Access = nameof(CasPaxosOptions.Access);
     private const string Token = nameof(GrainRegisterClientOptions.Token);
+    private const string Digest = nameof(CasPaxosAccessRule.TokenSha256);
 
     private static readonly string[] Credentials =
-        [Token, nameof(CasPaxosAccessRule.TokenSha256), nameof(CasPaxosAccessRule.Certificate)];
+    [
+        Token, $"{Token}File", Digest, $"{Digest}File", nameof(CasPaxosAccessRule.Certificate),
+    ];
 
     /// <summary>The keys of silos and of clients. Both may use one settings file.</summary>
     public static IReadOnlyList<string> Keys { get; } =
