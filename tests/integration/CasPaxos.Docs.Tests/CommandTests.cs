@@ -30,7 +30,7 @@ public sealed class CommandTests(ITestOutputHelper output)
     /// <summary>The blocks that run until Ctrl-C, and the text that they print when they are ready.</summary>
     private static readonly Dictionary<string, string> UntilInterrupted = new()
     {
-        ["dotnet run -c Release --project silo -- local"] = "Ctrl-C stops everything.",
+        ["caspaxos-silo local"] = "Ctrl-C stops everything.",
         ["dotnet run -c Release --project samples/Bank -- --Databases:0 \"Host=…\" --Databases:1 \"Host=…\" " +
             "--Databases:2 \"Host=…\""] = "Application started.",
     };
@@ -43,8 +43,8 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["http://127.0.0.1:8080/registers/basket/ada"] = ["HTTP/1.1 200", """["apples"]"""],
         ["Operation-Since: $since"] = ["HTTP/1.1 200", "Operation-Recovered: true"],
         ["http://127.0.0.1:8080/cluster"] = ["HTTP/1.1 200", "\"state\":\"leaves\""],
-        ["-- status"] = ["quorum: yes (2 of 3 slots serve"],
-        ["--project silo -- init"] = ["3 slots, 2 must promise, 2 must accept"],
+        ["caspaxos incr visits"] = ["quorum: yes (2 of 3 slots serve"],
+        ["caspaxos init"] = ["3 slots, 2 must promise, 2 must accept"],
         ["caspaxos import-adonet"] = ["0 rows"],
         ["caspaxos cluster show"] = ["BEHIND", "accept 2 of 3 slots"],
         ["show --gateway"] = ["SLOT  VERSION", "silo-2  Active  2     0."],

@@ -23,11 +23,14 @@ public sealed class ReadmeTests(ClusterFixture fixture) : IClassFixture<ClusterF
         Console.WriteLine(attempt.Applied ? "added" : "somebody else changed it: " + attempt.Current.ETag);
 
         var visits = await client.IncrementAsync(new RegisterKey("visits"));
-        // </sample>
+        if (visits is not Outcome.Applied) // A failure is an outcome here, and no exception.
+        {
+            throw new InvalidOperationException($"The visit may not be counted: {visits}");
+        }
 
+        // </sample>
         Assert.True(attempt.Applied);
         Assert.Equal(["apples", "pears"], (await basket.ReadAsync()).Value!);
-        Assert.IsType<Outcome.Applied>(visits);
     }
 
     [Fact]

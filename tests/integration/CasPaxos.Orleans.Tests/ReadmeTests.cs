@@ -59,10 +59,16 @@ public sealed class ReadmeTests
         var basket = grainFactory.GetRegister<string[]>("basket/ada"); // Or a Guid, or an integer.
         var seen = await basket.ReadAsync();
         var attempt = await basket.TryWriteAsync([.. seen.Value ?? [], "pears"], expected: seen.ETag);
+        Console.WriteLine(attempt.Applied ? "added" : "somebody else changed it");
 
         var visits = await grainFactory.GetRegisterClient().IncrementAsync(new RegisterKey("visits"));
+        if (visits is not Outcome.Applied) // A failure is an outcome here, and no exception.
+        {
+            throw new InvalidOperationException($"The visit may not be counted: {visits}");
+        }
+
         // </grain sample>
-        return attempt.Applied && visits is Outcome.Applied;
+        return attempt.Applied;
     }
 
     private static string Between(string text, string begin, string end)
