@@ -1,0 +1,101 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Net;
+using CasPaxos.Coordination;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+using Medallion.Threading.Postgres;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Bench;
+
+/// <summary>Measures how long 1,000 waiters for one lock take, from one process and from ten.</summary>
+internal static class LockWaitersBench
+{
+    private const string Name = "lock-waiters";
+    private const string Postgres = "postgres";
+
+    public static Command CreateCommand()
+    {
+        var waiters = new Option<int>("--waiters") { Description = "In all.", DefaultValueFactory = _ => 1000 };
+        var worker = new Option<string[]>("--worker") { Hidden = true };
+        var command = new Command(Name, "Compares many waiters for one lock with DistributedLock.Postgres.")
+        {
+            waiters, worker,
+        };
+        command.SetAction(parsed => parsed.GetValue(worker) is [var kind, .. var addresses]
+            ? WorkAsync(kind, addresses, parsed.GetValue(waiters))
+            : RunAsync(parsed.GetValue(waiters)));
+        return command;
+    }
+
+    private static async Task RunAsync(int waiters)
+    {
+        await using var silos = await SiloProcessCluster.StartNodesAsync();
+        await using var server = await PostgresServer.StartAsync();
+        string[] ours = [SiloProcessCluster.ClusterId, .. silos.Gateways.Select(static gateway => $"{gateway}")];
+        foreach (var processes in new[] { 1, 10 })
+        {
+            // A waiter of the control needs a connection. All pools together stay below the limit of the server.
+            string[] theirs = [Postgres, $"{server.ConnectionString()};Maximum Pool Size={80 / processes};Timeout=300"];
+            var registers = await MeasureAsync(ours, processes, waiters / processes);
+            var control = await MeasureAsync(theirs, processes, waiters / processes);
+            Console.WriteLine(
+                $"{waiters:N0} waiters in {processes,2} processes: registers {registers:N2} s, " +
+                $"DistributedLock.Postgres {control:N2} s, ratio {registers / control:N1}");
+        }
+    }
+
+    /// <returns>The seconds from the common start until the last waiter is served.</returns>
+    private static async Task<double> MeasureAsync(string[] target, int processes, int waiters)
+    {
+        string[] arguments =
+        [
+            typeof(LockWaitersBench).Assembly.Location, Name, "--waiters", $"{waiters}",
+            .. target.SelectMany(static part => new[] { "--worker", part }),
+        ];
+        var workers = Enumerable.Range(0, processes).Select(_ => Process.Start(
+            new ProcessStartInfo("dotnet", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!)
+            .ToList();
+        try
+        {
+            await HearAsync();
+            var clock = Stopwatch.StartNew();
+            workers.ForEach(static worker => worker.StandardInput.WriteLine());
+            await HearAsync();
+            return clock.Elapsed.TotalSeconds;
+        }
+        finally
+        {
+            workers.ForEach(static worker => worker.Kill());
+            workers.ForEach(static worker => worker.Dispose());
+        }
+
+        Task HearAsync() => Task.WhenAll(workers.Select(static async worker =>
+            await worker.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("A worker failed.")));
+    }
+
+    /// <param name="kind">The control, or the id of the cluster.</param>
+    /// <param name="addresses">The connection string, or the gateways.</param>
+    /// <param name="waiters">The waiters of this process.</param>
+    private static async Task WorkAsync(string kind, string[] addresses, int waiters)
+    {
+        using var client = kind == Postgres
+            ? null
+            : await Clients.ConnectAsync(kind, Array.ConvertAll(addresses, IPEndPoint.Parse));
+        var locks = client?.Services.GetRequiredService<IRegisterLock>();
+        await TakeTurnAsync($"warm {Environment.ProcessId}");
+        Console.WriteLine("ready");
+        await Console.In.ReadLineAsync();
+        await Task.WhenAll(Enumerable.Range(0, waiters).Select(_ => TakeTurnAsync("hot")));
+        Console.WriteLine("served");
+        await Console.In.ReadLineAsync();
+
+        async Task TakeTurnAsync(string name)
+        {
+            await using IAsyncDisposable handle = locks is null
+                ? await new PostgresDistributedLock(new(name, allowHashing: true), addresses[0]).AcquireAsync()
+                : await locks.AcquireAsync(name);
+        }
+    }
+}
