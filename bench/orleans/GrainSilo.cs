@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Npgsql;
@@ -25,9 +24,6 @@ internal enum StorageKind
 
     /// <summary>Like <see cref="Direct"/>, but without sealed reads.</summary>
     Agreed,
-
-    /// <summary>Nodes. The silo gets its data directory and its own address, and then the addresses of all.</summary>
-    Nodes,
 }
 
 /// <summary>
@@ -48,12 +44,6 @@ internal static class GrainSilo
         builder.Logging.ClearProviders(); // The program must print only its results.
         builder.UseOrleans(silo =>
         {
-            if (kind == StorageKind.Nodes)
-            {
-                UseNodes(silo.ConfigureEndpoints(IPAddress.Loopback, siloPort, gatewayPort), databases);
-                return;
-            }
-
             silo.UseLocalhostClustering(siloPort, gatewayPort, new IPEndPoint(IPAddress.Loopback, primaryPort));
             switch (kind)
             {
@@ -124,16 +114,6 @@ internal static class GrainSilo
 
         return Process.Start(start)!;
     }
-
-    private static void UseNodes(ISiloBuilder silo, string[] places) => silo
-        .UseCasPaxosCluster(options =>
-        {
-            (options.DataDirectory, options.Node) = (places[0], places[1]);
-            Array.ForEach(places[2..], options.Nodes.Add);
-            options.ClusterSecrets.Add(TestNodes.ClusterSecret);
-            options.AllowSharedServer = options.AllowAnyFileSystem = true;
-        })
-        .AddCasPaxosGrainStorage(Storage);
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

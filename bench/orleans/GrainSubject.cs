@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -17,8 +16,6 @@ internal sealed class GrainSubject(string name, Process[] processes, IHost clien
         .. Enumerable.Range(0, Operations.Keys).Select(
             key => client.Services.GetRequiredService<IClusterClient>().GetGrain<IStockGrain>(key)),
     ];
-
-    private DirectoryInfo? _folder;
 
     public IStockGrain this[int key] => _grains[key];
 
@@ -37,49 +34,19 @@ internal sealed class GrainSubject(string name, Process[] processes, IHost clien
     /// <param name="databases">The connection strings of its databases.</param>
     /// <param name="silos">The number of silos.</param>
     /// <param name="servers">The servers whose CPU time counts. May be empty.</param>
-    public static Task<GrainSubject> StartAsync(
+    public static async Task<GrainSubject> StartAsync(
         string name,
         StorageKind kind,
         IReadOnlyList<string> databases,
         int silos = 1,
-        params PostgresServer[] servers) =>
-        StartAsync(name, kind, _ => databases, silos, servers, static () => Task.CompletedTask);
-
-    /// <summary>Starts three silos that are nodes, with their files in a temporary folder.</summary>
-    public static async Task<GrainSubject> StartOnNodesAsync()
-    {
-        var folder = Directory.CreateTempSubdirectory("caspaxos-bench-");
-        string[] nodes = [.. Enumerable.Range(0, 3).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
-        var subject = await StartAsync(
-            "nodes",
-            StorageKind.Nodes,
-            silo => [Path.Combine(folder.FullName, $"{silo}"), nodes[silo], .. nodes],
-            nodes.Length,
-            servers: [],
-            () => TestNodes.InitializeAsync([.. nodes.Select(node => new Uri(node))]));
-        subject._folder = folder;
-        return subject;
-    }
-
-    public TGrain Get<TGrain>(long key)
-        where TGrain : IGrainWithIntegerKey =>
-        client.Services.GetRequiredService<IGrainFactory>().GetGrain<TGrain>(key);
-
-    private static async Task<GrainSubject> StartAsync(
-        string name,
-        StorageKind kind,
-        Func<int, IReadOnlyList<string>> placesOf,
-        int silos,
-        PostgresServer[] servers,
-        Func<Task> initializeAsync)
+        params PostgresServer[] servers)
     {
         int[] ports = [.. Enumerable.Range(0, silos).Select(_ => FreePorts.Next())];
         int[] gateways = [.. ports.Select(_ => FreePorts.Next())];
         Process[] processes =
-            [.. ports.Select((port, silo) => GrainSilo.Start(kind, port, gateways[silo], ports[0], placesOf(silo)))];
+            [.. ports.Zip(gateways, (port, gateway) => GrainSilo.Start(kind, port, gateway, ports[0], databases))];
         try
         {
-            await initializeAsync();
             var client = await Clients.ConnectAsync(
                 "default", [.. gateways.Select(port => new IPEndPoint(IPAddress.Loopback, port))]);
             return new GrainSubject(name, processes, client, [.. servers.Select(server => server.DataFolder)]);
@@ -106,7 +73,5 @@ internal sealed class GrainSubject(string name, Process[] processes, IHost clien
             await silo.WaitForExitAsync();
             silo.Dispose();
         }
-
-        _folder?.Delete(recursive: true);
     }
 }

@@ -13,6 +13,12 @@ if (args is [GrainSilo.Command, var kind, var siloPort, var gatewayPort, var pri
     return 0;
 }
 
+if (args is [ApplicationSilo.Command, .. var arguments])
+{
+    await ApplicationSilo.RunAsync(arguments);
+    return 0;
+}
+
 const string Embedded = "embedded";
 const string Postgres = "postgres";
 var store = new Option<string>("--store")
@@ -56,14 +62,7 @@ var peers = new Command(
 AddReport(peers, (parsed, report) => PeersBench.RunAsync(
     IsInPostgres(parsed), Numbers(parsed, clients), Numbers(parsed, rates), Duration(parsed), report));
 
-AddReport(
-    new Command("grains", "Compares the same grains on three nodes and on Orleans' own ADO.NET storage.")
-    {
-        clients,
-        seconds,
-        json,
-    },
-    (parsed, report) => GrainsBench.RunAsync(Numbers(parsed, clients), Duration(parsed), report));
+root.Add(GrainsCommand.Create(json));
 
 AddReport(
     new Command("contention", "Measures 256 concurrent increments of one register, on three silos.")

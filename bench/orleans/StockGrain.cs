@@ -19,14 +19,6 @@ public interface IStockGrain : IGrainWithIntegerKey
     [Alias("Change")]
     Task ChangeAsync(byte[] value);
 
-    /// <summary>Writes the state, and ends the activation.</summary>
-    [Alias("WriteAndLeave")]
-    Task WriteAndLeaveAsync(byte[] value);
-
-    /// <summary>Ends the activation.</summary>
-    [Alias("Leave")]
-    Task LeaveAsync();
-
     /// <summary>Does nothing.</summary>
     [Alias("Ignore")]
     Task IgnoreAsync(byte[] value);
@@ -48,18 +40,6 @@ internal sealed class StockGrain([PersistentState("state", GrainSilo.Storage)] I
     {
         state.State.Value = value;
         return state.WriteStateAsync();
-    }
-
-    public Task WriteAndLeaveAsync(byte[] value)
-    {
-        DeactivateOnIdle();
-        return WriteAsync(value);
-    }
-
-    public Task LeaveAsync()
-    {
-        DeactivateOnIdle();
-        return Task.CompletedTask;
     }
 
     public Task IgnoreAsync(byte[] value) => Task.CompletedTask;

@@ -1,0 +1,69 @@
+using System.CommandLine;
+using System.Diagnostics;
+
+namespace CasPaxos.Bench;
+
+/// <summary>The command line of <see cref="GrainsBench"/>.</summary>
+internal static class GrainsCommand
+{
+    private const string Tiered = "DOTNET_TieredCompilation";
+
+    public static Command Create(Option<FileInfo?> json)
+    {
+        string[] names = [GrainsBench.Burst, .. Workload.All(stored: 1).Select(workload => workload.Name)];
+        var workloads = Several("--workloads", "The workloads.", names).AcceptOnlyFromAmong(names);
+        var systems = Several("--systems", "The first is compared with the others.", Enum.GetValues<GrainSystem>());
+        var seconds = Number("--seconds", "Measured time of each workload on each system.", standard: 5, least: 1);
+        var stored = Number(
+            "--stored", "Grains that are stored before the workloads. They take turns to wake.", 5000, least: 1000);
+        var burst = Number("--burst", "New grains in the burst.", standard: 10_000, least: 1);
+        var logs = new Option<DirectoryInfo?>("--logs") { Description = "Copy the logs of the silos to this folder." };
+        var command = new Command(
+            "grains",
+            "Runs the same grains on three silos with default settings: on nodes, on ADO.NET storage with one " +
+            "PostgreSQL server, on one Redis server that syncs every write, and without a storage.")
+        {
+            workloads, systems, seconds, stored, burst, logs, json,
+        };
+        command.SetAction(parsed => Environment.GetEnvironmentVariable(Tiered) is null
+            ? RunFullyCompiledAsync()
+            : new GrainsBench(new JsonLines(parsed.GetValue(json)))
+            {
+                Workloads = parsed.GetValue(workloads)!,
+                Seconds = parsed.GetValue(seconds),
+                Stored = parsed.GetValue(stored),
+                BurstGrains = parsed.GetValue(burst),
+                Logs = parsed.GetValue(logs),
+            }.RunAsync([.. parsed.GetValue(systems)!.Distinct()]));
+        return command;
+    }
+
+    /// <summary>
+    /// Runs this command again, in processes that optimise all code at once. On few cores, tiered compilation takes
+    /// minutes to settle, and would be measured.
+    /// </summary>
+    private static async Task<int> RunFullyCompiledAsync()
+    {
+        var start = new ProcessStartInfo("dotnet", ["exec", .. Environment.GetCommandLineArgs()]);
+        start.Environment[Tiered] = start.Environment["DOTNET_ReadyToRun"] = "0";
+        using var process = Process.Start(start)!;
+        await process.WaitForExitAsync();
+        return process.ExitCode;
+    }
+
+    private static Option<T[]> Several<T>(string name, string description, T[] all) =>
+        new(name) { Description = description, DefaultValueFactory = _ => all, AllowMultipleArgumentsPerToken = true };
+
+    private static Option<int> Number(string name, string description, int standard, int least)
+    {
+        var option = new Option<int>(name) { Description = description, DefaultValueFactory = _ => standard };
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens is [var token] && int.TryParse(token.Value, out var number) && number < least)
+            {
+                result.AddError($"{name} is {number}, but must be at least {least}.");
+            }
+        });
+        return option;
+    }
+}
