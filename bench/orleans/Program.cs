@@ -155,6 +155,7 @@ var coordination = new Command("coordination", "Compares locks and watches with 
 coordination.SetAction(parsed => CoordinationBench.RunAsync(Duration(parsed), Json(parsed)));
 root.Add(coordination);
 
+root.Add(LockWaitersBench.CreateCommand());
 root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 
