@@ -157,7 +157,8 @@ internal static class ClusterCommand
                 RegistersPerSecond = context.Get(Rate),
                 IfEpoch = context.Get(IfEpoch),
             };
-            var begun = await DecideAsync(changes.BeginAsync(change, joining, context.Get(DryRun), context.Token));
+            var begun = await DecideAsync(
+                changes.Commands.BeginAsync(change, joining, context.Get(DryRun), context.Token));
             if (context.Get(DryRun))
             {
                 report.Plan(begun);
@@ -177,7 +178,8 @@ internal static class ClusterCommand
         RunAsync(context, (_, changes, report) => FinishAsync(context, changes, report));
 
     private static Task<int> AbortAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
-        report.Members(await DecideAsync(changes.AbortAsync(Job.Operator, context.Get(Reason), context.Token))));
+        report.Members(await DecideAsync(
+            changes.Commands.AbortAsync(Job.Operator, context.Get(Reason), context.Token))));
 
     private static Task<int> ReaddressAsync(CommandContext context)
     {
@@ -186,7 +188,8 @@ internal static class ClusterCommand
         {
             using var moved = service.FindNewMember(address);
             report.Members(
-                await DecideAsync(changes.ReaddressAsync(slot, moved.Address, moved, Job.Operator, context.Token)));
+                await DecideAsync(
+                    changes.Commands.ReaddressAsync(slot, moved.Address, moved, Job.Operator, context.Token)));
         });
     }
 

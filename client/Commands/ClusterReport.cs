@@ -29,7 +29,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         {
             (_first, _next) = (value, Interval);
             _clock.Restart();
-            printer.Note($"Change {change.Id}, epoch {value.Configuration.Epoch}: {MembershipChanges.Describe(value)}");
+            printer.Note($"Change {change.Id}, epoch {value.Configuration.Epoch}: {MemberCommands.Describe(value)}");
         }
         else if (_clock.Elapsed >= _next)
         {
@@ -45,7 +45,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
     public void End(ConfigurationRecord record)
     {
         if (record.History.FirstOrDefault(one => one.Epoch == _first?.Configuration.Epoch + 1) is
-            { What: MembershipChanges.TakenBack } abort)
+            { What: MemberCommands.TakenBack } abort)
         {
             throw new CommandFailedException(
                 ExitCodes.Refused, $"The change was taken back by {abort.By}. Reason: {abort.Reason ?? "none given"}.");
@@ -79,7 +79,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
     /// <summary>Prints the result of a dry run.</summary>
     public void Plan(ConfigurationRecord planned)
     {
-        List<string> lines = [$"The change is possible: {MembershipChanges.Describe(planned)}."];
+        List<string> lines = [$"The change is possible: {MemberCommands.Describe(planned)}."];
         if (planned.Change is { Total: { } total } change)
         {
             var rate = change.RegistersPerSecond ?? MembershipOptions.RegistersPerSecondDefault;

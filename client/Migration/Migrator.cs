@@ -196,7 +196,7 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
             var (slot, now) = (SlotOf(database), await changes.ReadAsync(Stop));
             if (now.Change is null && now.Configuration.Members[slot].Address is null)
             {
-                await changes.RecordAsync(
+                await changes.Commands.RecordAsync(
                     record => new ConfigurationRecord(record.Configuration.Readdress(slot, database.Address)),
                     Job.Operator,
                     $"slot {slot} migrated at {database.Address}",

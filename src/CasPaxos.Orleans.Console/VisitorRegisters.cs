@@ -47,7 +47,7 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
     public async Task<Outcome.Applied?> PeekAsync(Visit visit)
     {
         DemandRead(visit, visit.Key.Text);
-        return await Client.PeekAsync(visit.Key) as Outcome.Applied;
+        return await Client.Slots.PeekAsync(visit.Key) as Outcome.Applied;
     }
 
     public async Task<Snapshot> ReadAsync(Visit visit) =>

@@ -1,6 +1,8 @@
 using CasPaxos.Changes;
+using CasPaxos.Erasing;
 using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Slots;
 
@@ -15,17 +17,22 @@ namespace CasPaxos.Registers;
 /// <see cref="ArgumentException"/> before anything is sent. Cancelling throws <see cref="RegisterCanceledException"/>.
 /// It does not undo an accept in flight.
 /// </remarks>
-#pragma warning disable CA1001 // The semaphore needs no disposal, because its wait handle is never used.
 public sealed partial class RegisterClient : IRegisterClient
-#pragma warning restore CA1001
 {
+    /// <summary>
+    /// The default time for which a tombstone is kept: 1 hour after the erasing process has first seen it (rule 12). If
+    /// an operation is retried later than that, and its register was deleted, its outcome is unknown. It is never
+    /// applied twice.
+    /// </summary>
+    public static readonly TimeSpan TombstoneAgeDefault = TimeSpan.FromHours(1);
+
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
     private readonly Func<RegisterKey, int> _shardOf;
     private readonly ChangeCatalog _catalog;
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly ScanQueue _scans;
+    private readonly Sweeper _sweeper;
 
     /// <summary>Makes a client.</summary>
     /// <param name="configuration">The acceptors' configuration.</param>
@@ -78,7 +85,7 @@ public sealed partial class RegisterClient : IRegisterClient
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
         Counter = new OperationCounter(_time);
-        _scans = new ScanQueue(_options.ScansMax, _time);
+        (Lister, Slots, _sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
         _configurations = new ConfigurationSource(configuration, shards, connect, _options, _time);
@@ -122,6 +129,13 @@ public sealed partial class RegisterClient : IRegisterClient
         return ExecuteAnyAsync(key, operation, timeout, cancellationToken);
     }
 
+    /// <summary>Applies a change as a new operation, also to one of the <see cref="SystemKeys"/>.</summary>
+    internal Task<Outcome> ExecuteAnyAsync(
+        RegisterKey key, Change change, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        ExecuteAnyAsync(key, NewOperation(change), timeout, cancellationToken);
+
+    internal static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
+
     private async Task<Outcome> ExecuteAnyAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
     {
@@ -153,6 +167,62 @@ public sealed partial class RegisterClient : IRegisterClient
     }
 
     /// <inheritdoc/>
+    /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
+    /// <exception cref="RegisterException">A register on which the acceptors disagree could not be read.</exception>
+    public Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default) =>
+        Lister.ListAsync(query, cancellationToken);
+
+    /// <summary>
+    /// Erases a deleted register from all acceptors, however recently it was deleted. If an operation is retried after
+    /// that, its outcome is unknown.
+    /// </summary>
+    /// <param name="key">The register.</param>
+    /// <param name="cancellationToken">Stops the erasure. The next call repeats what was not finished.</param>
+    public async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
+    {
+        SystemKeys.Refuse(key);
+        return (await _sweeper.EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
+    }
+
+    /// <summary>
+    /// Examines all registers with a prefix once. It erases registers that this client has seen deleted for long
+    /// enough. It repairs acceptors that lag behind or hold damaged values, and erases rows that hold only a promise.
+    /// It does the latter two only if the state is the same as in this client's previous sweep. Only sweeps with the
+    /// same prefix can be compared.
+    /// </summary>
+    /// <param name="prefix">Empty for all.</param>
+    /// <param name="tombstoneAge">The minimum age of a tombstone; see <see cref="TombstoneAgeDefault"/>.</param>
+    /// <param name="cancellationToken">Stops the sweep.</param>
+    /// <remarks>
+    /// The rows of the acceptors show what to do. Other registers cost nothing but the scan. Erasing a register needs
+    /// every acceptor: while one is down, deletes are still acknowledged, but erasing pauses. Rows that hold only a
+    /// promise are erased at each acceptor separately, whether or not the others answer.
+    /// </remarks>
+    /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
+    public Task<ErasureCounts> EraseDeletedAsync(
+        string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken = default) =>
+        _sweeper.EraseDeletedAsync(prefix, tombstoneAge, cancellationToken);
+
+    /// <summary>
+    /// Erases deleted registers repeatedly, until it is cancelled. After a failure, the next sweep tries again.
+    /// </summary>
+    /// <param name="tombstoneAge">The minimum age of a tombstone; see <see cref="TombstoneAgeDefault"/>.</param>
+    /// <param name="interval">The time from the end of one sweep to the start of the next; above 0.</param>
+    /// <param name="swept">Called after each completed sweep; may be null.</param>
+    /// <param name="cancellationToken">Ends the sweeps.</param>
+    /// <param name="failed">
+    /// Called with the exception of each sweep that failed, usually because no quorum answered. The next sweep starts
+    /// from the beginning. May be null.
+    /// </param>
+    public Task EraseInBackgroundAsync(
+        TimeSpan tombstoneAge,
+        TimeSpan interval,
+        Action<ErasureCounts>? swept,
+        CancellationToken cancellationToken,
+        Action<Exception>? failed = null) =>
+        _sweeper.EraseInBackgroundAsync(tombstoneAge, interval, swept, cancellationToken, failed);
+
+    /// <inheritdoc/>
     public Exception ToException(RegisterKey key, Outcome outcome) => outcome switch
     {
         Outcome.Unknown unknown => new RegisterOutcomeUnknownException(key, unknown),
@@ -180,13 +250,27 @@ public sealed partial class RegisterClient : IRegisterClient
             return await task.ConfigureAwait(false);
         }
 
-        using var call = new Call(host, ticket, longest, _time);
-        using var registration = cancellationToken.UnsafeRegister(static state => ((Call)state!).Cancel(), call);
+        using var deadline = new OperationDeadline(host, ticket, longest, _time);
+        using var registration = cancellationToken.UnsafeRegister(
+            static state => ((OperationDeadline)state!).Cancel(), deadline);
         return await task.ConfigureAwait(false);
     }
 
     /// <summary>The configuration of the cluster, and the connections to its acceptors.</summary>
     internal ConfigurationSource Configurations => _configurations;
+
+    internal ProposerHosts Hosts => _hosts;
+
+    internal RegisterClientOptions Options => _options;
+
+    internal Lister Lister { get; }
+
+    internal SlotAccess Slots { get; }
+
+    internal OperationCounter Counter { get; }
+
+    /// <summary>The limits of changes.</summary>
+    internal ChangeCatalog Catalog => _catalog;
 
     /// <summary>
     /// The position on which the acceptors last agreed here, tombstones included; null if it is not remembered.
@@ -239,7 +323,7 @@ public sealed partial class RegisterClient : IRegisterClient
         _configurations,
         _time);
 
-    private Proposer NewProposer(RegisterKey key, Configuration configuration) => new(
+    internal Proposer NewProposer(RegisterKey key, Configuration configuration) => new(
         key,
         new ProposerId(Guid.NewGuid()),
         Microseconds(),
@@ -251,72 +335,8 @@ public sealed partial class RegisterClient : IRegisterClient
     /// <summary>An application's limit for its values must not stop the cluster from describing itself.</summary>
     private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? new ChangeCatalog() : _catalog;
 
-    private Shard ShardOf(RegisterKey key) => _configurations.Shards[_shardOf(key)];
+    internal Shard ShardOf(RegisterKey key) => _configurations.Shards[_shardOf(key)];
 
     /// <summary>The counter at which a new proposer starts: above all earlier ones, if the clocks are right.</summary>
-    private long Microseconds() => Ballot.CounterAt(_time.GetUtcNow());
-
-    /// <summary>
-    /// The time limit of one operation. If the operation still waits for admission, it ends a little early, with the
-    /// answer that nothing was sent. An attempt that begins so late might not end in time.
-    /// </summary>
-    private sealed class Call : IDisposable
-    {
-        private readonly Lock _gate = new();
-        private readonly ProposerHost _host;
-        private readonly long _ticket;
-        private readonly TimeSpan _longest;
-        private readonly TimeProvider _time;
-        private readonly long _began;
-        private readonly ITimer _timer;
-
-        public Call(ProposerHost host, long ticket, TimeSpan longest, TimeProvider time)
-        {
-            (_host, _ticket, _longest, _time, _began) = (host, ticket, longest, time, time.GetTimestamp());
-            lock (_gate) // The timer may fire before it is assigned.
-            {
-                _timer = time.CreateTimer(
-                    static state => ((Call)state!).TimerFired(), this, Up(longest / 2), Timeout.InfiniteTimeSpan);
-            }
-        }
-
-        public void Cancel() => _host.Abandon(_ticket, $"The caller cancelled.{Last()}");
-
-        public void Dispose() => _timer.Dispose();
-
-        private void TimerFired()
-        {
-            var left = _longest - _time.GetElapsedTime(_began);
-            if (left <= TimeSpan.Zero)
-            {
-                _host.Abandon(_ticket, $"No quorum answered within {_longest.TotalSeconds:0.###} s.{Last()}");
-                return;
-            }
-
-            var reserve = _host.Admission.Reserve(_longest);
-            if (left <= reserve)
-            {
-                _host.AbandonUnsent(_ticket, _host.Admission.Reason());
-                WakeIn(left);
-            }
-            else
-            {
-                WakeIn(left - reserve);
-            }
-        }
-
-        private void WakeIn(TimeSpan delay)
-        {
-            lock (_gate)
-            {
-                _timer.Change(Up(delay), Timeout.InfiniteTimeSpan);
-            }
-        }
-
-        // Rounded up, because a timer that fires too early would only be set again.
-        private static TimeSpan Up(TimeSpan delay) =>
-            TimeSpan.FromMilliseconds(Math.Ceiling(delay.TotalMilliseconds));
-
-        private string Last() => _host.LastFailure is { } failure ? $" Last failure: {failure}" : "";
-    }
+    internal long Microseconds() => Ballot.CounterAt(_time.GetUtcNow());
 }

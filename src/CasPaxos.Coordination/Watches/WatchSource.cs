@@ -42,7 +42,7 @@ internal class WatchSource(ProcessContext process)
         var proposers = Proposers;
         var outcome = await (mayWrite || proposers is null
             ? process.ExecuteAsync(key, new Change.Read(), cancellationToken)
-            : proposers.PeekAsync(key));
+            : proposers.Slots.PeekAsync(key));
         return outcome switch
         {
             Outcome.Applied { Current: { Exists: true } state } => new(key, state, state.ETag),
@@ -63,8 +63,8 @@ internal class WatchSource(ProcessContext process)
     {
         if (Proposers is { } proposers && Interlocked.Exchange(ref _isAttached, 1) == 0)
         {
-            proposers.Chosen += Tell;
-            hub.Closed.UnsafeRegister(_ => proposers.Chosen -= Tell, state: null);
+            proposers.Hosts.Chosen += Tell;
+            hub.Closed.UnsafeRegister(_ => proposers.Hosts.Chosen -= Tell, state: null);
         }
 
         return Task.CompletedTask;

@@ -95,7 +95,7 @@ internal sealed class OperationPage(VisitorRegisters registers)
 
     private async Task<Outcome> RunAsync(RegisterKey key, Operation operation, ConcurrentQueue<Step> steps)
     {
-        var (sole, clock) = (registers.Client.NewSoleOperation(key), Stopwatch.StartNew());
+        var (sole, clock) = (registers.Client.Slots.NewSoleOperation(key), Stopwatch.StartNew());
         var sent = new ConcurrentDictionary<(int Slot, long Attempt), (TimeSpan At, TaskCompletionSource Answered)>();
         sole.MaySend = send =>
         {

@@ -65,13 +65,13 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     }
 
     public async Task<ClusterMembers> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
-        ClusterMembers.Of(await Changes.AbortAsync(by, reason, cancellationToken));
+        ClusterMembers.Of(await Changes.Commands.AbortAsync(by, reason, cancellationToken));
 
     public async Task<ClusterMembers> ReaddressAsync(
         int slot, string address, string? by, CancellationToken cancellationToken)
     {
         using var moved = Find(address);
-        return ClusterMembers.Of(await Changes.ReaddressAsync(slot, address, moved, by, cancellationToken));
+        return ClusterMembers.Of(await Changes.Commands.ReaddressAsync(slot, address, moved, by, cancellationToken));
     }
 
     public void Participate(ISiloLifecycle lifecycle)
@@ -98,7 +98,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     {
         ArgumentNullException.ThrowIfNull(change);
         using var joining = change.Added is null ? null : Find(change.Added);
-        return ClusterMembers.Of(await Changes.BeginAsync(change, joining, onlyCheck, cancellationToken));
+        return ClusterMembers.Of(await Changes.Commands.BeginAsync(change, joining, onlyCheck, cancellationToken));
     }
 
     private NewMember Find(string address) => _stores.FindNewMember(address) ?? throw new MemberRefusedException(

@@ -5,9 +5,7 @@ using CasPaxos.Erasing;
 
 namespace CasPaxos.Registers;
 
-#pragma warning disable CA1001 // See the main part of the class.
 public sealed partial class RegisterClient
-#pragma warning restore CA1001
 {
     /// <summary>How many tombstones of single erasures are remembered. Forgetting one only delays its end.</summary>
     private const int SeenTombstonesMax = 100_000;
@@ -47,7 +45,7 @@ public sealed partial class RegisterClient
 
         var result = read.Current.Exists
             ? ErasureResult.Live
-            : (await EraseOneAsync(key, position, cancellationToken)).Result;
+            : (await _sweeper.EraseOneAsync(key, position, cancellationToken)).Result;
         if (result is ErasureResult.Erased or ErasureResult.Live)
         {
             seen.TryRemove(key, out _);

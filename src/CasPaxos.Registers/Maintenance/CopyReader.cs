@@ -32,7 +32,7 @@ internal sealed class CopyReader(RegisterClient registers)
     {
         var awaited = _silentAt.Where(silent => registers.Time.GetElapsedTime(silent.Value) < WaitAgainAfter).Aggregate(
             registers.Configuration.All, static (slots, silent) => slots.Except(default(SlotSet).With(silent.Key)));
-        var page = await registers.ScanAsync(
+        var page = await registers.Lister.ScanAsync(
             query with { WithValues = true }, awaited, isPatient: true, cancellationToken);
         var configuration = page.Configuration;
         var listed = page.Answered.Intersect(configuration.Halves[0].Slots);
@@ -115,7 +115,7 @@ internal sealed class CopyReader(RegisterClient registers)
         var rows = new List<FoundRow>();
         foreach (var slot in slots)
         {
-            if (await registers.AskAsync(key, configuration, slot, new AcceptorRequest.Read(configuration.Epoch))
+            if (await registers.Slots.AskAsync(key, configuration, slot, new AcceptorRequest.Read(configuration.Epoch))
                 is AcceptorReply.Report { AcceptedBallot: var accepted, Value: var value })
             {
                 rows.Add(new FoundRow(slot, new ScannedRow(key, accepted, value, Promised: accepted)));

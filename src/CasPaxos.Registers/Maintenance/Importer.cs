@@ -138,7 +138,7 @@ internal sealed class Importer
     {
         for (var query = new ListQuery(""); ;)
         {
-            var page = await _registers.ScanAsync(
+            var page = await _registers.Lister.ScanAsync(
                 query, _registers.Configuration.All, isPatient: false, cancellationToken);
             var used = page.Rows.FirstOrDefault(
                 rows => IsWanted(rows.Key.Text) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
@@ -176,7 +176,7 @@ internal sealed class Importer
     {
         var now = _registers.Time.GetUtcNow();
         var floor = FindRefusal(now) is { } refusal ? throw new InvalidOperationException(refusal) : FindFloor(now);
-        var raised = await _history.RecordAsync(
+        var raised = await _history.Commands.RecordAsync(
             record => new(record.Configuration.RaiseVersionFloor(floor!.Value)), _options.By, Begun, cancellationToken);
         var raiser = new VersionRaiser(_registers, raised.Configuration.Floors.Version);
         await raiser.RaiseRowsAsync(_options, pace, cancellationToken);
@@ -185,7 +185,7 @@ internal sealed class Importer
 
     private Task RecordAsync(string what, CancellationToken cancellation) => _options.DryRun
         ? Task.CompletedTask
-        : _history.RecordAsync(static record => record, _options.By, what, cancellation);
+        : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation);
 
     private bool IsWanted(string text) => _options.Wants(new RegisterKey(text));
 

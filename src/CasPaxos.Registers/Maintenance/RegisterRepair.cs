@@ -21,7 +21,7 @@ internal static class RegisterRepair
 
         // A contradiction would stop the rewriter. A quorum has outvoted these copies, so they only get the accept.
         var withoutVote = silent.Union(copies.SlotsThatAre(CopyState.Contradictory));
-        var rewriter = registers.NewRewriter(copies.Key, configuration);
+        var rewriter = registers.Slots.NewRewriter(copies.Key, configuration);
         var (effects, hasNewest) = (rewriter.Begin(), false);
         while (effects.OfType<Effect.Send>().ToArray() is [var first, ..] sends)
         {
@@ -36,7 +36,7 @@ internal static class RegisterRepair
                 send.Slot,
                 Reply: (prepares ? withoutVote : silent).Contains(send.Slot)
                     ? Dropped
-                    : await registers.AskAsync(copies.Key, configuration, send.Slot, send.Request))));
+                    : await registers.Slots.AskAsync(copies.Key, configuration, send.Slot, send.Request))));
             hasNewest = replies.Any(one => copies.Holders.Contains(one.Slot) && one.Reply is AcceptorReply.Promised);
             effects = [.. replies.SelectMany(one => rewriter.Receive(one.Slot, first.Attempt, one.Reply))];
         }

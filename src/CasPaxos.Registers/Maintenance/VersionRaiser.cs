@@ -47,7 +47,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     {
         for (var began = registers.Time.GetTimestamp(); reached < floor;)
         {
-            switch (await registers.RaiseVersionAsync(key, floor, cancellationToken))
+            switch (await registers.Slots.RaiseVersionAsync(key, floor, cancellationToken))
             {
                 case RewriteResult.Rewritten:
                     return;
@@ -72,7 +72,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
         do
         {
             var page = await pace.RetryAsync(
-                () => registers.ScanAsync(query, awaited, isPatient: false, cancellationToken), cancellationToken);
+                () => registers.Lister.ScanAsync(query, awaited, isPatient: false, cancellationToken), cancellationToken);
 
             // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
             var low = page.Rows.Where(rows => rows.Select(static found => HeadOf(found.Row))

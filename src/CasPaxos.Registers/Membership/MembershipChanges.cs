@@ -12,11 +12,14 @@ namespace CasPaxos.Registers.Membership;
 /// </summary>
 /// <param name="registers">The client that asks the acceptors. It follows the changes.</param>
 /// <param name="options">How fast registers are rewritten.</param>
-internal sealed partial class MembershipChanges(RegisterClient registers, MembershipOptions options)
+internal sealed class MembershipChanges(RegisterClient registers, MembershipOptions options)
 {
     private const int DamagedTriesMax = 10;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Begins and aborts changes.</summary>
+    public MemberCommands Commands => new(this, registers, options);
 
     /// <summary>Returns the configuration that the cluster uses, and the change under way.</summary>
     /// <exception cref="RegisterException">The configuration register cannot be read.</exception>
@@ -117,9 +120,10 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
     }
 
     private Task<(Snapshot Current, bool IsApplied)> ExecuteAsync(Change change, CancellationToken cancellationToken) =>
-        registers.DecideAsync(ConfigurationRecord.Key, change, cancellationToken);
+        registers.Slots.DecideAsync(ConfigurationRecord.Key, change, cancellationToken);
 
-    private List<IAcceptor> Acceptors() =>
+    /// <summary>Returns the acceptors of the newest known configuration.</summary>
+    public List<IAcceptor> Acceptors() =>
         [.. registers.Configurations.Shards[0].Queues.Select(queue => queue.Acceptor)];
 
     /// <summary>Gives a configuration to its members, and to those that leave, as far as they answer.</summary>
@@ -276,7 +280,7 @@ internal sealed partial class MembershipChanges(RegisterClient registers, Member
     {
         for (int tries = 1, damaged = 0; ; tries++)
         {
-            var result = await registers.RewriteAsync(key, joint, acceptsLoss, cancellationToken);
+            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, cancellationToken);
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
                 || tries == options.TriesMax

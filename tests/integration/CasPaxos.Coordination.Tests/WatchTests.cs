@@ -49,7 +49,7 @@ public sealed class WatchTests : MemoryCluster
         await Connect([Acceptors[0], gone, dead]).PutAsync(Key, Bytes(1));
         var reader = Connect([Acceptors[0], dead, Acceptors[2]]);
 
-        Assert.IsType<Outcome.Unavailable>(await reader.PeekAsync(Key));
+        Assert.IsType<Outcome.Unavailable>(await reader.Slots.PeekAsync(Key));
 
         Assert.Equal(0, Acceptors[2].Count);
         await using var watching = new Coordinator(reader, Quiet);

@@ -73,7 +73,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
             _silos.OneSilo.GetRequiredService<SiloRegisters>().Client, new MembershipOptions());
 
         // It begins a change of the quorums, and never continues.
-        await controller.BeginAsync(
+        await controller.Commands.BeginAsync(
             new MemberChange { PrepareQuorum = 3, AcceptQuorum = 1 }, joining: null, onlyCheck: false, default);
         var after = await WaitForEndAsync();
 

@@ -17,9 +17,9 @@ public sealed partial class MembershipChangesTests
     {
         var changes = new MembershipChanges(await FillAsync(), new MembershipOptions { PageSize = 7 });
 
-        var begun = await changes.BeginAsync(Shrink, null, onlyCheck: false, default);
-        await changes.AbortAsync("bob", "not today", default);
-        await changes.BeginAsync(Shrink, null, onlyCheck: false, default);
+        var begun = await changes.Commands.BeginAsync(Shrink, null, onlyCheck: false, default);
+        await changes.Commands.AbortAsync("bob", "not today", default);
+        await changes.Commands.BeginAsync(Shrink, null, onlyCheck: false, default);
         var after = await changes.FinishAsync(progress: null, default);
 
         Assert.Equal(Registers, begun.Change!.Total);
@@ -38,8 +38,8 @@ public sealed partial class MembershipChangesTests
 
         for (var change = 0; change < 40; change++)
         {
-            await changes.BeginAsync(Shrink with { Reason = reason }, null, onlyCheck: false, default);
-            await changes.AbortAsync("bob", reason, default);
+            await changes.Commands.BeginAsync(Shrink with { Reason = reason }, null, onlyCheck: false, default);
+            await changes.Commands.AbortAsync("bob", reason, default);
         }
 
         var history = (await changes.ReadAsync(default)).History;
@@ -51,7 +51,8 @@ public sealed partial class MembershipChangesTests
     public async Task The_same_change_may_be_asked_for_again_but_no_other_one_and_none_of_an_old_epoch() // T-M8
     {
         var changes = new MembershipChanges(NewClient(), new MembershipOptions());
-        Task<ConfigurationRecord> BeginAsync(MemberChange change) => changes.BeginAsync(change, null, false, default);
+        Task<ConfigurationRecord> BeginAsync(MemberChange change) =>
+            changes.Commands.BeginAsync(change, null, false, default);
 
         var (first, again) = (await BeginAsync(Shrink), await BeginAsync(Shrink));
         await Assert.ThrowsAsync<InvalidOperationException>(() => BeginAsync(Shrink with { Removed = 1 }));
@@ -69,7 +70,8 @@ public sealed partial class MembershipChangesTests
         await changes.WriteAsync(record => new(record.Configuration.Readdress(2, "grain storage s")), default);
 
         var refusal = await Assert.ThrowsAsync<MemberRefusedException>(
-            () => changes.BeginAsync(new() { PrepareQuorum = 3, AcceptQuorum = 1 }, null, onlyCheck: true, default));
+            () => changes.Commands.BeginAsync(
+                new() { PrepareQuorum = 3, AcceptQuorum = 1 }, null, onlyCheck: true, default));
 
         Assert.Contains("never be changed again", refusal.Message, StringComparison.Ordinal);
     }
@@ -78,7 +80,7 @@ public sealed partial class MembershipChangesTests
     public async Task Whoever_continues_a_change_keeps_its_rate_and_tells_the_member_that_leaves()
     {
         await new MembershipChanges(await FillAsync(), new MembershipOptions())
-            .BeginAsync(Shrink with { RegistersPerSecond = 30 }, null, onlyCheck: false, default);
+            .Commands.BeginAsync(Shrink with { RegistersPerSecond = 30 }, null, onlyCheck: false, default);
         var steps = new List<long?>();
 
         await new MembershipChanges(NewClient(), new MembershipOptions())
@@ -109,7 +111,8 @@ public sealed partial class MembershipChangesTests
         var time = new FakeTimeProvider();
         var idle = new RegisterClient(_first, [.. _first.Incarnations.Select(one => _acceptors[one])], time: time);
         using var following = idle.Configurations.Follow();
-        await new MembershipChanges(NewClient(), new MembershipOptions()).BeginAsync(Shrink, null, false, default);
+        await new MembershipChanges(NewClient(), new MembershipOptions())
+            .Commands.BeginAsync(Shrink, null, false, default);
 
         time.Advance(ConfigurationSource.FollowInterval);
 

@@ -5,16 +5,16 @@ using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers;
 
-// Lists registers by prefix.
-public sealed partial class RegisterClient
+/// <summary>Lists the registers of a client by prefix. Safe for concurrent use.</summary>
+internal sealed class Lister(RegisterClient client)
 {
     /// <summary>How long to wait for further wanted slots after a quorum has answered.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(1);
 
-    /// <inheritdoc/>
-    /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
-    /// <exception cref="RegisterException">A register on which the acceptors disagree could not be read.</exception>
-    public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
+    private readonly ScanQueue _scans = new(client.Options.ScansMax, client.Time);
+
+    /// <inheritdoc cref="RegisterClient.ListAsync"/>
+    public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(query);
         query.Validate();
@@ -26,7 +26,7 @@ public sealed partial class RegisterClient
             page.Add(group.Key, intact, isDamaged: intact.Length < group.Count());
         }
 
-        var time = query.PageTime(_options.Timeout);
+        var time = query.PageTime(client.Options.Timeout);
         var longest = RegisterClientOptions.TimeoutMax;
         await ReadAgainAsync(page, time < longest ? time : longest, cancellationToken);
         return page.ToPage(scan.Next);
@@ -45,7 +45,7 @@ public sealed partial class RegisterClient
         }
 
         var outcomes = await Task.WhenAll(page.Disputed.Select(
-            found => ExecuteAnyAsync(found.Key, NewOperation(new Change.Read()), time, cancellationToken)));
+            found => client.ExecuteAnyAsync(found.Key, new Change.Read(), time, cancellationToken)));
         var lagging = new List<RegisterKey>();
         for (var i = 0; i < outcomes.Length; i++)
         {
@@ -72,13 +72,13 @@ public sealed partial class RegisterClient
 
         // The page does not depend on the result.
         await Task.WhenAll(lagging.Select(
-            key => ExecuteAnyAsync(key, NewOperation(new Change.SealedRead()), time, cancellationToken)));
+            key => client.ExecuteAnyAsync(key, new Change.SealedRead(), time, cancellationToken)));
     }
 
     /// <summary>
     /// Returns the undamaged rows of a register. A damaged row does not count as an answer (rule 21).
     /// </summary>
-    private FoundRow[] Intact(IGrouping<RegisterKey, FoundRow> group, bool isWhole)
+    public FoundRow[] Intact(IGrouping<RegisterKey, FoundRow> group, bool isWhole)
     {
         var checksum = new ValueChecksum(group.Key);
         var intact = new List<FoundRow>(Configuration.SlotsMax);
@@ -93,14 +93,12 @@ public sealed partial class RegisterClient
             }
             else
             {
-                _hosts.Alarms.Damaged(group.Key, slot);
+                client.Hosts.Alarms.Damaged(group.Key, slot);
             }
         }
 
         return [.. intact];
     }
-
-    private static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
 
     /// <summary>
     /// Returns a page of the rows of at least a read quorum of slots. The number of concurrent scans is limited; others
@@ -110,18 +108,18 @@ public sealed partial class RegisterClient
     /// <param name="awaited">See <see cref="ScanSlotsAsync"/>.</param>
     /// <param name="isPatient">True to give the awaited slots the whole time of the page.</param>
     /// <param name="cancellationToken">Stops the scan.</param>
-    internal Task<FoundPage> ScanAsync(
+    public Task<FoundPage> ScanAsync(
         ListQuery query, SlotSet awaited, bool isPatient, CancellationToken cancellationToken)
     {
-        var time = query.PageTime(_options.Timeout);
+        var time = query.PageTime(client.Options.Timeout);
         return _scans.RunAsync(ScanInTurnAsync, patience: time, cancellationToken);
 
         async Task<FoundPage> ScanInTurnAsync()
         {
-            var began = _time.GetTimestamp();
+            var began = client.Time.GetTimestamp();
             while (true)
             {
-                var configuration = _configurations.Current;
+                var configuration = client.Configuration;
                 try
                 {
                     return await ScanSlotsAsync(configuration, query, time, awaited, isPatient, cancellationToken);
@@ -129,9 +127,9 @@ public sealed partial class RegisterClient
                 catch (AcceptorUnavailableException)
                 {
                     // Acceptors of another epoch do not answer. They do so after the exchange, unless it changes again.
-                    var (_, differed) = await _configurations.ExchangeAsync(cancellationToken);
-                    var isSame = differed == default && ReferenceEquals(configuration, _configurations.Current);
-                    if (isSame || _time.GetElapsedTime(began) >= time)
+                    var (_, differed) = await client.Configurations.ExchangeAsync(cancellationToken);
+                    var isSame = differed == default && ReferenceEquals(configuration, client.Configuration);
+                    if (isSame || client.Time.GetElapsedTime(began) >= time)
                     {
                         throw;
                     }
@@ -164,9 +162,9 @@ public sealed partial class RegisterClient
             WithValues = query.WithValues,
         };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var deadline = _time.CreateTimer(
+        using var deadline = client.Time.CreateTimer(
             static source => ((CancellationTokenSource)source!).Cancel(), cancellation, time, Timeout.InfiniteTimeSpan);
-        var queues = _configurations.Shards[0].Queues.ToArray();
+        var queues = client.Configurations.Shards[0].Queues.ToArray();
         var scans = Array.ConvertAll(queues, queue => queue.Acceptor.ScanAsync(request, cancellation.Token));
         var pages = new Dictionary<int, ScanPage>();
         var answered = default(SlotSet);

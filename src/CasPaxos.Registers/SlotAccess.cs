@@ -2,55 +2,45 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Registers;
 
-// What changes of the members and the tools of operators need: single slots, and the cluster's own registers.
-public sealed partial class RegisterClient
+/// <summary>
+/// What watches, changes of the members and the tools of operators need from a client: single slots and rounds, and the
+/// cluster's own registers.
+/// </summary>
+#pragma warning disable CA1001 // The semaphore needs no disposal, because its wait handle is never used.
+internal sealed class SlotAccess(RegisterClient client)
+#pragma warning restore CA1001
 {
     /// <summary>After a gap, all watches read at once. They must not fill the queues of the slots.</summary>
     private readonly SemaphoreSlim _peeks = new(256);
 
-    /// <summary>
-    /// Raised when a proposer learns of a new chosen record. Handlers must be fast and must not throw.
-    /// </summary>
-    internal event Action<RegisterKey, RegisterRecord>? Chosen
-    {
-        add => _hosts.Chosen += value;
-        remove => _hosts.Chosen -= value;
-    }
-
-    internal OperationCounter Counter { get; }
-
-    /// <summary>The limits of changes.</summary>
-    internal ChangeCatalog Catalog => _catalog;
-
     /// <summary>Reads or changes any register, also one of the <see cref="SystemKeys"/>.</summary>
     /// <exception cref="RegisterException">The change was neither applied nor refused.</exception>
-    internal async Task<(Snapshot Current, bool IsApplied)> DecideAsync(
+    public async Task<(Snapshot Current, bool IsApplied)> DecideAsync(
         RegisterKey key, Change change, CancellationToken cancellationToken) =>
-        await ExecuteAnyAsync(key, NewOperation(change), timeout: null, cancellationToken) switch
+        await client.ExecuteAnyAsync(key, change, timeout: null, cancellationToken) switch
         {
             Outcome.Applied applied => (applied.Current, true),
             Outcome.Refused refused => (refused.Current, false),
-            var failure => throw ToException(key, failure),
+            var failure => throw client.ToException(key, failure),
         };
 
     /// <summary>
     /// Reads a register in one round (rule 13). If no quorum agrees, the outcome is unavailable. An ordinary read would
     /// then send a prepare, which takes the ballot away from the register's writer.
     /// </summary>
-    internal async Task<Outcome> PeekAsync(RegisterKey key)
+    public async Task<Outcome> PeekAsync(RegisterKey key)
     {
         await _peeks.WaitAsync();
         try
         {
             var (peek, first) = (NewSoleOperation(key), default(long?));
             peek.MaySend = send => send.Attempt == (first ??= send.Attempt);
-            return await peek.RunAsync(NewOperation(new Change.Read()), _options.Timeout);
+            return await peek.RunAsync(RegisterClient.NewOperation(new Change.Read()), client.Options.Timeout);
         }
         finally
         {
@@ -58,42 +48,43 @@ public sealed partial class RegisterClient
         }
     }
 
-    internal SoleOperation NewSoleOperation(RegisterKey key)
+    public SoleOperation NewSoleOperation(RegisterKey key)
     {
         SystemKeys.Refuse(key);
-        return new(key, NewProposer(key, Configuration), ShardOf(key), _time);
+        return new(key, client.NewProposer(key, client.Configuration), client.ShardOf(key), client.Time);
     }
 
     /// <summary>Sends one request to one slot. A failure is a reply too.</summary>
-    internal Task<AcceptorReply> AskAsync(
+    public Task<AcceptorReply> AskAsync(
         RegisterKey key, Configuration configuration, int slot, AcceptorRequest request)
     {
         var reply = new AwaitedReply();
-        ShardOf(key).Send(key, new Effect.Send(slot, Attempt: 0, request, configuration), reply);
+        client.ShardOf(key).Send(key, new Effect.Send(slot, Attempt: 0, request, configuration), reply);
         return reply.Task;
     }
 
     /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
-    internal async Task<RewriteResult> RewriteAsync(
+    public async Task<RewriteResult> RewriteAsync(
         RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
     {
-        using var host = new TaskHost(key, NewRewriter(key, joint, acceptsLoss), ShardOf(key), _time);
+        using var host = new TaskHost(key, NewRewriter(key, joint, acceptsLoss), client.ShardOf(key), client.Time);
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellationToken)).Result;
     }
 
     /// <summary>Gives the record of a register at least this version (rule 30).</summary>
-    internal async Task<RewriteResult> RaiseVersionAsync(RegisterKey key, long version, CancellationToken cancellation)
+    public async Task<RewriteResult> RaiseVersionAsync(RegisterKey key, long version, CancellationToken cancellation)
     {
-        var rewriter = new Rewriter(key, new(Guid.NewGuid()), Microseconds(), Configuration, _options.Proposer)
+        var rewriter = new Rewriter(
+            key, new(Guid.NewGuid()), client.Microseconds(), client.Configuration, client.Options.Proposer)
         {
             VersionMin = version,
         };
-        using var host = new TaskHost(key, rewriter, ShardOf(key), _time);
+        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.Time);
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellation)).Result;
     }
 
-    internal Rewriter NewRewriter(RegisterKey key, Configuration configuration, bool acceptsLoss = false) =>
-        new(key, new ProposerId(Guid.NewGuid()), Microseconds(), configuration, _options.Proposer)
+    public Rewriter NewRewriter(RegisterKey key, Configuration configuration, bool acceptsLoss = false) =>
+        new(key, new ProposerId(Guid.NewGuid()), client.Microseconds(), configuration, client.Options.Proposer)
         {
             AcceptsLoss = acceptsLoss,
         };

@@ -3,89 +3,56 @@ using CasPaxos.Erasing;
 using CasPaxos.Proposers;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Proposers;
 
-namespace CasPaxos.Registers;
+namespace CasPaxos.Registers.Erasing;
 
-// Erases deleted registers, and rows that hold only a promise (rules 15, 16 and 20).
-public sealed partial class RegisterClient
+/// <summary>Erases deleted registers, and rows that hold only a promise (rules 15, 16 and 20).</summary>
+internal sealed class Sweeper(RegisterClient client)
 {
     private PromiseSweep? _lastSweep;
     private RepairSweep? _lastLaggards;
     private TombstoneSweep? _lastTombstones;
     private bool _wasDenied; // The last sweep was refused, so the next one begins with one register.
 
-    /// <summary>
-    /// The default time for which a tombstone is kept: 1 hour after the erasing process has first seen it (rule 12). If
-    /// an operation is retried later than that, and its register was deleted, its outcome is unknown. It is never
-    /// applied twice.
-    /// </summary>
-    public static readonly TimeSpan TombstoneAgeDefault = TimeSpan.FromHours(1);
-
-    /// <summary>
-    /// Erases a deleted register from all acceptors, however recently it was deleted. If an operation is retried after
-    /// that, its outcome is unknown.
-    /// </summary>
-    /// <param name="key">The register.</param>
-    /// <param name="cancellationToken">Stops the erasure. The next call repeats what was not finished.</param>
-    public async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
-    {
-        SystemKeys.Refuse(key);
-        return (await EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
-    }
-
-    private async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
+    /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
+    public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
         RegisterKey key, Position? tombstone, CancellationToken cancellationToken)
     {
         var eraser = new Eraser(
             key,
             new ProposerId(Guid.NewGuid()),
-            Microseconds(),
-            _configurations.Current,
-            _options.Proposer,
+            client.Microseconds(),
+            client.Configuration,
+            client.Options.Proposer,
             tombstone);
-        using var host = new TaskHost(key, eraser, ShardOf(key), _time);
+        using var host = new TaskHost(key, eraser, client.ShardOf(key), client.Time);
         return (((Effect.Erasure)await host.RunAsync().WaitAsync(cancellationToken)).Result, host.Denied);
     }
 
-    /// <summary>
-    /// Examines all registers with a prefix once. It erases registers that this client has seen deleted for long
-    /// enough. It repairs acceptors that lag behind or hold damaged values, and erases rows that hold only a promise.
-    /// It does the latter two only if the state is the same as in this client's previous sweep. Only sweeps with the
-    /// same prefix can be compared.
-    /// </summary>
-    /// <param name="prefix">Empty for all.</param>
-    /// <param name="tombstoneAge">The minimum age of a tombstone; see <see cref="TombstoneAgeDefault"/>.</param>
-    /// <param name="cancellationToken">Stops the sweep.</param>
-    /// <remarks>
-    /// The rows of the acceptors show what to do. Other registers cost nothing but the scan. Erasing a register needs
-    /// every acceptor: while one is down, deletes are still acknowledged, but erasing pauses. Rows that hold only a
-    /// promise are erased at each acceptor separately, whether or not the others answer.
-    /// </remarks>
-    /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
+    /// <inheritdoc cref="RegisterClient.EraseDeletedAsync"/>
     public async Task<ErasureCounts> EraseDeletedAsync(
-        string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken = default)
+        string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         var counts = default(ErasureCounts);
-        var sweep = new PromiseSweep(_lastSweep, Ballot.CounterLimit(_time.GetUtcNow()));
+        var sweep = new PromiseSweep(_lastSweep, Ballot.CounterLimit(client.Time.GetUtcNow()));
         var laggards = new RepairSweep(_lastLaggards);
-        var tombstones = new TombstoneSweep(_lastTombstones, tombstoneAge, _time);
-        var awaited = _configurations.Current.All;
+        var tombstones = new TombstoneSweep(_lastTombstones, tombstoneAge, client.Time);
+        var awaited = client.Configuration.All;
         var erasing = new ErasingPace(
-            _configurations.Shards.SelectMany(shard => shard.Queues).Select(queue => queue.Health),
+            client.Configurations.Shards.SelectMany(shard => shard.Queues).Select(queue => queue.Health),
             maySweep: !_wasDenied);
         var query = new ListQuery(prefix);
         do
         {
-            var page = await ScanAsync(query, awaited, isPatient: false, cancellationToken);
+            var page = await client.Lister.ScanAsync(query, awaited, isPatient: false, cancellationToken);
             awaited = page.Answered; // A slot that does not answer delays only one page.
             var deleted = new List<(RegisterKey Key, Position Tombstone)>();
             foreach (var group in page.Rows)
             {
-                var intact = Intact(group, isWhole: false);
+                var intact = client.Lister.Intact(group, isWhole: false);
                 var latest = intact.Length == group.Count()
                     ? intact.MaxBy(found => found.Row.AcceptedBallot).Row
                     : default;
@@ -113,9 +80,9 @@ public sealed partial class RegisterClient
             {
                 Promises = counts.Promises + await sweep.SendAsync(
                     page.Configuration.Epoch,
-                    (slot, key) => ShardOf(key).Find(page.Configuration, slot),
-                    _options.Timeout,
-                    _time,
+                    (slot, key) => client.ShardOf(key).Find(page.Configuration, slot),
+                    client.Options.Timeout,
+                    client.Time,
                     cancellationToken),
                 Repaired = counts.Repaired + await RepairAsync(laggards.TakeOld(), cancellationToken),
             };
@@ -167,31 +134,21 @@ public sealed partial class RegisterClient
         var repaired = 0;
         foreach (var batch in keys.Chunk(ErasingPace.Batch))
         {
-            var outcomes = await Task.WhenAll(batch.Select(key => ExecuteAnyAsync(
-                key, NewOperation(new Change.SealedRead()), timeout: null, cancellationToken)));
+            var outcomes = await Task.WhenAll(batch.Select(key => client.ExecuteAnyAsync(
+                key, new Change.SealedRead(), timeout: null, cancellationToken)));
             repaired += outcomes.Count(outcome => outcome is Outcome.Applied);
         }
 
         return repaired;
     }
 
-    /// <summary>
-    /// Erases deleted registers repeatedly, until it is cancelled. After a failure, the next sweep tries again.
-    /// </summary>
-    /// <param name="tombstoneAge">The minimum age of a tombstone; see <see cref="TombstoneAgeDefault"/>.</param>
-    /// <param name="interval">The time from the end of one sweep to the start of the next; above 0.</param>
-    /// <param name="swept">Called after each completed sweep; may be null.</param>
-    /// <param name="cancellationToken">Ends the sweeps.</param>
-    /// <param name="failed">
-    /// Called with the exception of each sweep that failed, usually because no quorum answered. The next sweep starts
-    /// from the beginning. May be null.
-    /// </param>
+    /// <inheritdoc cref="RegisterClient.EraseInBackgroundAsync"/>
     public async Task EraseInBackgroundAsync(
         TimeSpan tombstoneAge,
         TimeSpan interval,
         Action<ErasureCounts>? swept,
         CancellationToken cancellationToken,
-        Action<Exception>? failed = null)
+        Action<Exception>? failed)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(interval, TimeSpan.Zero);
@@ -212,7 +169,8 @@ public sealed partial class RegisterClient
                 failed?.Invoke(failure);
             }
 
-            await Task.Delay(interval, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(interval, client.Time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

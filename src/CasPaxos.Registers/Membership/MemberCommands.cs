@@ -5,8 +5,8 @@ using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
 
-// What an operator asks for, the checks before it, and its entry in the history.
-internal sealed partial class MembershipChanges
+/// <summary>What an operator asks for, the checks before it, and its entry in the history.</summary>
+internal sealed class MemberCommands(MembershipChanges changes, RegisterClient registers, MembershipOptions options)
 {
     /// <summary>The text of the event that records an abort.</summary>
     public const string TakenBack = "taken back";
@@ -22,7 +22,7 @@ internal sealed partial class MembershipChanges
     /// <exception cref="MemberRefusedException">
     /// The new store cannot join, or slots that are to stay do not answer.
     /// </exception>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public async Task<ConfigurationRecord> BeginAsync(
         MemberChange change, NewMember? joining, bool onlyCheck, CancellationToken cancellationToken)
     {
@@ -33,7 +33,7 @@ internal sealed partial class MembershipChanges
 
         try
         {
-            var now = await ReadAsync(cancellationToken);
+            var now = await changes.ReadAsync(cancellationToken);
             if (IsUnderWay(now, change, joining?.Address))
             {
                 return now;
@@ -65,7 +65,7 @@ internal sealed partial class MembershipChanges
 
             await (joining?.PrepareAsync(now.Configuration.ClusterId, member!.Value, cancellationToken)
                 ?? Task.CompletedTask);
-            return await WriteAsync(
+            return await changes.WriteAsync(
                 record =>
                 {
                     CheckEpoch(record, now.Configuration.Epoch); // The checks were made for these members.
@@ -90,11 +90,11 @@ internal sealed partial class MembershipChanges
     /// <param name="by">Who does it; null for this machine.</param>
     /// <param name="cancellationToken">Stops waiting. The address may still be recorded.</param>
     /// <exception cref="MemberRefusedException">The store cannot be reached, or is not that of the slot.</exception>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public async Task<ConfigurationRecord> ReaddressAsync(
         int slot, string address, NewMember moved, string? by, CancellationToken cancellationToken)
     {
-        var now = await ReadAsync(cancellationToken);
+        var now = await changes.ReadAsync(cancellationToken);
         _ = now.Configuration.Readdress(slot, address);
         await moved.CheckMovedAsync(slot, now.Configuration.Members[slot], cancellationToken);
         return await RecordAsync(
@@ -105,15 +105,15 @@ internal sealed partial class MembershipChanges
     }
 
     /// <summary>Takes the change under way back.</summary>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
-        WriteAsync(record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
+        changes.WriteAsync(record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
 
     /// <summary>Changes the configuration register, and adds an event to its history.</summary>
-    /// <inheritdoc cref="WriteAsync" path="/exception"/>
+    /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public Task<ConfigurationRecord> RecordAsync(
         Func<ConfigurationRecord, ConfigurationRecord> next, string? by, string what, CancellationToken cancellation) =>
-        WriteAsync(record => Note(record, next(record), by, what), cancellation);
+        changes.WriteAsync(record => Note(record, next(record), by, what), cancellation);
 
     /// <summary>Says what the change under way does.</summary>
     public static string Describe(ConfigurationRecord record)
@@ -218,7 +218,7 @@ internal sealed partial class MembershipChanges
     {
         var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
         var (listed, failures) = (0, new List<string>());
-        await foreach (var scan in Task.WhenEach(Acceptors().Select(async acceptor =>
+        await foreach (var scan in Task.WhenEach(changes.Acceptors().Select(async acceptor =>
         {
             await acceptor.ScanAsync(request, cancellationToken);
             return acceptor;
