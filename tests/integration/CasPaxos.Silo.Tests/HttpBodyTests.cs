@@ -21,7 +21,8 @@ public sealed class HttpBodyTests
         var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]);
         var options = Options.Create(new CasPaxosOptions());
         _api = new RegisterApi(
-            new RegisterClient(configuration, [new MemoryAcceptor()]),
+            new RegisterClient(
+                configuration, [new MemoryAcceptor()], options: new() { Timeout = TimeSpan.FromMinutes(1) }),
             new ClientKeys(options, []),
             options,
             new SiloHostOptions());
