@@ -1,7 +1,7 @@
-using System.Globalization;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -75,10 +75,13 @@ internal sealed class DirectService : IRegisterService
     public Task<Outcome.Unavailable?> LearnPositionAsync(RegisterKey key, CancellationToken cancellationToken) =>
         Task.FromResult<Outcome.Unavailable?>(null);
 
-    public async Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) =>
-        ToStatus(await Task.WhenAll(_cluster.Open(_registers.Configuration).Index()
-            .Where(slot => slot.Item is not null)
-            .Select(async slot => (slot.Index, await slot.Item!.StatusAsync(cancellationToken)))));
+    /// <summary>The stores have time limits of their own.</summary>
+    public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken)
+    {
+        var configuration = _registers.Configuration;
+        return SlotLooks.AskAsync(
+            configuration, _cluster.Open(configuration), Timeout.InfiniteTimeSpan, cancellationToken);
+    }
 
     public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
         ClusterSurvey.TakeAsync(_registers, cancellationToken);
@@ -89,33 +92,6 @@ internal sealed class DirectService : IRegisterService
         await Task.WhenAll(acceptors.OfType<PostgresAcceptor>().Select(acceptor => acceptor.SettleAsync()));
         _cluster.Dispose();
     }
-
-    private ServiceStatus ToStatus(IEnumerable<(int Number, SlotStatus Status)> slots) => new()
-    {
-        ClusterId = _registers.Configuration.ClusterId,
-        Epoch = _registers.Configuration.Epoch,
-        PrepareQuorum = _registers.Configuration.PrepareQuorum,
-        AcceptQuorum = _registers.Configuration.AcceptQuorum,
-        IsChanging = _registers.Configuration.IsJoint,
-        Silos = [],
-        Slots =
-        [
-            .. slots.Select(static one => ToStatus(one.Number, one.Status)),
-        ],
-    };
-
-    private static SlotStatusInfo ToStatus(int number, SlotStatus slot) => new(
-        number,
-        slot.Problem,
-        slot.Epoch,
-        slot.Floor is { } floor ? string.Create(CultureInfo.InvariantCulture, $"{floor}") : null,
-        slot.VersionFloor,
-        slot.RowsEstimate,
-        [])
-    {
-        Version = slot.Version,
-        Store = StoreStatusInfo.Of(slot.Store),
-    };
 
     /// <summary>Returns the stores that the settings name, without connecting to them.</summary>
     public static List<ISlotStore> Find(ConnectionSettings.Direct settings)

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
@@ -99,7 +100,9 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
 
         var cluster = new ClusterOptions { ClusterId = LocalCluster.ClusterId, ServiceId = LocalCluster.ClusterId };
         await using var services = new ServiceCollection().BuildServiceProvider();
-        await using var membership = new CasPaxosMembershipTable(options, cluster, services, NullLogger.Instance);
+        using var host = new RegisterHost(options.ToHostOptions("clustering"), services, NullLogger.Instance);
+        await host.StartAsync();
+        var membership = new CasPaxosMembershipTable(host.Registers, cluster, options.Timeout, NullLogger.Instance);
         await membership.DeleteMembershipTableEntries(LocalCluster.ClusterId);
     }
 }

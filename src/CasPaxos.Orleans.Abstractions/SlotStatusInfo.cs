@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans;
 
@@ -33,4 +34,11 @@ public sealed partial record SlotStatusInfo(
     /// <summary>The version of the node that carries the slot; null for other slots, or if it names none.</summary>
     [Id(8)]
     public string? Version { get; init; }
+
+    internal static SlotStatusInfo Of(int slot, SlotStatus status) =>
+        new(slot, status.Problem, status.Epoch, status.Floor?.ToString(), status.VersionFloor, status.RowsEstimate, [])
+        {
+            Store = StoreStatusInfo.Of(status.Store),
+            Version = status.Version,
+        };
 }

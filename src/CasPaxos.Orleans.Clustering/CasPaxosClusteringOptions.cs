@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
@@ -23,7 +24,7 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
         public ValidateOptionsResult Validate(string? name, CasPaxosClusteringOptions options)
         {
             var errors = new ValidateOptionsResultBuilder();
-            options.Check(errors, services);
+            options.Check(errors, services, needed: services.GetService<INodeSlots>() is null);
             if (options.GatewayRefreshPeriod is { } period)
             {
                 errors.Within(

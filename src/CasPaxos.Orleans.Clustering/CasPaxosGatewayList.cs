@@ -12,19 +12,17 @@ internal sealed class CasPaxosGatewayList(
     IOptions<GatewayOptions> gateways,
     IServiceProvider services,
     ILogger<CasPaxosGatewayList> logger)
-    : KeptGatewayList(gateways.Value.GatewayListRefreshPeriod, logger), IDisposable, IAsyncDisposable
+    : KeptGatewayList(gateways.Value.GatewayListRefreshPeriod, logger), IDisposable
 {
-    private readonly DirectRegisterClient _registers = new("gateways", options.Value, services, logger);
+    private readonly RegisterHost _host = new(options.Value.ToHostOptions("gateways"), services, logger);
     private readonly RegisterKey _table = new MembershipKeys(cluster.Value).Table;
 
     public override Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken = default) =>
-        _registers.StartAsync(cancellationToken);
+        _host.StartAsync(cancellationToken);
 
-    public void Dispose() => _registers.Dispose();
-
-    public ValueTask DisposeAsync() => _registers.DisposeAsync();
+    public void Dispose() => _host.Dispose();
 
     protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken) =>
         MembershipRecord.Decode(
-            _table, await _registers.ReadAsync(_table, options.Value.Timeout, cancellationToken)).Gateways;
+            _table, await _host.Registers.ReadAsync(_table, options.Value.Timeout, cancellationToken)).Gateways;
 }

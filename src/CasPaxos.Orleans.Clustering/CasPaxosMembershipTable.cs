@@ -3,10 +3,7 @@ using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace CasPaxos.Orleans;
@@ -22,45 +19,22 @@ namespace CasPaxos.Orleans;
 /// has not seen the previous change. A heartbeat takes one round trip and one commit. To read everything takes two
 /// round trips and no commit: first the table, then all heartbeats together.
 /// </remarks>
-internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDisposable, IAsyncDisposable
+/// <param name="registers">Registers that work before the silo has joined.</param>
+/// <param name="cluster">The Orleans cluster.</param>
+/// <param name="timeout">The longest time for an operation on a register.</param>
+/// <param name="logger">Gets entries about invalid tables.</param>
+/// <param name="silo">This silo; null for none.</param>
+internal partial class CasPaxosMembershipTable(
+    IRegisterClient registers, ClusterOptions cluster, TimeSpan timeout, ILogger logger, SiloAddress? silo = null)
+    : IMembershipTable
 {
-    private readonly string _serviceId;
-    private readonly TimeSpan _timeout;
-    private readonly MembershipKeys _keys;
-    private readonly ILogger _logger;
-    private readonly DirectRegisterClient _registers;
-    private SiloAddress? _self;
+    private readonly MembershipKeys _keys = new(cluster);
+    private SiloAddress? _self = silo;
     private MembershipRecord _seen = MembershipRecord.Empty;
 
-    public CasPaxosMembershipTable(
-        IOptions<CasPaxosClusteringOptions> options,
-        IOptions<ClusterOptions> cluster,
-        IServiceProvider services,
-        ILogger<CasPaxosMembershipTable> logger)
-        : this(options.Value, cluster.Value, services, logger)
-    {
-    }
-
-    /// <summary>Creates a table without a silo.</summary>
-    public CasPaxosMembershipTable(
-        CasPaxosClusteringOptions options,
-        ClusterOptions cluster,
-        IServiceProvider services,
-        ILogger logger,
-        Func<IAcceptor, IAcceptor>? wrap = null)
-    {
-        _serviceId = cluster.ServiceId;
-        _timeout = options.Timeout;
-        _keys = new MembershipKeys(cluster);
-        _logger = logger;
-        _registers = new DirectRegisterClient("clustering", options, services, logger, wrap);
-        _self = services.GetService<ILocalSiloDetails>()?.SiloAddress;
-    }
-
-    /// <summary>Waits for a quorum of the databases. Nothing needs to be created.</summary>
+    /// <summary>Nothing needs to be created.</summary>
     public Task InitializeMembershipTableAsync(
-        bool tryInitTableVersion, CancellationToken cancellationToken = default) =>
-        _registers.StartAsync(cancellationToken);
+        bool tryInitTableVersion, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default)
     {
@@ -114,10 +88,10 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
     /// Writes a heartbeat unconditionally. The table contains it only after the next change of the silo's row.
     /// </summary>
     public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
-        _registers.DecideAsync(
+        registers.DecideAsync(
             _keys.AliveOf(entry.SiloAddress),
             new Change.Put(Encoding.ASCII.GetBytes(entry.IAmAliveTime.ToString("O", CultureInfo.InvariantCulture))),
-            _timeout,
+            timeout,
             cancellationToken);
 
     /// <summary>
@@ -141,8 +115,8 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
             }
 
             var kept = table with { Rows = table.Rows.RemoveAll(defunct.Contains) };
-            var outcome = await _registers.DecideAsync(
-                _keys.Table, new Change.CompareAndSwap(etag, kept.Encode()), _timeout, cancellationToken);
+            var outcome = await registers.DecideAsync(
+                _keys.Table, new Change.CompareAndSwap(etag, kept.Encode()), timeout, cancellationToken);
             if (outcome is Outcome.Applied)
             {
                 LogCleaned(defunct.Count, kept.Rows.Length);
@@ -155,22 +129,18 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
 
         var silos = table.Rows.Select(row => row.Silo).ToHashSet();
         await RemoveAsync(listed.Where(key => !silos.Contains(_keys.SiloOf(key))), cancellationToken);
-
-        // Do not wait for this: it needs all databases, and one of them may never return.
-        _ = _registers.EraseDeletedAsync(
-            _keys.AlivePrefix, RegisterClient.TombstoneAgeDefault, CancellationToken.None);
     }
 
     public async Task DeleteMembershipTableEntriesAsync(
         string clusterId, CancellationToken cancellationToken = default)
     {
-        var keys = new MembershipKeys(_serviceId, clusterId);
+        var keys = new MembershipKeys(cluster.ServiceId, clusterId);
         if (keys.Table == _keys.Table)
         {
             (_self, _seen) = (null, MembershipRecord.Empty);
         }
 
-        await _registers.RemoveAsync(keys.Table, _timeout, cancellationToken);
+        await registers.RemoveAsync(keys.Table, timeout, cancellationToken);
         await RemoveAsync(await ListAliveAsync(keys, cancellationToken), cancellationToken);
     }
 
@@ -193,10 +163,6 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
 
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId);
 
-    public void Dispose() => _registers.Dispose();
-
-    public ValueTask DisposeAsync() => _registers.DisposeAsync();
-
     /// <summary>Changes the table if the caller has seen its latest state.</summary>
     /// <param name="next">The new version, and the ETag of the state that the caller has seen.</param>
     /// <param name="change">Returns the new table; null if the change does not fit.</param>
@@ -218,7 +184,7 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
         }
 
         var swap = new Change.CompareAndSwap(expected, changed.Encode());
-        return await _registers.DecideAsync(_keys.Table, swap, _timeout, cancellationToken) is Outcome.Applied;
+        return await registers.DecideAsync(_keys.Table, swap, timeout, cancellationToken) is Outcome.Applied;
     }
 
     /// <summary>
@@ -227,18 +193,18 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
     /// </summary>
     private async Task<MembershipRecord?> FindAsync(ETag expected, CancellationToken cancellationToken)
     {
-        var seen = await _registers.ReadPossiblyStaleAsync(_keys.Table, cancellationToken)
+        var seen = await registers.ReadPossiblyStaleAsync(_keys.Table, cancellationToken)
                 is Outcome.Applied { Current: var last }
             && last.ETag == expected
             ? last
-            : await _registers.ReadAsync(_keys.Table, _timeout, cancellationToken);
+            : await registers.ReadAsync(_keys.Table, timeout, cancellationToken);
         return seen.ETag == expected ? MembershipRecord.Decode(_keys.Table, seen) : null;
     }
 
     private async Task<(MembershipRecord Table, ETag ETag)> ReadTableAsync(CancellationToken cancellationToken)
     {
         var (seen, self) = (_seen, _self); // Taken before the read starts, so that the read cannot be older.
-        var stored = await _registers.ReadAsync(_keys.Table, _timeout, cancellationToken);
+        var stored = await registers.ReadAsync(_keys.Table, timeout, cancellationToken);
         return ReadTable(stored, seen, self);
     }
 
@@ -297,13 +263,13 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
     /// Reads a silo's last heartbeat. An unreadable one counts as missing, since membership does not depend on it.
     /// </summary>
     private async Task<Snapshot> ReadAliveAsync(
-        SiloAddress silo,
+        SiloAddress address,
         Func<IRegisterClient, RegisterKey, TimeSpan, CancellationToken, Task<Snapshot>> read,
         CancellationToken cancellationToken)
     {
         try
         {
-            return await read(_registers, _keys.AliveOf(silo), _timeout, cancellationToken);
+            return await read(registers, _keys.AliveOf(address), timeout, cancellationToken);
         }
         catch (InvalidDataException unreadable)
         {
@@ -326,7 +292,7 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
     private async Task<List<RegisterKey>> ListAliveAsync(MembershipKeys keys, CancellationToken cancellationToken)
     {
         var listed = new List<RegisterKey>();
-        var readable = _registers.ListReadableAsync(
+        var readable = registers.ListReadableAsync(
             new ListQuery(keys.AlivePrefix),
             skipped => LogUnreadable($"Register '{skipped.Key}' cannot be read: {skipped.Problem}"),
             cancellationToken);
@@ -339,7 +305,7 @@ internal sealed partial class CasPaxosMembershipTable : IMembershipTable, IDispo
     }
 
     private async Task RemoveAsync(IEnumerable<RegisterKey> keys, CancellationToken cancellationToken) =>
-        await Task.WhenAll(keys.Select(key => _registers.RemoveAsync(key, _timeout, cancellationToken)));
+        await Task.WhenAll(keys.Select(key => registers.RemoveAsync(key, timeout, cancellationToken)));
 
     [LoggerMessage(3004, LogLevel.Information, "Removed {Removed} defunct silos from the table; {Kept} are left.")]
     private partial void LogCleaned(int removed, int kept);

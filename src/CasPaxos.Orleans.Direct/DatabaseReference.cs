@@ -1,4 +1,5 @@
 using CasPaxos.Postgres;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -33,15 +34,24 @@ internal interface INodeSlots
 
     /// <summary>Returns the slot of a node: the store of this process, or a connection to another node.</summary>
     ISlotStore Find(string address, int slot);
+
+    /// <inheritdoc cref="RegisterHostOptions.Gate"/>
+    Task<OpenedCluster> OpenAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken cancellationToken);
+
+    /// <summary>Returns the registers of the membership table. They work before the silo has joined.</summary>
+    IRegisterClient ConnectMembership(RegisterHostOptions clustering);
 }
 
 /// <summary>Finds the stores of slots that are not in the options, but in the configuration of the cluster.</summary>
 internal static class SlotAddresses
 {
+    /// <summary>True for the address of a node; false for any other store, or for none.</summary>
+    public static bool IsNode(string? address) => address?.StartsWith("http", StringComparison.Ordinal) == true;
+
     /// <summary>Returns the store of a slot by its address; null if it cannot be reached from this process.</summary>
     public static ISlotStore? FindStore(
         this IServiceProvider services, IReadOnlyList<ISlotStore> given, string address, int slot) =>
-        address.StartsWith("http", StringComparison.Ordinal)
+        IsNode(address)
             ? Uri.IsWellFormedUriString(address, UriKind.Absolute)
                 ? services.GetService<INodeSlots>()?.Find(address, slot)
                 : null
@@ -57,12 +67,6 @@ internal static class SlotAddresses
 /// <param name="Text">The value of the setting.</param>
 internal sealed record DatabaseReference(int Slot, string Setting, DatabaseReferenceKind Kind, string? Text)
 {
-    /// <summary>
-    /// Returns the store of a slot in grain storage. Its last argument is the longest wait for the storage. Slots of
-    /// other kinds do not use it.
-    /// </summary>
-    public Func<IServiceProvider, TimeSpan, ISlotStore>? FindStorage { get; init; }
-
     /// <summary>
     /// Returns what is wrong with the reference, and what to do; null if it is valid. The text contains no secrets.
     /// </summary>
@@ -97,14 +101,13 @@ internal sealed record DatabaseReference(int Slot, string Setting, DatabaseRefer
         }
     }
 
-    /// <summary>Returns the store of the slot.</summary>
+    /// <summary>Returns the store of the slot. Not for a slot in grain storage.</summary>
     /// <param name="services">Contains the connection strings and data sources that the options name.</param>
     /// <param name="limits">The options for a slot in a database.</param>
     /// <exception cref="ArgumentException">The name or the key does not exist, or cannot be used.</exception>
     public ISlotStore FindStore(IServiceProvider services, PostgresAcceptorOptions limits) => Kind switch
     {
         DatabaseReferenceKind.Node => services.GetRequiredService<INodeSlots>().Find(Text!, Slot),
-        DatabaseReferenceKind.GrainStorage => FindStorage!(services, limits.StatementTimeout),
         _ => new PostgresSlotStore(Resolve(services), Slot, limits),
     };
 

@@ -76,15 +76,8 @@ public abstract partial class DirectRegisterOptions
     /// </summary>
     public bool AllowSharedServer { get; set; }
 
-    /// <summary>
-    /// Used instead of the three lists if it is not null. Contains slots of any kind that can be reached without
-    /// Orleans, such as those on nodes.
-    /// </summary>
-    internal IReadOnlyList<DatabaseReference>? Slots { get; set; }
-
     /// <summary>True if the options name any databases.</summary>
-    internal bool HasDatabases =>
-        Slots is not null || ConnectionStrings.Count + ConnectionNames.Count + ServiceKeys.Count > 0;
+    internal bool HasDatabases => ConnectionStrings.Count + ConnectionNames.Count + ServiceKeys.Count > 0;
 
     /// <summary>Returns the databases.</summary>
     /// <exception cref="ArgumentException">A name or a key does not exist.</exception>
@@ -106,7 +99,7 @@ public abstract partial class DirectRegisterOptions
             }
         }
 
-        var ways = references.GroupBy(reference => Slots is null ? reference.Kind : default).ToList();
+        var ways = references.GroupBy(reference => reference.Kind).ToList();
         if (ways.Count > 1)
         {
             errors.AddError(
@@ -128,14 +121,19 @@ public abstract partial class DirectRegisterOptions
         errors.Within(ConnectionsMax, 1, 100, nameof(ConnectionsMax));
     }
 
-    /// <summary>Opens the cluster; see <see cref="ClusterSlots.OpenAsync"/>.</summary>
-    internal Task<OpenedCluster> OpenAsync(IServiceProvider services, CancellationToken cancellationToken) =>
-        ClusterSlots.OpenAsync(
-            FindStores(services), services.FindStore, AllowSharedServer, cancellationToken, ClusterId);
+    /// <summary>Describes the host of these databases.</summary>
+    /// <param name="name">See <see cref="RegisterHostOptions.Name"/>.</param>
+    internal RegisterHostOptions ToHostOptions(string name) => new(name, FindStores)
+    {
+        ClusterId = ClusterId,
+        AllowSharedServer = AllowSharedServer,
+        StartTimeout = StartTimeout,
+        Limits = new() { Timeout = Timeout },
+    };
 
     /// <summary>Returns the stores.</summary>
     /// <exception cref="ArgumentException">A name or a key does not exist, or cannot be used.</exception>
-    internal IReadOnlyList<ISlotStore> FindStores(IServiceProvider services)
+    private IReadOnlyList<ISlotStore> FindStores(IServiceProvider services)
     {
         var limits = new PostgresAcceptorOptions
         {
@@ -146,7 +144,7 @@ public abstract partial class DirectRegisterOptions
         return [.. References().Select(reference => reference.FindStore(services, limits))];
     }
 
-    private IEnumerable<DatabaseReference> References() => Slots ??
+    private IEnumerable<DatabaseReference> References() =>
     [
         .. References(DatabaseReferenceKind.ConnectionString, ConnectionStrings),
         .. References(DatabaseReferenceKind.ConnectionName, ConnectionNames),

@@ -16,7 +16,7 @@ internal sealed class PeriodicSweep(TimeSpan interval, Func<bool> isMine, Func<C
     /// <summary>Stops the work, even if the silo was never stopped. Further calls have no effect.</summary>
     public void Dispose() => _end.Cancel();
 
-    private Task Start(CancellationToken cancellationToken)
+    public Task Start(CancellationToken cancellationToken)
     {
         if (interval > TimeSpan.Zero)
         {
@@ -26,7 +26,7 @@ internal sealed class PeriodicSweep(TimeSpan interval, Func<bool> isMine, Func<C
         return Task.CompletedTask;
     }
 
-    private async Task StopAsync(CancellationToken cancellationToken)
+    public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _end.CancelAsync();
         await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

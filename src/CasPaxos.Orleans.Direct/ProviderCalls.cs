@@ -6,9 +6,6 @@ internal sealed class ProviderCalls(string provider) : IDisposable
 {
     private readonly CancellationTokenSource _end = new(); // Not disposed, because later calls still use its token.
 
-    /// <summary>Cancelled when the provider stops.</summary>
-    public CancellationToken Stopped => _end.Token;
-
     /// <summary>Cancels all calls in flight, and all later ones. Further invocations have no effect.</summary>
     public void Dispose() => _end.Cancel();
 

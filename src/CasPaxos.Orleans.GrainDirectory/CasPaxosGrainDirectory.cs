@@ -26,11 +26,10 @@ internal sealed class CasPaxosGrainDirectory
     private readonly DirectoryKeys _keys;
     private readonly TimeSpan _timeout;
     private readonly Lazy<IRegisterClient> _registers;
-    private readonly DirectoryDatabases? _databases;
     private readonly Func<bool>? _nobodyServes;
     private readonly ProviderCalls _calls = new("The grain directory");
 
-    /// <summary>Creates a directory in the silo's register service.</summary>
+    /// <summary>Creates a directory.</summary>
     /// <param name="registers">
     /// Returns the register client. It is called late: the service consists of grains, and Orleans creates directories
     /// before grains.
@@ -47,24 +46,14 @@ internal sealed class CasPaxosGrainDirectory
         _nobodyServes = nobodyServes;
     }
 
-    /// <summary>Creates a directory in databases of its own.</summary>
-    public CasPaxosGrainDirectory(DirectoryDatabases databases, DirectoryKeys keys, TimeSpan timeout)
-        : this(() => databases.Registers, keys, timeout) => _databases = databases;
-
     private IRegisterClient Registers => _registers.Value;
 
-    /// <summary>
-    /// Opens the databases before the silo joins the cluster, and closes them after its grains have stopped.
-    /// </summary>
-    public void Participate(ISiloLifecycle lifecycle)
-    {
-        lifecycle.Subscribe(
-            $"CasPaxos grain directory {_keys.Prefix}",
-            ServiceLifecycleStage.RuntimeInitialize,
-            cancellationToken => _databases?.Registers.StartAsync(cancellationToken) ?? Task.CompletedTask,
-            _ => _calls.EndAsync());
-        _databases?.Participate(lifecycle);
-    }
+    /// <summary>Ends the calls in flight after the silo's grains have stopped.</summary>
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        $"CasPaxos grain directory {_keys.Prefix}",
+        ServiceLifecycleStage.RuntimeInitialize,
+        static _ => Task.CompletedTask,
+        _ => _calls.EndAsync());
 
     public Task<GrainAddress?> Lookup(GrainId grainId) => Lookup(grainId, CancellationToken.None);
 
@@ -121,11 +110,7 @@ internal sealed class CasPaxosGrainDirectory
     public Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken) =>
         Task.CompletedTask;
 
-    public void Dispose()
-    {
-        _calls.Dispose();
-        _databases?.Dispose();
-    }
+    public void Dispose() => _calls.Dispose();
 
     private async Task<GrainAddress?> RegisterAsync(
         GrainAddress address, GrainAddress? previous, CancellationToken cancellationToken)

@@ -4,6 +4,8 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Postgres;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using CasPaxos.Sqlite.Storage;
@@ -26,6 +28,7 @@ internal sealed partial class SiloNode
     private readonly ILogger _logger;
     private readonly Func<IReadOnlyList<string>> _clientSecrets;
     private readonly Lazy<PeerOptions> _peers;
+    private RegisterHost? _membership;
     private SharedStore? _store;
     private HostedSlot? _hosted;
     private AcceptorServer? _server;
@@ -65,6 +68,8 @@ internal sealed partial class SiloNode
 
     private CasPaxosOptions Registers => _services.GetRequiredService<IOptions<CasPaxosOptions>>().Value;
 
+    private RegisterHost Service => _services.GetRequiredService<RegisterHost>();
+
     /// <inheritdoc/>
     public string? FindProblem(string address) => _cluster.Nodes.Contains(address)
         ? null
@@ -77,6 +82,27 @@ internal sealed partial class SiloNode
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
             ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services), slot, node)
             : new GrpcSlotStore(new Uri(node), slot, _peers.Value);
+    }
+
+    /// <inheritdoc/>
+    public Task<OpenedCluster> OpenAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken cancellationToken) =>
+        new StartGate(_cluster, Registers).OpenAsync(openAsync, cancellationToken);
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// Heartbeats must never wait behind the writes of grains, so the membership has its own proposers and queues.
+    /// A database or a grain storage allows only a few calls at a time. If a slot is in one, the membership therefore
+    /// has its own host too.
+    /// </remarks>
+    public IRegisterClient ConnectMembership(RegisterHostOptions clustering)
+    {
+        if (Registers.Slots.Any(static slot => slot.Node is null))
+        {
+            _membership = _services.GetRequiredService<ProviderHosts>().Add(
+                Service.Options with { Name = clustering.Name, Connect = null, EraseInterval = TimeSpan.Zero });
+        }
+
+        return new DirectRegisters(_membership ?? Service, clustering);
     }
 
     /// <inheritdoc/>
@@ -110,7 +136,7 @@ internal sealed partial class SiloNode
             LogServes(node, ListenAddress.Describe(_cluster.EndPoint), _cluster.Store.Path);
         }
 
-        await new StartGate(_cluster, _services, _logger).WaitAsync(cancellationToken);
+        await (_membership ?? Service).StartAsync(cancellationToken);
         IsWaiting = false;
         if (_hosted is { } hosted)
         {
@@ -139,9 +165,10 @@ internal sealed partial class SiloNode
     /// <summary>True if a quorum is left when only these silos run. Databases do not stop with silos.</summary>
     private bool HaveQuorum(IReadOnlyList<SiloAddress> silos)
     {
-        var (stores, map) = (_services.GetRequiredService<SiloSlots>(), _services.GetRequiredService<AcceptorMap>());
-        return !stores.IsOpen || stores.Configuration.IsReadQuorum(silos.Select(map.FindSlot).OfType<int>()
-            .Aggregate(stores.All.Except(stores.Nodes), static (slots, slot) => slots.With(slot)));
+        var map = _services.GetRequiredService<AcceptorMap>();
+        return !Service.IsOpen || (Service.View is var view && view.Configuration.IsReadQuorum(
+            silos.Select(map.FindSlot).OfType<int>()
+                .Aggregate(view.Configuration.All.Except(view.Nodes), static (slots, slot) => slots.With(slot))));
     }
 
     private AcceptorServerOptions ServerOptions() => new()
@@ -167,7 +194,8 @@ internal sealed partial class SiloNode
             [
                 own,
                 .. Registers.Slots.Index().Where(slot => slot.Item.Node != _cluster.Node)
-                    .Select(slot => slot.Item.Databases(slot.Index)[0].FindStore(_services, new())),
+                    .Select(slot => SlotStoreFactory.Find(
+                        _services, slot.Item, slot.Index, new(), new PostgresAcceptorOptions().StatementTimeout)),
             ],
             _services.FindStore),
         new SlotServers(_cluster.AllowSharedServer));

@@ -1,22 +1,12 @@
 using CasPaxos.Grpc;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans;
 
-/// <summary>
-/// Delays the start of a silo until its own store, if it has one, can be opened and belongs to it, and a quorum of the
-/// slots can be used. The wait has no time limit. Otherwise, nodes that start at different times could each give up
-/// before they find a quorum.
-/// </summary>
-internal sealed partial class StartGate(CasPaxosClusterOptions cluster, IServiceProvider services, ILogger logger)
+/// <summary>Lets a silo open the slots only if its own store, if it has one, can be opened and belongs to it.</summary>
+internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions registers)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(10);
-
     private string Address => NodeAddress.Of(new Uri(cluster.Node!));
 
     private string HowToReplace =>
@@ -27,55 +17,34 @@ internal sealed partial class StartGate(CasPaxosClusterOptions cluster, IService
         "If no majority of the slots is intact, keep the files, and save their registers with 'caspaxos salvage " +
         $"FILE --from {cluster.DataDirectory}'.";
 
-    /// <summary>Waits. Logs the reason when it changes, and otherwise every 10 s.</summary>
+    /// <summary>Makes one attempt.</summary>
+    /// <exception cref="ClusterException">The slots cannot be used now.</exception>
     /// <exception cref="SlotStoreException">
     /// Waiting does not help: the setup is unsafe, or the only store is damaged.
     /// </exception>
-    public async Task WaitAsync(CancellationToken cancellationToken)
+    public async Task<OpenedCluster> OpenAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken cancellationToken)
     {
-        var (last, loggedAt) = ("", 0L);
-        while (await FindReasonAsync(cancellationToken) is { } reason)
-        {
-            var now = TimeProvider.System.GetTimestamp();
-            if (reason != last || TimeProvider.System.GetElapsedTime(loggedAt, now) >= RepeatAfter)
-            {
-                LogWaits(reason);
-                (last, loggedAt) = (reason, now);
-            }
-
-            await Task.Delay(RetryAfter, cancellationToken);
-        }
-    }
-
-    private async Task<string?> FindReasonAsync(CancellationToken cancellationToken)
-    {
-        var registers = services.GetRequiredService<IOptions<CasPaxosOptions>>().Value;
         var own = cluster.SlotIn(registers) is { } slot
             ? await new SqliteSlotStore(cluster.Store, slot).ProbeAsync(cancellationToken)
             : null;
         if (own is { Identity: null })
         {
-            return ExplainClosed(own, isAlone: registers.Slots.Count == 1);
+            throw new ClusterException(ExplainClosed(own, isAlone: registers.Slots.Count == 1), mayPass: true);
         }
 
-        try
+        var opened = await openAsync();
+        string?[] found = [.. opened.Open(opened.Configuration).Select(one => one?.Address)];
+        if (own?.Identity is { } identity
+            && OwnStore.FindProblem(identity, Address, opened.Configuration, found, registers.Slots.Count) is { } wrong)
         {
-            // Open the slots with the options of the membership, which will do the same after this wait.
-            var membership = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value;
-            using var opened = await membership.OpenAsync(services, cancellationToken);
-            string?[] found = [.. opened.Open(opened.Configuration).Select(one => one?.Address)];
-            var problem = own?.Identity is { } identity
-                ? OwnStore.FindProblem(identity, Address, opened.Configuration, found, registers.Slots.Count)
-                : null;
-            return problem is null
-                ? null
-                : $"{own!.Place} is not the store of this node: {problem} Put the right store back, if it still " +
-                    $"exists. Otherwise replace the slot. {HowToReplace}";
+            opened.Dispose();
+            throw new ClusterException(
+                $"{own.Place} is not the store of this node: {wrong} Put the right store back, if it still exists. " +
+                $"Otherwise replace the slot. {HowToReplace}",
+                mayPass: true);
         }
-        catch (ClusterException refused)
-        {
-            return refused.MayPass ? refused.Message : throw SlotStoreException.From(refused);
-        }
+
+        return opened;
     }
 
     /// <summary>
@@ -94,7 +63,4 @@ internal sealed partial class StartGate(CasPaxosClusterOptions cluster, IService
         { IsDamaged: true } => $"{own.Problem} {HowToReplace} {HowToSalvage}",
         _ => own.Problem,
     };
-
-    [LoggerMessage(2031, LogLevel.Warning, "This silo waits before it joins the cluster. {Reason}")]
-    private partial void LogWaits(string reason);
 }

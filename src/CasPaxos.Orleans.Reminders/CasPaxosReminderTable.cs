@@ -1,10 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace CasPaxos.Orleans;
 
@@ -17,58 +14,16 @@ namespace CasPaxos.Orleans;
 /// silo made the previous change. Otherwise it takes two of each, and a read. To read all reminders of a grain or of a
 /// range of the ring takes one scan of the databases for every 1,000 reminders, without a commit.
 /// </remarks>
-internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposable, IAsyncDisposable
+internal sealed partial class CasPaxosReminderTable(
+    IRegisterClient registers, string serviceId, TimeSpan timeout, ILogger logger) : IReminderTable, IDisposable
 {
-    private static readonly TimeSpan EraseInterval = TimeSpan.FromHours(1);
-
-    private readonly ReminderKeys _keys;
-    private readonly TimeSpan _timeout;
-    private readonly IRegisterClient _registers;
-    private readonly DirectRegisterClient? _passive;
-    private readonly ILogger _logger;
+    private readonly ReminderKeys _keys = new(serviceId);
     private readonly ProviderCalls _calls = new("The reminder table");
-    private Task _erasing = Task.CompletedTask;
 
-    public CasPaxosReminderTable(
-        IOptions<CasPaxosReminderOptions> options,
-        IOptions<ClusterOptions> cluster,
-        IServiceProvider services,
-        ILogger<CasPaxosReminderTable> logger)
-        : this(
-            options.Value.HasDatabases
-                ? new DirectRegisterClient("reminders", options.Value, services, logger)
-                : services.GetService<IRegisterClient>()!, // If it is missing, the options are invalid.
-            cluster.Value.ServiceId,
-            options.Value.Timeout,
-            logger)
-    {
-    }
-
-    /// <summary>Creates a table without a silo.</summary>
-    public CasPaxosReminderTable(IRegisterClient registers, string serviceId, TimeSpan timeout, ILogger logger)
-    {
-        _keys = new ReminderKeys(serviceId);
-        _timeout = timeout;
-        _registers = registers;
-        _passive = registers as DirectRegisterClient;
-        _logger = logger;
-    }
-
-    public async Task StartAsync(CancellationToken cancellationToken = default)
-    {
-        if (_passive is not null)
-        {
-            await _passive.StartAsync(cancellationToken);
-            _erasing = EraseAsync(_passive);
-        }
-    }
+    public Task StartAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <summary>Cancels the calls in flight, and all later ones.</summary>
-    public async Task StopAsync(CancellationToken cancellationToken = default)
-    {
-        await _calls.EndAsync();
-        await _erasing.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    public Task StopAsync(CancellationToken cancellationToken = default) => _calls.EndAsync();
 
     public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
 
@@ -114,7 +69,7 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
             async stop =>
             {
                 var key = _keys.Of(grainId, reminderName);
-                var seen = await _registers.ReadAsync(key, _timeout, stop);
+                var seen = await registers.ReadAsync(key, timeout, stop);
                 return seen.Exists ? ReminderRecord.Decode(key, seen.Payload) : null;
             },
             cancellationToken);
@@ -136,9 +91,9 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
     public Task TestOnlyClearTable(CancellationToken cancellationToken) => _calls.RunAsync(
         async stop =>
         {
-            await foreach (var register in _registers.ListAllAsync(_keys.Prefix, stop))
+            await foreach (var register in registers.ListAllAsync(_keys.Prefix, stop))
             {
-                await _registers.RemoveAsync(register.Key, _timeout, stop);
+                await registers.RemoveAsync(register.Key, timeout, stop);
             }
 
             return true;
@@ -146,23 +101,13 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
         cancellationToken);
 
     /// <summary>Cancels the calls in flight, and all later ones. A second call has no effect.</summary>
-    public void Dispose()
-    {
-        _calls.Dispose();
-        _passive?.Dispose();
-    }
-
-    public ValueTask DisposeAsync()
-    {
-        Dispose();
-        return ValueTask.CompletedTask;
-    }
+    public void Dispose() => _calls.Dispose();
 
     private async Task<string?> UpsertAsync(ReminderEntry entry, CancellationToken cancellationToken)
     {
         var made = ReminderRecord.From(entry);
         var key = _keys.Of(entry.GrainId, entry.ReminderName);
-        var seen = await _registers.ReadSeenAsync(key, _timeout, cancellationToken);
+        var seen = await registers.ReadSeenAsync(key, timeout, cancellationToken);
         while (true)
         {
             if (seen.Exists)
@@ -171,7 +116,7 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
             }
 
             var change = new Change.CompareAndSwap(seen.ETag, made.Encode());
-            switch (await _registers.DecideAsync(key, change, _timeout, cancellationToken))
+            switch (await registers.DecideAsync(key, change, timeout, cancellationToken))
             {
                 case Outcome.Applied:
                     return made.ETag;
@@ -184,11 +129,11 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
 
     private async Task<bool> RemoveAsync(RegisterKey key, string eTag, CancellationToken cancellationToken)
     {
-        var seen = await _registers.ReadAsync(key, _timeout, cancellationToken);
+        var seen = await registers.ReadAsync(key, timeout, cancellationToken);
         while (seen.Exists && ReminderRecord.Decode(key, seen.Payload).ETag == eTag)
         {
             var change = new Change.Delete(seen.ETag);
-            if (await _registers.DecideAsync(key, change, _timeout, cancellationToken) is not Outcome.Refused refused)
+            if (await registers.DecideAsync(key, change, timeout, cancellationToken) is not Outcome.Refused refused)
             {
                 return true;
             }
@@ -204,7 +149,7 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
     /// </summary>
     private async Task ReadAsync(ListQuery query, List<ReminderEntry> found, CancellationToken cancellationToken)
     {
-        var readable = _registers.ListReadableAsync(
+        var readable = registers.ListReadableAsync(
             query with { WithValues = true },
             skipped => LogUnreadable($"Register '{skipped.Key}': {skipped.Problem}"),
             cancellationToken);
@@ -227,18 +172,6 @@ internal sealed partial class CasPaxosReminderTable : IReminderTable, IDisposabl
             {
                 LogUnreadable(failure.Message);
             }
-        }
-    }
-
-    /// <summary>
-    /// Erases deleted registers. The register service does this itself, but these databases are not part of it.
-    /// </summary>
-    private async Task EraseAsync(DirectRegisterClient passive)
-    {
-        while (!_calls.Stopped.IsCancellationRequested)
-        {
-            await Task.Delay(EraseInterval, _calls.Stopped);
-            await passive.EraseDeletedAsync(_keys.Prefix, RegisterClient.TombstoneAgeDefault, _calls.Stopped);
         }
     }
 

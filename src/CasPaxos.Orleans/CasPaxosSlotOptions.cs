@@ -72,10 +72,7 @@ public sealed class CasPaxosSlotOptions
             .. from reference in references
                where !string.IsNullOrWhiteSpace(reference.Text)
                let setting = $"{nameof(CasPaxosOptions.Slots)}:{slot}:{reference.Kind}"
-               select new DatabaseReference(slot, setting, reference.Kind, reference.Text)
-               {
-                   FindStorage = (services, timeout) => SlotStoreFactory.FindStorage(services, this, slot, timeout),
-               },
+               select new DatabaseReference(slot, setting, reference.Kind, reference.Text),
         ];
     }
 }

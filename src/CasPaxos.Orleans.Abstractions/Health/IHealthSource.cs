@@ -24,11 +24,19 @@ internal sealed class ServiceHealth(IServiceProvider services) : IHealthSource
 
     public string Name => ServiceName;
 
-    public static RegisterHealth Of(ServiceStatus status) =>
-        new(status.HasQuorum, [.. status.Slots.Select(SlotHealth.Of)], ClusterId: status.ClusterId, Epoch: status.Epoch)
-        {
-            StopObstacle = status.StopObstacle,
-        };
+    /// <param name="status">The answers of the slots.</param>
+    /// <param name="configuration">
+    /// Their configuration, if it is known. During a change of the members, only it tells what a quorum is.
+    /// </param>
+    public static RegisterHealth Of(ServiceStatus status, Configuration? configuration = null) => new(
+        configuration?.IsReadQuorum(status.Slots.Where(static slot => slot.Serves)
+            .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Slot))) ?? status.HasQuorum,
+        [.. status.Slots.Select(SlotHealth.Of)],
+        ClusterId: status.ClusterId,
+        Epoch: status.Epoch)
+    {
+        StopObstacle = status.StopObstacle,
+    };
 
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
     {

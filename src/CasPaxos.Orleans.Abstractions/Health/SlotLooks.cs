@@ -1,40 +1,61 @@
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans.Health;
 
-/// <summary>Asks the stores of the slots themselves for their health.</summary>
+/// <summary>Asks the slots for their status. Health checks, silos and commands all report this answer.</summary>
 internal static class SlotLooks
 {
-    /// <summary>Asks all slots. One that hangs is reported as such, and does not hide the others.</summary>
+    /// <summary>Asks the stores themselves.</summary>
     /// <param name="configuration">The members.</param>
     /// <param name="slots">Their stores, by number; null for a number that is not in use.</param>
+    /// <param name="patience">The longest wait for a slot.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public static async Task<RegisterHealth> AskAsync(
-        Configuration configuration, IEnumerable<OpenedSlot?> slots, CancellationToken cancellationToken)
-    {
-        var found = await Task.WhenAll(slots.Index().Where(static slot => slot.Item is not null)
-            .Select(slot => AskAsync(slot.Index, slot.Item!, cancellationToken)));
-        var serving = found.Where(static slot => slot.Reachable)
-            .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Slot));
-        return new RegisterHealth(
-            configuration.IsReadQuorum(serving), found, ClusterId: configuration.ClusterId, Epoch: configuration.Epoch)
-        {
-            StopObstacle = StopRule.FindObstacle(found, configuration),
-        };
-    }
+    public static Task<ServiceStatus> AskAsync(
+        Configuration configuration,
+        IReadOnlyList<OpenedSlot?> slots,
+        TimeSpan patience,
+        CancellationToken cancellationToken) => AskAsync(configuration, slot => WithinAsync(
+            slot,
+            async stop => SlotStatusInfo.Of(slot, await slots[slot]!.StatusAsync(stop)),
+            patience,
+            cancellationToken));
 
-    private static async Task<SlotHealth> AskAsync(int number, OpenedSlot slot, CancellationToken cancellationToken)
+    /// <summary>Asks all members at the same time.</summary>
+    public static async Task<ServiceStatus> AskAsync(
+        Configuration configuration, Func<int, Task<SlotStatusInfo>> askAsync) => new()
+        {
+            ClusterId = configuration.ClusterId,
+            Epoch = configuration.Epoch,
+            PrepareQuorum = configuration.PrepareQuorum,
+            AcceptQuorum = configuration.AcceptQuorum,
+            IsChanging = configuration.IsJoint,
+            Silos = [],
+            Slots = await Task.WhenAll(
+                Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains).Select(askAsync)),
+        };
+
+    /// <summary>Asks one slot. If it hangs or fails, this is its status, and it does not hide the others.</summary>
+    public static async Task<SlotStatusInfo> WithinAsync(
+        int slot,
+        Func<CancellationToken, Task<SlotStatusInfo>> askAsync,
+        TimeSpan patience,
+        CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(HealthLooks.SlotPatience);
+        limit.CancelAfter(patience);
         try
         {
-            var status = await slot.StatusAsync(limit.Token).WaitAsync(limit.Token);
-            return new SlotHealth(number, status.Serves, status.Problem) { Store = StoreStatusInfo.Of(status.Store) };
+            var call = askAsync(limit.Token);
+            OperationSender.Forget(call);
+            return await call.WaitAsync(limit.Token);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception failure) when (failure is AcceptorUnavailableException
+            || (failure is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            return new SlotHealth(number, false, $"No answer within {HealthLooks.SlotPatience.TotalSeconds:0} s.");
+            var isLate = limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested;
+            return SlotStatusInfo.Of(
+                slot, new SlotStatus(isLate ? $"No answer within {patience.TotalSeconds} s." : failure.Message));
         }
     }
 }

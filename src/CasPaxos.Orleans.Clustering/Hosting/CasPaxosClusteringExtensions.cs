@@ -3,6 +3,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
@@ -42,7 +43,8 @@ public static class CasPaxosClusteringExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         AddOptions(builder.Services, configure);
-        builder.Services.AddSingleton<IMembershipTable, CasPaxosMembershipTable>();
+        ProviderHosts.AddTo(builder.Services);
+        builder.Services.AddSingleton<IMembershipTable>(Make);
         return builder;
     }
 
@@ -72,6 +74,24 @@ public static class CasPaxosClusteringExtensions
                 clustering.Value.GatewayRefreshPeriod ?? gateways.GatewayListRefreshPeriod);
         builder.Services.AddSingleton<IGatewayListProvider, CasPaxosGatewayList>();
         return builder;
+    }
+
+    private static CasPaxosMembershipTable Make(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value;
+        var cluster = services.GetRequiredService<IOptions<ClusterOptions>>().Value;
+        var own = options.ToHostOptions("clustering") with
+        {
+            ErasePrefix = new MembershipKeys(cluster).AlivePrefix,
+            EraseInterval = TimeSpan.FromHours(1),
+        };
+        return new CasPaxosMembershipTable(
+            services.GetService<INodeSlots>()?.ConnectMembership(own)
+                ?? services.GetRequiredService<ProviderHosts>().Connect(own),
+            cluster,
+            options.Timeout,
+            services.GetRequiredService<ILogger<CasPaxosMembershipTable>>(),
+            services.GetService<ILocalSiloDetails>()?.SiloAddress);
     }
 
     private static void AddOptions(

@@ -4,7 +4,6 @@ using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.GrainDirectory;
@@ -87,6 +86,7 @@ public static class CasPaxosGrainDirectoryExtensions
         ArgumentNullException.ThrowIfNull(configure);
         configure(
             services.AddProviderOptions<CasPaxosGrainDirectoryOptions, CasPaxosGrainDirectoryOptions.Validator>(name));
+        ProviderHosts.AddTo(services);
         services.AddGrainDirectory(name, Make);
         return services;
     }
@@ -97,23 +97,18 @@ public static class CasPaxosGrainDirectoryExtensions
         var keys = new DirectoryKeys(services.GetRequiredService<IOptions<ClusterOptions>>().Value, name);
         var membership = services.GetRequiredService<IClusterMembershipService>();
         var silo = services.GetRequiredService<ILocalSiloDetails>();
-        return options.HasDatabases
-            ? new CasPaxosGrainDirectory(
-                new DirectoryDatabases(
-                    options,
-                    name,
-                    keys.Prefix,
-                    services,
-                    membership,
-                    silo,
-                    services.GetRequiredService<ILogger<CasPaxosGrainDirectory>>()),
-                keys,
-                options.Timeout)
-            : new CasPaxosGrainDirectory(
-                services.GetRequiredService<IRegisterClient>,
-                keys,
-                options.Timeout,
-                nobodyServes: () => IsLast(silo.SiloAddress, membership.CurrentSnapshot));
+        var own = !options.HasDatabases ? null : services.GetRequiredService<ProviderHosts>().Connect(
+            options.ToHostOptions($"grain directory {name}") with
+            {
+                ErasePrefix = keys.Prefix,
+                TombstoneAge = options.TombstoneAge,
+                EraseInterval = options.EraseInterval,
+            });
+        return new CasPaxosGrainDirectory(
+            () => own ?? services.GetRequiredService<IRegisterClient>(),
+            keys,
+            options.Timeout,
+            nobodyServes: () => own is null && IsLast(silo.SiloAddress, membership.CurrentSnapshot));
     }
 
     /// <summary>

@@ -82,16 +82,16 @@ public static class CasPaxosClusterExtensions
         return builder
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
                 static (registers, cluster) => cluster.Value.ApplyTo(registers)))
-            .UseCasPaxosClustering(options => options.Configure<IOptions<CasPaxosOptions>>(UseSlots))
+            .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusteringOptions>>(
+                static (registers, clustering) => registers.ClusterId ??= clustering.Value.ClusterId))
+            .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases))
             .AddCasPaxosGrainStorageAsDefault()
             .UseCasPaxosReminders()
             .UseCasPaxosGrainDirectoryAsDefault();
     }
 
-    /// <summary>Keeps the membership in the slots of the register service.</summary>
-    private static void UseSlots(CasPaxosClusteringOptions clustering, IOptions<CasPaxosOptions> service)
+    private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)
     {
-        var registers = service.Value;
         if (clustering.HasDatabases)
         {
             SettingsWarnings.Add(
@@ -99,11 +99,6 @@ public static class CasPaxosClusterExtensions
                 "The databases in the options of clustering have no effect, because UseCasPaxosCluster keeps the " +
                 "membership in the slots of the cluster. Remove them.");
         }
-
-        clustering.Slots = [.. registers.Slots.SelectMany((slot, number) => slot.Databases(number))];
-        clustering.AllowSharedServer |= registers.AllowSharedServer;
-        clustering.ClusterId ??= registers.ClusterId;
-        clustering.ConfigureDataSource ??= registers.ConfigureDataSource;
     }
 
     /// <summary>

@@ -3,7 +3,9 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Providers;
 
 [assembly: RegisterProvider("CasPaxos", "Reminders", "Silo", typeof(CasPaxosReminderProvider))]
@@ -50,8 +52,24 @@ public static class CasPaxosReminderExtensions
         ArgumentNullException.ThrowIfNull(configure);
         services.AddReminders();
         configure(services.AddProviderOptions<CasPaxosReminderOptions, CasPaxosReminderOptions.Validator>());
-        services.AddSingleton<IReminderTable, CasPaxosReminderTable>();
-        return services;
+        ProviderHosts.AddTo(services);
+        return services.AddSingleton<IReminderTable>(Make);
+    }
+
+    private static CasPaxosReminderTable Make(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<IOptions<CasPaxosReminderOptions>>().Value;
+        var serviceId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+        var own = !options.HasDatabases ? null : options.ToHostOptions("reminders") with
+        {
+            ErasePrefix = new ReminderKeys(serviceId).Prefix,
+            EraseInterval = TimeSpan.FromHours(1),
+        };
+        return new CasPaxosReminderTable(
+            services.GetRequiredService<ProviderHosts>().Connect(own),
+            serviceId,
+            options.Timeout,
+            services.GetRequiredService<ILogger<CasPaxosReminderTable>>());
     }
 }
 

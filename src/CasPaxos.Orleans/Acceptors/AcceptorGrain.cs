@@ -1,6 +1,6 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
@@ -17,7 +17,7 @@ namespace CasPaxos.Orleans.Acceptors;
 /// </summary>
 [AcceptorPlacement, Immovable, GrainDirectory(ComputedDirectory.Name), CollectionAgeLimit(AlwaysActive = true)]
 internal abstract class AcceptorGrain(
-    SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
+    RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
     : Grain, IAcceptorGrain
 {
     private static readonly TimeSpan HomeCheck = TimeSpan.FromSeconds(2);
@@ -81,7 +81,7 @@ internal abstract class AcceptorGrain(
         stores.Use(given);
         if (Find(incarnation) is not { } served)
         {
-            return new(nonce, ConfiguredMessage.From(stores.Configuration));
+            return new(nonce, ConfiguredMessage.From(stores.View.Configuration));
         }
 
         try
@@ -126,7 +126,7 @@ internal abstract class AcceptorGrain(
     /// </summary>
     private AcceptorReply NotMember(AcceptorBatch batch)
     {
-        var epoch = stores.Configuration.Epoch;
+        var epoch = stores.View.Configuration.Epoch;
         return batch.Epoch > epoch ? new AcceptorReply.Behind(epoch)
             : batch.Epoch < epoch ? new AcceptorReply.Fenced(epoch)
             : new AcceptorReply.Denied(Unknown);
@@ -134,7 +134,7 @@ internal abstract class AcceptorGrain(
 
     private Task GoHome()
     {
-        if (!stores.All.Contains(_address.Slot)
+        if (!stores.View.Configuration.All.Contains(_address.Slot)
             || (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress)))
         {
             // The deactivation waits for all calls, and meanwhile the slot does not answer.

@@ -67,4 +67,11 @@ internal sealed record AcceptorDescription(
         status.RowsEstimate,
         StoreStatusInfo.Of(status.Store),
         status.Version);
+
+    public SlotStatusInfo ToStatus(int slot, int shard) =>
+        new(slot, Problem, Epoch, Floor, VersionFloor, RowsEstimate, [new(shard, Silo, Silo is not null, false)])
+        {
+            Store = Store,
+            Version = Version,
+        };
 }

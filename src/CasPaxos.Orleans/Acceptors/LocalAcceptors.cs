@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Orleans.Acceptors;
@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.Acceptors;
 /// The stores of the acceptor grains that are active on this silo. The proposers of this silo ask them without a
 /// message. Only the grain of an address opens and closes its entry.
 /// </summary>
-internal sealed class LocalAcceptors(SiloSlots stores)
+internal sealed class LocalAcceptors(RegisterHost stores)
 {
     private readonly ConcurrentDictionary<AcceptorAddress, ServedStore> _served = new();
 
@@ -32,8 +32,9 @@ internal sealed class LocalAcceptors(SiloSlots stores)
         if (!ReferenceEquals(store, served?.Store))
         {
             served?.Queue.Close();
+            var limits = stores.Options.Limits with { Hop = "store" };
             _served[address] = served = new ServedStore(
-                store, new AcceptorQueue(address.Slot, store.Acceptor, stores.ClientOptions, TimeProvider.System));
+                store, new AcceptorQueue(address.Slot, store.Acceptor, limits, TimeProvider.System));
         }
 
         return served;

@@ -1,7 +1,6 @@
 using CasPaxos.Coordination;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -29,7 +28,7 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
 
     public SessionReaper(
         Coordinator coordinator,
-        SiloSlots stores,
+        RegisterHost stores,
         AcceptorMap map,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
@@ -40,7 +39,7 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
         _isCaretaker = () => silo.SiloAddress.Equals(map.FindCaretaker());
         _checks = new PeriodicSweep(
             options.Value.SessionCheckInterval,
-            isMine: () => stores.CanList && (_isCaretaker() || _turns++ % Math.Max(map.Silos().Count, 1) == 0),
+            isMine: () => stores.View.CanList && (_isCaretaker() || _turns++ % Math.Max(map.Silos().Count, 1) == 0),
             stop => PaceAsync(() => CheckAsync(stop), stop));
     }
 

@@ -1,13 +1,13 @@
 using CasPaxos.Coordination;
 using CasPaxos.Coordination.Watches;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Coordinating;
 
 /// <summary>Follows registers by the proposers of this silo, and by the notices of the acceptor grains.</summary>
-internal sealed class SiloWatchSource(ProcessContext process, SiloRegisters registers, SiloSlots stores)
+internal sealed class SiloWatchSource(ProcessContext process, SiloRegisters registers, RegisterHost stores)
     : WatchSource(process)
 {
     private readonly Subscriptions _subscriptions = new(

@@ -2,7 +2,6 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -40,7 +39,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddProviderOptions<CasPaxosGrainStorageOptions, CasPaxosGrainStorageOptionsValidator>(name));
-        AddDefaultSerializer(services);
+        AddSharedServices(services);
         services.AddGrainStorage(name, Make);
         services.AddSingleton(provider => new ReservedPrefix(
             $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));
@@ -68,31 +67,28 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
     /// </summary>
     internal static void AddFallbackGrainStorage(this IServiceCollection services, string name)
     {
-        AddDefaultSerializer(services);
+        AddSharedServices(services);
         services.TryAddKeyedSingleton<IGrainStorage>(name, (provider, _) => Make(provider, name));
     }
 
-    private static void AddDefaultSerializer(IServiceCollection services) =>
+    private static void AddSharedServices(IServiceCollection services)
+    {
+        ProviderHosts.AddTo(services);
         services.TryAddEnumerable(ServiceDescriptor.Transient<
             IPostConfigureOptions<CasPaxosGrainStorageOptions>,
             DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
+    }
 
     private static CasPaxosGrainStorage Make(IServiceProvider services, string name)
     {
         var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
-        var databases = options.HasDatabases
-            ? ActivatorUtilities.CreateInstance<GrainStorageDatabases>(services, name, options)
-            : null;
-
-        // The service is missing only if the options are invalid. Their validation comes later and reports it.
         return new CasPaxosGrainStorage(
             name,
             services.GetProviderClusterOptions(name).Value.ServiceId,
             options,
-            databases is null ? services.GetService<IRegisterClient>() : null,
+            services.GetRequiredService<ProviderHosts>().Connect(options.ToOwnHost(name)),
             services.GetRequiredService<IActivatorProvider>(),
             services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
-            databases,
             new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging of the silo.
     }
 }

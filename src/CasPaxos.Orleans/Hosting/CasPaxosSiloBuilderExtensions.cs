@@ -5,11 +5,11 @@ using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
@@ -55,21 +55,19 @@ public static class CasPaxosSiloBuilderExtensions
         ArgumentNullException.ThrowIfNull(configure);
         var services = builder.Services;
         configure(services.AddProviderOptions<CasPaxosOptions, CasPaxosOptionsValidator>());
-        if (services.Any(service => service.ServiceType == typeof(SiloSlots)))
+        if (services.Any(service => service.ServiceType == typeof(RegisterHost)))
         {
             return builder; // The service was added before. These options are applied after the earlier ones.
         }
 
         ServiceSettings.AddDefaults(builder);
-        services.AddSingleton<SiloSlots>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            provider => provider.GetRequiredService<SiloSlots>());
+        ServiceHost.AddTo(services);
+        services.AddSingleton<SlotLabels>();
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();
         services.AddSingleton<IGrainPropertiesProvider, SlotLabel>();
         services.AddSingleton<IGrainPropertiesProvider, SiloVersions.Label>();
         services.AddSingleton<SiloVersions>();
-        services.AddSingleton<SiloRegisters>();
         services.AddSingleton<ServiceReporter>();
         services.AddSingleton<ClusterMonitor>();
         services.AddSingleton<StoreProbes>();
@@ -77,13 +75,11 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ClientRequests>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundEraser>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundVerifier>();
         services.AddSingleton<SiloCluster>();
         services.AddSingleton<IRegisterCluster>(provider => provider.GetRequiredService<SiloCluster>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloCluster>());
-        services.TryAddSingleton<IRegisterClient, SiloRegisterClient>();
         SiloHealth.AddTo(services);
         AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Orleans.Slots;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.GrainDirectory;
@@ -34,7 +34,7 @@ internal static class ServiceGrains
     }
 
     [GrainType("caspaxos.acceptor")]
-    private sealed class AcceptorGrain(SiloSlots stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
+    private sealed class AcceptorGrain(RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
         : Acceptors.AcceptorGrain(stores, local, map, silo);
 
     [GrainType(ServiceType)]
@@ -49,7 +49,7 @@ internal static class ServiceGrains
         : Service.RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter);
 
     [GrainType(Service.StoreProbeGrain.Name)]
-    private sealed class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+    private sealed class StoreProbeGrain(RegisterHost stores, ClusterMonitor monitor, ILocalSiloDetails silo)
         : Service.StoreProbeGrain(stores, monitor, silo);
 
     /// <summary>

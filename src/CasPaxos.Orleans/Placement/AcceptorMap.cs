@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Orleans.Acceptors;
-using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 
@@ -20,17 +20,23 @@ internal readonly record struct LabelledSilo(SiloAddress Address, int? Slot);
 internal sealed class AcceptorMap(
     IClusterMembershipService membership,
     IClusterManifestProvider manifests,
-    SiloSlots stores,
+    RegisterHost stores,
+    SlotLabels labels,
     ILocalSiloDetails self,
     IOptions<CasPaxosOptions> options)
 {
     private volatile Places? _places;
 
+    /// <summary>The slots of the newest configuration. While the silo is starting, as many as it names.</summary>
+    private SlotSet All => stores.IsOpen ? stores.View.Configuration.All : SlotSet.First(options.Value.Slots.Count);
+
+    private SlotSet Nodes => stores.IsOpen ? stores.View.Nodes : default;
+
     /// <summary>Returns the silo of an acceptor; null if no silo may host it now. Each batch asks this.</summary>
     public SiloAddress? Place(AcceptorAddress acceptor)
     {
         var (members, manifest) = (membership.CurrentSnapshot, manifests.Current);
-        var configuration = stores.IsOpen ? stores.Configuration : null;
+        var configuration = stores.IsOpen ? stores.View.Configuration : null;
         if (_places is not { } places
             || !ReferenceEquals(places.Members, members)
             || !ReferenceEquals(places.Manifest, manifest)
@@ -50,7 +56,7 @@ internal sealed class AcceptorMap(
     /// </summary>
     public bool MayBypass(int slot) =>
         options.Value.Placement != AcceptorPlacementPolicy.Strict
-        || stores.Nodes.Contains(slot)
+        || Nodes.Contains(slot)
         || membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress) != SiloStatus.Active;
 
     /// <summary>
@@ -58,7 +64,7 @@ internal sealed class AcceptorMap(
     /// there is none. Null if no silo is active.
     /// </summary>
     public SiloAddress? FindCaretaker() =>
-        Place(new AcceptorAddress(0, 0), stores.All, AcceptorPlacementPolicy.Preferred, Silos());
+        Place(new AcceptorAddress(0, 0), All, AcceptorPlacementPolicy.Preferred, Silos());
 
     /// <summary>Returns the active silos that can host acceptors, with their labels.</summary>
     public IReadOnlyList<LabelledSilo> Silos()
@@ -73,7 +79,7 @@ internal sealed class AcceptorMap(
                 && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
                 && grain.Properties.Keys.Any(static key => key.StartsWith("caspaxos.", StringComparison.Ordinal)))
             {
-                silos.Add(new LabelledSilo(address, stores.FindSlot(SlotLabel.Read(grain))));
+                silos.Add(new LabelledSilo(address, labels.FindSlot(SlotLabel.Read(grain))));
             }
         }
 
@@ -86,7 +92,7 @@ internal sealed class AcceptorMap(
     public int? FindSlot(SiloAddress silo) =>
         manifests.Current.Silos.TryGetValue(silo, out var manifest)
             && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
-            ? stores.FindSlot(SlotLabel.Read(grain))
+            ? labels.FindSlot(SlotLabel.Read(grain))
             : null;
 
     /// <summary>
@@ -163,12 +169,12 @@ internal sealed class AcceptorMap(
         // The store of a node is gone with its silo, so no other silo stands in for it. But the nodes may all belong to
         // another Orleans cluster. This one then needs acceptor grains of its own, for the notices.
         var silos = Silos();
-        var policy = stores.Nodes.Contains(acceptor.Slot) && silos.Any(static silo => silo.Slot is not null)
+        var policy = Nodes.Contains(acceptor.Slot) && silos.Any(static silo => silo.Slot is not null)
             ? AcceptorPlacementPolicy.Strict
             : options.Value.Placement;
         return configuration?.Halves is [var before, var after]
             ? Place(acceptor, before.Slots, after.Slots, policy, silos)
-            : Place(acceptor, stores.All, policy, silos);
+            : Place(acceptor, All, policy, silos);
     }
 
     private static SiloAddress? Best(IEnumerable<LabelledSilo> silos, AcceptorAddress acceptor) =>

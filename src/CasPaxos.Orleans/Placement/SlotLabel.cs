@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 
@@ -37,14 +38,46 @@ internal sealed class SlotLabel(IOptions<CasPaxosOptions> options, IServiceProvi
     /// </summary>
     /// <param name="address">The address of the store, as this silo knows it.</param>
     /// <param name="position">The position of the store in the options of this silo; -1 if it is not there.</param>
-    public static string Of(string address, int position) => IsNode(address)
+    public static string Of(string address, int position) => SlotAddresses.IsNode(address)
         ? (StableHash.ComputeHash(Encoding.UTF8.GetBytes(address)) & Bits).ToString("x5", CultureInfo.InvariantCulture)
         : position.ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>True for the address of a node; false for any other store, or for none.</summary>
-    public static bool IsNode(string? address) => address?.StartsWith("http", StringComparison.Ordinal) == true;
 
     /// <summary>Returns a silo's label; null if it has none.</summary>
     /// <param name="acceptor">The properties of the acceptor grain in its manifest.</param>
     public static string? Read(GrainProperties acceptor) => acceptor.Properties.GetValueOrDefault(Property);
+}
+
+/// <summary>Finds the slots of the stores that labels name. While the silo is starting, the options decide.</summary>
+internal sealed class SlotLabels(RegisterHost host, IOptions<CasPaxosOptions> options)
+{
+    private readonly Lazy<string[]> _addresses = new(
+        () => [.. options.Value.Slots.Select((slot, position) => slot.FindAddress(host.Services, position))]);
+
+    private volatile Known? _known;
+
+    /// <summary>Returns the slot; null for no label, or if no member of the newest configuration has it.</summary>
+    public int? FindSlot(string? label)
+    {
+        var view = host.IsOpen ? host.View : null;
+        if (_known is not { } known || !ReferenceEquals(known.View, view))
+        {
+            known = new Known(view, []);
+            foreach (var (slot, address) in (view is null ? _addresses.Value : AddressesOf(view)).Index())
+            {
+                _ = address is not null
+                    && known.Slots.TryAdd(SlotLabel.Of(address, Array.IndexOf(_addresses.Value, address)), slot);
+            }
+
+            _known = known;
+        }
+
+        return label is not null && known.Slots.TryGetValue(label, out var found) ? found : null;
+    }
+
+    /// <summary>If a store is replaced at its own address, the silo there belongs to the new one.</summary>
+    private static IEnumerable<string?> AddressesOf(SlotView view) => view.Slots.Select((slot, number) =>
+        view.Configuration.Halves[^1].Slots.Contains(number)
+        || view.Slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
+
+    private sealed record Known(SlotView? View, Dictionary<string, int> Slots);
 }

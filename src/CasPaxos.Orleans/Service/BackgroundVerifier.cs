@@ -2,7 +2,6 @@ using System.Diagnostics.Metrics;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Logging;
@@ -32,7 +31,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
 
     public BackgroundVerifier(
         SiloRegisters registers,
-        SiloSlots stores,
+        RegisterHost stores,
         SiloVersions versions,
         AcceptorMap map,
         ILocalSiloDetails silo,
@@ -40,7 +39,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
         ILogger<BackgroundVerifier> logger)
     {
         (_registers, _versions, _options, _logger) = (registers, versions, options.Value, logger);
-        _isMine = () => stores.CanList && silo.SiloAddress.Equals(map.FindCaretaker());
+        _isMine = () => stores.View.CanList && silo.SiloAddress.Equals(map.FindCaretaker());
         _sweeps = new PeriodicSweep(_options.VerifyInterval, _isMine, TryVerifyAsync);
         _meter.CreateObservableGauge(Telemetry.SlotBehind, () => Observe(static slot => slot.Behind));
         _meter.CreateObservableGauge(Telemetry.SlotUnrepaired, () => Observe(static slot => slot.Unrepaired));

@@ -76,7 +76,7 @@ internal sealed class ClientRequests(
         return request.Verb switch
         {
             RequestVerb.Locate => registers.LocateAsync(key, cancellation),
-            RequestVerb.ReadPossiblyStale => registers.ReadPossiblyStaleAsync(key, cancellation),
+            RequestVerb.ReadPossiblyStale => registers.ReadSeenAsync(key, cancellation),
             RequestVerb.Execute or RequestVerb.ExecuteFenced when operation is not null =>
                 isRead || caller.Name is null || !audit.IsOn
                 ? registers.ExecuteAsync(key, operation, cancellation)

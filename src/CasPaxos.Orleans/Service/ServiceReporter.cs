@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Options;
 
@@ -41,16 +40,10 @@ internal sealed class ServiceReporter(
     public async Task<ServiceStatus> StatusAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
         var configuration = registers.Configuration;
-        var slots = await Task.WhenAll(Enumerable.Range(0, configuration.Members.Length)
-            .Where(configuration.All.Contains)
-            .Select(slot => SlotAsync(configuration, slot, patience, cancellationToken)));
-        return new ServiceStatus
+        var status = await SlotLooks.AskAsync(
+            configuration, slot => SlotAsync(configuration, slot, patience, cancellationToken));
+        return status with
         {
-            ClusterId = configuration.ClusterId,
-            Epoch = configuration.Epoch,
-            PrepareQuorum = configuration.PrepareQuorum,
-            AcceptQuorum = configuration.AcceptQuorum,
-            IsChanging = configuration.IsJoint,
             Silos =
             [
                 .. membership.CurrentSnapshot.Members.Values
@@ -65,54 +58,30 @@ internal sealed class ServiceReporter(
                         Version = versions.Find(member.SiloAddress),
                     }),
             ],
-            Slots = slots,
         };
     }
 
     private async Task<SlotStatusInfo> SlotAsync(
         Configuration configuration, int slot, TimeSpan patience, CancellationToken cancellationToken)
     {
-        var described = await Task.WhenAll(Enumerable.Range(0, options.Value.Shards).Select(
-            shard => DescribeAsync(registers.FindAcceptor(configuration, slot, shard), patience, cancellationToken)));
-        var store = described.FirstOrDefault(one => one.Description is not null).Description;
-        return new SlotStatusInfo(
+        var shards = await Task.WhenAll(Enumerable.Range(0, registers.Shards).Select(shard => SlotLooks.WithinAsync(
             slot,
-            store is null ? described[0].Problem : store.Problem,
-            store?.Epoch,
-            store?.Floor,
-            store?.VersionFloor,
-            store?.RowsEstimate,
-            [.. described.Select((one, shard) => Locate(slot, shard, one.Description))])
+            async stop =>
+                (await registers.FindAcceptor(configuration, slot, shard).DescribeAsync(stop)).ToStatus(slot, shard),
+            patience,
+            cancellationToken)));
+        var silos = shards.Select(static one => one.Acceptors is [var answered] ? answered.Silo : null);
+        return (Array.Find(shards, static one => one.Acceptors.Count > 0) ?? shards[0]) with
         {
-            Store = store?.Store,
-            Version = store?.Version,
+            Acceptors = [.. silos.Select((silo, shard) => Locate(slot, shard, silo))],
         };
     }
 
-    private AcceptorStatusInfo Locate(int slot, int shard, AcceptorDescription? description)
+    /// <summary>Describes an acceptor grain by the silo that has answered for it, or else by its placement.</summary>
+    private AcceptorStatusInfo Locate(int slot, int shard, string? answered)
     {
-        var place = map.Place(new AcceptorAddress(slot, shard));
-        var silo = description?.Silo ?? place?.ToString();
+        var silo = answered ?? map.Place(new AcceptorAddress(slot, shard))?.ToString();
         var home = map.Silos().Any(one => one.Slot == slot && one.Address.ToString() == silo);
-        return new AcceptorStatusInfo(shard, silo, description?.Silo is not null, home);
-    }
-
-    private static async Task<(AcceptorDescription? Description, string? Problem)> DescribeAsync(
-        AcceptorGrainProxy acceptor, TimeSpan patience, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var call = acceptor.DescribeAsync(cancellationToken);
-            OperationSender.Forget(call);
-            return (await call.WaitAsync(patience, CancellationToken.None), null);
-        }
-        catch (TimeoutException)
-        {
-            return (null, $"No answer within {patience.TotalSeconds} s.");
-        }
-        catch (AcceptorUnavailableException failure)
-        {
-            return (null, failure.Message);
-        }
+        return new AcceptorStatusInfo(shard, silo, answered is not null, home);
     }
 }

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
@@ -16,7 +15,7 @@ namespace CasPaxos.Orleans.Service;
 internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly SiloRegisters _registers;
-    private readonly SiloSlots _stores;
+    private readonly RegisterHost _stores;
     private readonly MembershipOptions _checks;
     private readonly ILogger _logger;
     private readonly PeriodicSweep _sweeps;
@@ -27,7 +26,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
 
     public SiloCluster(
         SiloRegisters registers,
-        SiloSlots stores,
+        RegisterHost stores,
         StoreProbes probes,
         AcceptorMap map,
         ILocalSiloDetails silo,

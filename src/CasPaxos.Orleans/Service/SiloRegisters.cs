@@ -1,54 +1,38 @@
-using CasPaxos.Changes;
+using CasPaxos.Coordination;
+using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Service;
 
-/// <summary>The proposers of this silo, and the proxies of the acceptor grains.</summary>
-internal sealed class SiloRegisters
+/// <summary>
+/// The register service of this silo: its proposers, with acceptor grains as their transport. The grains and providers
+/// of the silo use it without a grain call.
+/// </summary>
+internal sealed class SiloRegisters(
+    RegisterHost host, LocalAcceptors local, IGrainFactory grains, IOptions<CasPaxosOptions> options)
+    : HostedRegisters(host, host.Options, options.Value.Shards), IWatchable
 {
-    private readonly Lazy<RegisterClient> _client;
-    private readonly SiloSlots _stores;
-    private readonly LocalAcceptors _local;
-    private readonly Lazy<SiloVersions> _versions;
-    private readonly Lazy<AcceptorMap> _map;
-    private readonly IGrainFactory _grains;
-    private readonly CasPaxosOptions _options;
-    private readonly ILogger _logger;
+    // Resolved late, because the membership may itself use the registers.
+    private readonly Lazy<SiloVersions> _versions = new(host.Services.GetRequiredService<SiloVersions>);
+    private readonly Lazy<AcceptorMap> _map = new(host.Services.GetRequiredService<AcceptorMap>);
 
-    public SiloRegisters(
-        SiloSlots stores,
-        LocalAcceptors local,
-        IGrainFactory grains,
-        IServiceProvider services,
-        IOptions<CasPaxosOptions> options,
-        ILogger<SiloRegisters> logger)
-    {
-        (_stores, _local, _grains, _options, _logger) = (stores, local, grains, options.Value, logger);
-        _versions = new(services.GetRequiredService<SiloVersions>); // The membership may itself use the registers.
-        _map = new(services.GetRequiredService<AcceptorMap>);
-        _client = new(() =>
-        {
-            var client = NewClient();
-            logger.LogAlarmsOf(client);
-            return client;
-        });
-    }
-
-    /// <summary>The newest configuration that this silo knows.</summary>
+    /// <summary>The newest configuration that the proposers know.</summary>
     public Configuration Configuration => Client.Configuration;
 
-    public RegisterClient Client => _client.Value;
+    public override Task<Outcome> ExecuteAsync(
+        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
+        FindRefusal(operation) ?? base.ExecuteAsync(key, operation, timeout, cancellationToken);
 
-    public int Shards => _options.Shards;
+    public WatchSource CreateSource(ProcessContext process) => new SiloWatchSource(process, this, Host);
 
     /// <inheritdoc cref="SiloVersions.FindRefusal"/>
     public Task<Outcome>? FindRefusal(Operation operation) =>
@@ -58,11 +42,11 @@ internal sealed class SiloRegisters
     public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int shard) => new(
         slot,
         configuration.Incarnations[slot],
-        _grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, shard).ToString()),
-        _options.AcceptorTimeout,
-        () => _local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]),
+        grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, shard).ToString()),
+        options.Value.AcceptorTimeout,
+        () => local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]),
         new GrainBypass(
-            () => _map.Value.MayBypass(slot) ? _stores.Find(slot, configuration.Incarnations[slot]) : null,
+            () => _map.Value.MayBypass(slot) ? Host.Find(slot, configuration.Incarnations[slot]) : null,
             () => _map.Value.Place(new AcceptorAddress(slot, shard)) is not null,
             TimeProvider.System));
 
@@ -97,39 +81,17 @@ internal sealed class SiloRegisters
         }
     }
 
-    /// <summary>Lists a page of registers.</summary>
-    /// <exception cref="RegisterGrainUnavailableException">Too few slots have answered.</exception>
-    public Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
-        GrainOutcomes.ListAsync(
-            Client,
-            query,
-            hint: _stores.AllList ? "" : " Slots in grain storage cannot list registers, so all others are needed.",
-            cancellationToken);
-
     /// <summary>Returns the latest state that this silo has seen.</summary>
-    public async Task<OutcomeMessage> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken) =>
+    public async Task<OutcomeMessage> ReadSeenAsync(RegisterKey key, CancellationToken cancellationToken) =>
         Answer(key, await Client.ReadPossiblyStaleAsync(key, cancellationToken));
+
+    protected override IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store) =>
+        FindAcceptor(configuration, slot, shard);
+
+    /// <summary>Only the lifecycle opens the slots, because some may be in grain storages that start later.</summary>
+    protected override Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>("This silo is starting and has not opened its slots yet.");
 
     private OutcomeMessage Answer(RegisterKey key, Outcome outcome) =>
         OutcomeMessage.From(outcome, Client.Position(key));
-
-    private RegisterClient NewClient() => new(
-        _stores.Configuration,
-        _options.Shards,
-        Connect,
-        key => ShardOf(key, _options.Shards),
-        new ChangeCatalog(_options.ValueBytesMax, _options.Changes.AsReadOnly()),
-        _stores.ClientOptions with { Hop = "grain" });
-
-    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int shard)
-    {
-        _stores.Use(configuration);
-        return [.. configuration.Members.Select((_, slot) => configuration.All.Contains(slot)
-            ? new RedactingAcceptor(slot, FindAcceptor(configuration, slot, shard), _logger, TimeProvider.System)
-            : null)];
-    }
-
-    /// <summary>Hashes the key's bytes, since the hash codes of strings differ between processes.</summary>
-    private static int ShardOf(RegisterKey key, int shards) =>
-        shards == 1 ? 0 : (int)(StableHash.ComputeHash(key.ToUtf8()) % shards);
 }

@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers.Maintenance;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
@@ -23,7 +23,7 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
 
 /// <inheritdoc cref="IStoreProbeGrain"/>
 [Reentrant, RandomPlacement, Immovable, GrainDirectory(ComputedDirectory.Name)]
-internal abstract class StoreProbeGrain(SiloSlots stores, ClusterMonitor monitor, ILocalSiloDetails silo)
+internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor monitor, ILocalSiloDetails silo)
     : Grain, IStoreProbeGrain
 {
     public const string Name = "caspaxos.probe";

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using CasPaxos.Orleans.Acceptors;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Slots;
@@ -35,46 +34,21 @@ internal static class SlotStoreFactory
                 [new OptionsValidationException(Options.DefaultName, typeof(CasPaxosOptions), wrong.Failures)]);
         }
 
-        return
-        [
-            .. options.Slots.Select((slot, number) => slot.IsInGrainStorage
-                ? FindStorage(services, slot, number, storageTimeout)
-                : slot.Databases(number)[0].FindStore(services, postgres)),
-        ];
+        return [.. options.Slots.Select((slot, number) => Find(services, slot, number, postgres, storageTimeout))];
     }
 
-    /// <summary>Creates the store of a slot in grain storage.</summary>
-    public static ISlotStore FindStorage(
-        IServiceProvider services, CasPaxosSlotOptions slot, int number, TimeSpan timeout) =>
-        new GrainStorageSlotStore(
+    /// <summary>Creates the store of one slot.</summary>
+    public static ISlotStore Find(
+        IServiceProvider services,
+        CasPaxosSlotOptions slot,
+        int number,
+        PostgresAcceptorOptions postgres,
+        TimeSpan storageTimeout) => !slot.IsInGrainStorage
+        ? slot.Databases(number)[0].FindStore(services, postgres)
+        : new GrainStorageSlotStore(
             new GrainStorageSlotRecords(
                 services.GetRequiredKeyedService<IGrainStorage>(slot.GrainStorage), slot.GrainStorage!, number, slot),
             [.. services.GetServices<ISlotStoreCheck>()],
-            timeout,
+            storageTimeout,
             services.GetRequiredService<ILogger<StorageBackedAcceptor>>());
-
-    /// <summary>Finds the configuration, and opens every slot.</summary>
-    /// <exception cref="OrleansConfigurationException">An option is wrong.</exception>
-    /// <exception cref="SlotStoreException">
-    /// Fewer than a prepare quorum agree on the newest configuration, a store is unfit, or the options do not fit it.
-    /// </exception>
-    public static async Task<OpenedCluster> OpenAsync(
-        IServiceProvider services, CasPaxosOptions options, CancellationToken cancellationToken)
-    {
-        var postgres = new PostgresAcceptorOptions
-        {
-            AllowSharedServer = options.AllowSharedServer,
-            ConfigureDataSource = options.ConfigureDataSource,
-        };
-        var stores = Find(services, options, postgres, options.AcceptorTimeout);
-        try
-        {
-            return await ClusterSlots.OpenAsync(
-                stores, services.FindStore, options.AllowSharedServer, cancellationToken, options.ClusterId);
-        }
-        catch (ClusterException refused)
-        {
-            throw SlotStoreException.From(refused);
-        }
-    }
 }

@@ -33,21 +33,13 @@ internal sealed partial class CasPaxosGrainStorage(
     string name,
     string serviceId,
     CasPaxosGrainStorageOptions options,
-    IRegisterClient? service,
+    IRegisterClient registers,
     IActivatorProvider activators,
     ILogger<CasPaxosGrainStorage> logger,
-    GrainStorageDatabases? databases = null,
-    Lazy<IGrainContextAccessor?>? contexts = null) : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    Lazy<IGrainContextAccessor?>? contexts = null) : IGrainStorage
 {
     /// <summary>By state object: what this activation knows in addition to the object's ETag.</summary>
     private readonly ConditionalWeakTable<object, Progress> _progress = [];
-
-    private IRegisterClient Registers => service ?? databases!.Client;
-
-    public void Participate(ISiloLifecycle lifecycle) => databases?.Participate(lifecycle);
-
-    /// <summary>Closes the databases if the silo has never started. A second call has no effect.</summary>
-    public void Dispose() => databases?.Dispose();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -160,7 +152,7 @@ internal sealed partial class CasPaxosGrainStorage(
             case Outcome.Unavailable unavailable:
                 throw InDoubt(call, unavailable.Reason); // The earlier request may still take effect.
             case var other:
-                throw Registers.ToException(call.Key.Register, other);
+                throw registers.ToException(call.Key.Register, other);
         }
     }
 
@@ -202,7 +194,7 @@ internal sealed partial class CasPaxosGrainStorage(
     {
         try
         {
-            var outcome = await Registers.ExecuteAsync(
+            var outcome = await registers.ExecuteAsync(
                 call.Key.Register, operation, options.Timeout, call.CancellationToken);
             return outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
                 : throw new InconsistentStateException(
@@ -253,7 +245,7 @@ internal sealed partial class CasPaxosGrainStorage(
         ? CancelledOr(call, new GrainStateUnavailableException(
             $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb} now. Nothing was changed. " +
             reason))
-        : Registers.ToException(call.Key.Register, outcome);
+        : registers.ToException(call.Key.Register, outcome);
 
     /// <summary>Reports a cancellation if the caller has cancelled. The failure is its inner exception.</summary>
     private static Exception CancelledOr(Call call, OrleansException failure) =>

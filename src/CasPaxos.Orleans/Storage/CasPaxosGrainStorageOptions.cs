@@ -71,4 +71,15 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// for none. Default 10 min.
     /// </summary>
     public TimeSpan EraseInterval { get; set; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>Describes the host of the storage's own databases; null if it has none.</summary>
+    internal RegisterHostOptions? ToOwnHost(string name) => !HasDatabases
+        ? null
+        : ToHostOptions($"grain storage {name}") with
+        {
+            Limits = new() { Timeout = Timeout, ProposersMax = ProposersMax, ProposerBytesMax = ProposerBytesMax },
+            Catalog = () => new ChangeCatalog(ValueBytesMax),
+            TombstoneAge = TombstoneAge,
+            EraseInterval = EraseInterval,
+        };
 }

@@ -35,7 +35,7 @@ internal sealed class ProposerHosts
     /// <summary>Reports damaged values.</summary>
     public Alarms Alarms { get; }
 
-    /// <summary>See <see cref="RegisterClient.Chosen"/>.</summary>
+    /// <summary>Raised when a proposer learns of a new chosen record. Handlers must be fast and not throw.</summary>
     public event Action<RegisterKey, RegisterRecord>? Chosen;
 
     public void Announce(RegisterKey key, RegisterRecord chosen) => Chosen?.Invoke(key, chosen);

@@ -17,7 +17,7 @@ public sealed class GatewayTests(RegisterDatabases databases)
         RegisterDatabases.Need();
         var cluster = Make.Name();
         await using var table = Make.Table(databases.Postgres, cluster);
-        await using var gateways = List(databases.Postgres, cluster);
+        using var gateways = List(databases.Postgres, cluster);
         await gateways.InitializeGatewayListProvider();
         var before = await gateways.GetGateways();
         var silos = Enum.GetValues<SiloStatus>().Select(status => Make.Silo(status)).ToList();
@@ -43,8 +43,8 @@ public sealed class GatewayTests(RegisterDatabases databases)
         var cluster = Make.Name();
         await using var table = Make.Table(postgres, cluster);
         var options = Make.Databases(new CasPaxosClusteringOptions(), postgres.ConnectionStrings);
-        await using var gateways = List(options, cluster);
-        await using var late = List(options, cluster);
+        using var gateways = List(options, cluster);
+        using var late = List(options, cluster);
         Assert.True(await table.InsertRow(
             Make.Silo(SiloStatus.Active), (await table.ReadAll()).Version.Next()));
         var before = await gateways.GetGateways();
@@ -66,7 +66,7 @@ public sealed class GatewayTests(RegisterDatabases databases)
         await using var postgres = await RegisterDatabases.StartAsync();
         var cluster = Make.Name();
         await using var table = Make.Table(postgres, cluster, timeout: TimeSpan.FromMinutes(1));
-        await using var gateways = List(postgres, cluster);
+        using var gateways = List(postgres, cluster);
         await Task.WhenAll(postgres.Servers.Skip(1).Select(server => server.KillAsync()));
 
         var starting = gateways.InitializeGatewayListProvider();

@@ -121,7 +121,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         return history;
     }
 
-    private static async Task DisposeAsync(IEnumerable<CasPaxosMembershipTable> tables)
+    private static async Task DisposeAsync(IEnumerable<HostedTable> tables)
     {
         foreach (var table in tables)
         {

@@ -1,5 +1,5 @@
 using System.Reflection;
-using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
@@ -123,7 +123,7 @@ public sealed class ProviderConventionTests(RegisterDatabases databases)
         silo.Services.GetRequiredService<IReminderTable>();
         silo.Services.GetRequiredService<IGrainStorage>();
         silo.Services.GetRequiredKeyedService<IGrainStorage>("named");
-        silo.Services.GetRequiredService<SiloSlots>();
+        silo.Services.GetRequiredService<RegisterHost>();
         silo.Services.GetRequiredService<IRegisterClient>();
         client.Services.GetRequiredService<IGatewayListProvider>();
 
@@ -155,7 +155,8 @@ public sealed class ProviderConventionTests(RegisterDatabases databases)
     {
         var types = AllOptions.Select(options => options.Assembly).Distinct()
             .SelectMany(assembly => assembly.GetTypes())
-            .Where(type => type.IsAssignableTo(typeof(IAsyncDisposable))).ToList();
+            .Where(type => type.IsAssignableTo(typeof(IAsyncDisposable)) || type.IsAssignableTo(typeof(IDisposable)))
+            .ToList();
 
         Assert.NotEmpty(types);
         Assert.All(types, type => Assert.True(type.IsAssignableTo(typeof(IDisposable)), type.FullName));

@@ -97,7 +97,7 @@ internal static class Make
     }
 
     /// <summary>Makes the membership table of a cluster, as another silo has it.</summary>
-    public static CasPaxosMembershipTable Table(
+    public static HostedTable Table(
         PostgresTestCluster postgres,
         string cluster,
         string service = "a service",
@@ -106,12 +106,8 @@ internal static class Make
     {
         var options = new CasPaxosClusteringOptions();
         options.Timeout = timeout ?? options.Timeout;
-        return new CasPaxosMembershipTable(
-            Databases(options, postgres.ConnectionStrings),
-            new ClusterOptions { ServiceId = service, ClusterId = cluster },
-            NoServices,
-            NullLogger.Instance,
-            wrap);
+        var host = WrappedRegisters.HostOf(Databases(options, postgres.ConnectionStrings), wrap, NoServices);
+        return new HostedTable(host, new ClusterOptions { ServiceId = service, ClusterId = cluster }, options.Timeout);
     }
 
     /// <summary>Makes the entry of a new silo.</summary>
@@ -133,5 +129,16 @@ internal static class Make
             IAmAliveTime = began,
             SuspectTimes = [],
         };
+    }
+}
+
+/// <summary>A membership table that owns its host.</summary>
+internal sealed class HostedTable(RegisterHost host, ClusterOptions cluster, TimeSpan timeout)
+    : CasPaxosMembershipTable(host.Registers, cluster, timeout, NullLogger.Instance), IAsyncDisposable
+{
+    public ValueTask DisposeAsync()
+    {
+        host.Dispose();
+        return ValueTask.CompletedTask;
     }
 }

@@ -11,15 +11,19 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 
 /// <summary>Everything that Orleans requires of a reminder table.</summary>
 [Collection(DatabasesCollection.Name)]
-public sealed class ReminderContractTests(RegisterDatabases databases)
+public sealed class ReminderContractTests(RegisterDatabases databases) : IDisposable
 {
+    private readonly List<RegisterHost> _hosts = [];
+
     private PostgresTestCluster Postgres => databases.Postgres;
+
+    public void Dispose() => _hosts.ForEach(host => host.Dispose());
 
     [SkippableFact]
     public async Task A_reminder_is_read_back_as_it_was_written()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync();
+        using var table = await TableAsync();
         var (grain, neighbour) = (Grain("a/b\\c#d?é"), Grain("other"));
         var reminder = Reminder(grain, "na/me\\#?ü");
 
@@ -41,7 +45,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     public async Task A_reminder_is_removed_by_its_latest_ETag_alone_and_no_ETag_comes_again()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync();
+        using var table = await TableAsync();
         var (grain, name) = (Grain("g"), "r");
         var first = await table.UpsertRow(Reminder(grain, name));
         var second = await table.UpsertRow(Reminder(grain, name));
@@ -65,8 +69,8 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     {
         RegisterDatabases.Need();
         var service = Make.Name();
-        await using var left = await TableAsync(service);
-        await using var right = await TableAsync(service);
+        using var left = await TableAsync(service);
+        using var right = await TableAsync(service);
         var grain = Grain("busy");
 
         var etags = await Task.WhenAll(Enumerable.Range(0, 20).Select(i =>
@@ -89,8 +93,8 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     {
         RegisterDatabases.Need();
         var service = Make.Name();
-        await using var table = await TableAsync(service);
-        await using var elsewhere = await TableAsync($"{service}/x");
+        using var table = await TableAsync(service);
+        using var elsewhere = await TableAsync($"{service}/x");
         var grains = Enumerable.Range(0, 150).Select(_ => Grain(Guid.NewGuid().ToString())).ToList();
         await Task.WhenAll(grains.Select(grain => table.UpsertRow(Reminder(grain, "r"))));
         await elsewhere.UpsertRow(Reminder(Grain("x"), "r"));
@@ -117,8 +121,8 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     public async Task A_table_is_cleared_for_its_service_alone()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync();
-        await using var other = await TableAsync();
+        using var table = await TableAsync();
+        using var other = await TableAsync();
         foreach (var each in (CasPaxosReminderTable[])[table, other])
         {
             await each.UpsertRow(Reminder(Grain("g"), "r"));
@@ -134,7 +138,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     public async Task Writes_whose_answers_are_lost_are_made_once()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync(losses: new Losses(0.2));
+        using var table = await TableAsync(losses: new Losses(0.2));
         var made = new ConcurrentDictionary<GrainId, string>();
 
         await Task.WhenAll(Enumerable.Range(0, 30).Select(async i =>
@@ -154,7 +158,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     public async Task A_reminder_of_another_format_is_neither_read_nor_changed_and_stops_no_other()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync("formats");
+        using var table = await TableAsync("formats");
         var (grain, neighbour) = (Grain("g"), Grain("h"));
         await table.UpsertRow(Reminder(neighbour, "r"));
         var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
@@ -183,7 +187,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     {
         RegisterDatabases.Need();
         var log = new Messages();
-        await using var table = await TableAsync("strange", log: log);
+        using var table = await TableAsync("strange", log: log);
         var grain = Grain("g");
         await table.UpsertRow(Reminder(grain, "good"));
         var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
@@ -217,7 +221,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     public async Task A_grain_may_have_thousands_of_reminders_and_long_names()
     {
         RegisterDatabases.Need();
-        await using var table = await TableAsync();
+        using var table = await TableAsync();
         var grain = Grain(new string('k', 700));
         var names = Enumerable.Range(0, 3_000).Select(i => $"r{i}").Append(new string('é', 700)).ToList();
 
@@ -237,7 +241,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     {
         RegisterDatabases.Need();
         var counts = new Statements();
-        await using var table = await TableAsync(wrap: counts.Wrap, timeout: TimeSpan.FromMinutes(3));
+        using var table = await TableAsync(wrap: counts.Wrap, timeout: TimeSpan.FromMinutes(3));
         await Task.WhenAll(
             Enumerable.Range(0, 2_500).Select(i => table.UpsertRow(Reminder(Grain($"g{i}"), "r"))));
 
@@ -269,10 +273,11 @@ public sealed class ReminderContractTests(RegisterDatabases databases)
     {
         var options = Make.Databases(new CasPaxosReminderOptions(), Postgres.ConnectionStrings);
         options.Timeout = timeout ?? options.Timeout;
-        var registers = new DirectRegisterClient(
-            "test", options, Make.NoServices, NullLogger.Instance, losses is null ? wrap : losses.Wrap);
+        var host = WrappedRegisters.HostOf(options, losses is null ? wrap : losses.Wrap, Make.NoServices);
+        _hosts.Add(host);
+        await host.StartAsync();
         var table = new CasPaxosReminderTable(
-            registers, service ?? Make.Name(), TimeSpan.FromSeconds(5), log ?? (ILogger)NullLogger.Instance);
+            host.Registers, service ?? Make.Name(), TimeSpan.FromSeconds(5), log ?? (ILogger)NullLogger.Instance);
         await table.StartAsync();
         return table;
     }

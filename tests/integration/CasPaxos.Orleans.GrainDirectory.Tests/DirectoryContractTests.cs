@@ -237,7 +237,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
 public sealed class DatabasesContractTests(DirectoryDatabasesFixture databases)
     : DirectoryContractTests(databases), IAsyncLifetime
 {
-    private readonly List<DirectRegisterClient> _made = [];
+    private readonly List<WrappedRegisters> _made = [];
 
     public Task InitializeAsync() => Task.CompletedTask;
 

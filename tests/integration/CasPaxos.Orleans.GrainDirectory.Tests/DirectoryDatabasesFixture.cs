@@ -84,12 +84,12 @@ internal static class Make
 
     private static ServiceProvider NoServices { get; } = new ServiceCollection().BuildServiceProvider();
 
-    public static DirectRegisterClient Registers(PostgresTestCluster postgres, Losses? losses = null)
+    public static WrappedRegisters Registers(PostgresTestCluster postgres, Losses? losses = null)
     {
         var options = new CasPaxosGrainDirectoryOptions();
         Add(options.ConnectionStrings, postgres.ConnectionStrings);
-        return new DirectRegisterClient(
-            "test", options, NoServices, NullLogger.Instance, losses is null ? null : losses.Wrap);
+        return (WrappedRegisters)WrappedRegisters.HostOf(options, losses is null ? null : losses.Wrap, NoServices)
+            .Registers;
     }
 
     public static CasPaxosGrainDirectory Directory(

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Testing;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -109,7 +110,6 @@ public sealed class OptionsTests
         using var host = builder.Build();
 
         var registers = host.Services.GetRequiredService<IOptions<CasPaxosOptions>>().Value;
-        var clustering = host.Services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value;
         var membership = host.Services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
         var cluster = host.Services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;
 
@@ -117,7 +117,7 @@ public sealed class OptionsTests
         Assert.Equal("Host=b;Database=slot", registers.Slots[1].ConnectionString);
         Assert.Equal(2, registers.Slot);
         Assert.Equal([Secret], registers.ClusterSecrets);
-        Assert.Equal(3, clustering.FindStores(host.Services).Count);
+        Assert.Equal(3, host.Services.GetRequiredService<RegisterHost>().Options.FindStores(host.Services).Count);
         Assert.Equal(new IPEndPoint(IPAddress.IPv6Loopback, 7072), cluster.EndPoint);
         Assert.Equal("/data/registers.db", cluster.Store.Path);
 

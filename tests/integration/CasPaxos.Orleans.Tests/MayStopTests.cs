@@ -47,10 +47,11 @@ public sealed class MayStopTests
         var serving = Task.FromResult(new SlotStatus(Problem: null));
         Task<SlotStatus>[] answers = [serving, new TaskCompletionSource<SlotStatus>().Task, serving];
 
-        var health = await SlotLooks.AskAsync(
+        var health = ServiceHealth.Of(await SlotLooks.AskAsync(
             configuration,
-            answers.Select(static answer => new OpenedSlot(new MemoryAcceptor(), Guid.Empty, true, _ => answer)),
-            CancellationToken.None);
+            [.. answers.Select(static answer => new OpenedSlot(new MemoryAcceptor(), Guid.Empty, true, _ => answer))],
+            HealthLooks.SlotPatience,
+            CancellationToken.None));
 
         Assert.True(health is { HasQuorum: true, IsDegraded: true, MayStop: false }, $"{health}");
         Assert.Equal([true, false, true], health.Slots.Select(static slot => slot.Reachable));

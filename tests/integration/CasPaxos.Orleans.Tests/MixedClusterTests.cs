@@ -1,7 +1,7 @@
 using System.Text;
 using CasPaxos.Checker;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
@@ -185,7 +185,7 @@ public sealed class MostlyStorageTests(StorageServer shared)
         Assert.Equal([false, true, true], status.Slots.Select(slot => slot.Serves));
         Assert.Contains("Only 1 of the 2", listing?.Message, StringComparison.Ordinal);
         Assert.Contains("cannot list", listing?.Message, StringComparison.Ordinal);
-        Assert.False(cluster.Silos[0].ServiceProvider.GetRequiredService<SiloSlots>().CanList);
+        Assert.False(cluster.Silos[0].ServiceProvider.GetRequiredService<RegisterHost>().View.CanList);
     }
 
     /// <summary>Like most providers, it works only after its silo, or the init, has started it.</summary>

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Hosting;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -26,7 +26,7 @@ public sealed class ServiceConnectionTests
         await CasPaxosStorageInit.RunAsync(services, options, new CasPaxosStorageInitOptions(), default);
         await using var other = await PostgresCluster.OpenAsync(
             [server.ConnectionString()], new PostgresAcceptorOptions { ConfigureDataSource = Finish });
-        var opened = await SlotStoreFactory.OpenAsync(services, options, default);
+        var opened = await options.ToHostOptions(services).OpenAsync(services, default);
 
         await ReadAsync(opened.Configuration, opened.Slots[0].Acceptor);
         var byService = await CountAsync(server);
@@ -47,7 +47,7 @@ public sealed class ServiceConnectionTests
         options.Slots.Add(new CasPaxosSlotOptions { ServiceKey = "key" });
         await using var services = Services(source);
         await CasPaxosStorageInit.RunAsync(services, options, new CasPaxosStorageInitOptions(), default);
-        var opened = await SlotStoreFactory.OpenAsync(services, options, default);
+        var opened = await options.ToHostOptions(services).OpenAsync(services, default);
 
         await ReadAsync(opened.Configuration, opened.Slots[0].Acceptor);
         var used = await CountAsync(server);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
@@ -90,8 +91,18 @@ internal static class StorageSlotHost
         CasPaxosStorageInit.RunAsync(
             services, options, new CasPaxosStorageInitOptions { Resume = resume }, CancellationToken.None);
 
-    public static Task<OpenedCluster> OpenAsync(IServiceProvider services, CasPaxosOptions options) =>
-        SlotStoreFactory.OpenAsync(services, options, CancellationToken.None);
+    public static async Task<OpenedCluster> OpenAsync(IServiceProvider services, CasPaxosOptions options)
+    {
+        var host = options.ToHostOptions(services);
+        try
+        {
+            return await host.OpenAsync(services, CancellationToken.None);
+        }
+        catch (ClusterException refused)
+        {
+            throw host.Refuse(refused);
+        }
+    }
 
     /// <summary>Opens the acceptor of the first slot, without any memory of earlier requests.</summary>
     public static async Task<IAcceptor> OpenAcceptorAsync(IServiceProvider services, CasPaxosOptions options) =>

@@ -1,0 +1,127 @@
+using CasPaxos.Orleans.Health;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Direct;
+
+/// <summary>
+/// Proposers for the slots of a host, with queues and an admission of their own. A derived class is the transport to
+/// the slots. Outcomes and exceptions can be sent between silos, and to clients.
+/// </summary>
+internal abstract class HostedRegisters : IRegisterClient
+{
+    private readonly Lazy<RegisterClient> _client;
+
+    protected HostedRegisters(RegisterHost host, RegisterHostOptions options, int shards)
+    {
+        (Host, Shards, Timeout) = (host, shards, options.Limits.Timeout);
+        _client = new(() =>
+        {
+            var client = new RegisterClient(
+                host.View.Configuration, shards, Connect, ShardOf, options.Catalog(), options.Limits);
+            host.Logger.LogAlarmsOf(client);
+            Created(client);
+            return client;
+        });
+    }
+
+    public TimeProvider Time => TimeProvider.System;
+
+    /// <summary>The client. It exists only when the host is open.</summary>
+    public RegisterClient Client => Host.IsOpen ? _client.Value : throw new InvalidOperationException(Host.Problem);
+
+    public int Shards { get; }
+
+    protected RegisterHost Host { get; }
+
+    private TimeSpan Timeout { get; }
+
+    public virtual Task<Outcome> ExecuteAsync(
+        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
+        Host.IsOpen
+            ? Client.ExecuteAsync(key, operation, timeout, cancellationToken)
+            : OpenAndExecuteAsync(key, operation, timeout, cancellationToken);
+
+    public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default) =>
+        Host.IsOpen ? Client.ReadPossiblyStaleAsync(key, cancellationToken) : this.GetAsync(key, cancellationToken);
+
+    /// <exception cref="RegisterGrainUnavailableException">Too few slots have answered.</exception>
+    public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
+    {
+        if (!Host.IsOpen && await TryOpenAsync(Timeout, cancellationToken) is { } problem)
+        {
+            throw GrainOutcomes.CannotList(problem);
+        }
+
+        var hint = Host.View is var view && view.Listing == view.Configuration.All
+            ? ""
+            : " Slots in grain storage cannot list registers, so all others are needed.";
+        return await GrainOutcomes.ListAsync(Client, query, hint, cancellationToken);
+    }
+
+    public Exception ToException(RegisterKey key, Outcome outcome) => GrainOutcomes.ToException(key, outcome);
+
+    /// <summary>Returns the way to a slot for a shard of the registers.</summary>
+    protected abstract IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store);
+
+    /// <summary>Called by an operation that finds the host closed. Returns why it still is; null if it is open.</summary>
+    protected abstract Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken);
+
+    protected virtual void Created(RegisterClient client)
+    {
+    }
+
+    private async Task<Outcome> OpenAndExecuteAsync(
+        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        await TryOpenAsync(timeout ?? Timeout, cancellationToken) is { } problem
+            ? new Outcome.Unavailable(problem)
+            : await ExecuteAsync(key, operation, timeout, cancellationToken);
+
+    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int shard) =>
+    [
+        .. Host.Use(configuration).Select((store, slot) => store is null
+            ? null
+            : new RedactingAcceptor(slot, Reach(configuration, slot, shard, store), Host.Logger, Time)),
+    ];
+
+    /// <summary>Hashes the key's bytes, since the hash codes of strings differ between processes.</summary>
+    private int ShardOf(RegisterKey key) => Shards == 1 ? 0 : (int)(StableHash.ComputeHash(key.ToUtf8()) % Shards);
+}
+
+/// <summary>Registers that ask the stores themselves. They work without a running silo.</summary>
+internal class DirectRegisters : HostedRegisters, IHealthSource
+{
+    public DirectRegisters(RegisterHost host, RegisterHostOptions options)
+        : base(host, options, shards: 1)
+    {
+        Name = options.Name;
+        if (host.Services.GetService<HealthSources>() is { } health)
+        {
+            health.Add(this);
+            host.Closed.Register(() => health.Remove(this));
+        }
+    }
+
+    public string Name { get; }
+
+    public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
+        Host.IsOpen && Host.View is var (configuration, slots)
+            ? ServiceHealth.Of(
+                await SlotLooks.AskAsync(configuration, slots, HealthLooks.SlotPatience, cancellationToken),
+                configuration)
+            : new RegisterHealth(HasQuorum: false, [], Host.Problem);
+
+    protected override IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store) =>
+        store.Acceptor;
+
+    /// <summary>The details are only in the log, because the reason may be sent to a client.</summary>
+    protected override async Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken) =>
+        await Host.TryOpenAsync(patience, cancellationToken) is null
+            ? null
+            : $"The registers' databases cannot be used. {PublicProblems.NoQuorum}";
+
+    protected override void Created(RegisterClient client) =>
+        Host.Closed.Register(client.Configurations.Follow().Dispose);
+}

@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using CasPaxos.Registers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Direct;
+
+/// <summary>
+/// Gives providers their registers, and keeps the hosts of those that do not use the register service. Orleans creates
+/// most providers before it starts, and their hosts are opened first. Any other is opened at its first use.
+/// </summary>
+internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterHost> logger)
+    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private readonly ConcurrentQueue<RegisterHost> _hosts = [];
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton<ProviderHosts>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
+            static provider => provider.GetRequiredService<ProviderHosts>()));
+    }
+
+    /// <summary>Returns the registers of a provider.</summary>
+    /// <param name="own">The provider's own slots; null to use the register service.</param>
+    /// <remarks>
+    /// The service is missing only if the options are invalid. Their validation comes later and reports it.
+    /// </remarks>
+    public IRegisterClient Connect(RegisterHostOptions? own) =>
+        own is null ? services.GetService<IRegisterClient>()! : Add(own).Registers;
+
+    public RegisterHost Add(RegisterHostOptions options)
+    {
+        var host = new RegisterHost(options, services, logger);
+        _hosts.Enqueue(host);
+        return host;
+    }
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        lifecycle.Subscribe(nameof(ProviderHosts), ServiceLifecycleStage.RuntimeInitialize, StartAsync);
+        lifecycle.Subscribe(
+            nameof(ProviderHosts),
+            ServiceLifecycleStage.Active,
+            async stop =>
+            {
+                await StartAsync(stop);
+                await Task.WhenAll(_hosts.Select(host => host.Erasing.Start(stop)));
+            },
+            stop => Task.WhenAll(_hosts.Select(host => host.Erasing.StopAsync(stop))));
+    }
+
+    public void Dispose()
+    {
+        foreach (var host in _hosts)
+        {
+            host.Dispose();
+        }
+    }
+
+    private Task StartAsync(CancellationToken stop) => Task.WhenAll(_hosts.Select(host => host.StartAsync(stop)));
+}
