@@ -52,12 +52,13 @@ internal sealed class EmbeddedStores : IAsyncDisposable
         Acceptors = Open();
     }
 
-    /// <summary>Sends one batch to the first store, and fails unless it accepts or reports all values.</summary>
+    /// <summary>Sends one batch to the first store, and fails unless it promises, accepts or reports.</summary>
     public async Task AskAsync(IReadOnlyList<AcceptorCall> batch)
     {
         var replies = await Acceptors[0].AskAsync(batch, default);
-        if (replies.FirstOrDefault(static reply => reply is not (AcceptorReply.Accepted or AcceptorReply.Report))
-            is { } refusal)
+        var refusal = replies.FirstOrDefault(
+            static reply => reply is not (AcceptorReply.Promised or AcceptorReply.Accepted or AcceptorReply.Report));
+        if (refusal is not null)
         {
             throw new InvalidOperationException($"The store answered {refusal}.");
         }

@@ -7,101 +7,95 @@ using Spectre.Console;
 namespace CasPaxos.Bench;
 
 /// <summary>
-/// Measures an embedded store as it grows: the size of its files, the time until it answers after a restart, its rate
-/// and the memory of the process.
+/// Measures embedded stores of several sizes: the file, the time until the first answer after a restart, and the CPU
+/// time and the disk bytes of the requests to random registers. Disk bytes are known only on Linux.
 /// </summary>
-internal sealed class StoreSizeBench(EmbeddedStores store, TimeSpan duration)
+internal sealed class StoreSizeBench(EmbeddedStores store, int registers, int bytes, int batch)
 {
     private const int Few = 1_000;
-    private const int RowsPerBatch = 50;
 
     private static readonly ProposerId Proposer = new(Guid.NewGuid());
 
     private readonly Random _random = new(1);
-    private readonly Table _table = new Table()
-        .AddColumns("store", "file bytes each", "start ms", "accepts/s", "reads/s", "memory MiB");
-
+    private readonly byte[] _value = new byte[bytes];
     private long _counter;
 
-    /// <param name="folder">Where to make the store.</param>
-    /// <param name="registers">The number of registers in the large store.</param>
-    /// <param name="duration">The time for each rate.</param>
+    /// <param name="folder">Where to make the stores.</param>
+    /// <param name="registers">The number of registers in the largest store.</param>
+    /// <param name="duration">The time for each kind of request.</param>
     public static async Task RunAsync(string folder, int registers, TimeSpan duration)
     {
-        await using var store = await EmbeddedStores.CreateAsync(folder);
-        var bench = new StoreSizeBench(store, duration);
-        await bench.FillAsync(Few, bytes: 128);
-        await bench.MeasureAsync($"{Few:N0} registers of 128 bytes", Few, bytes: 128);
-        for (var i = 0; i < 1_000; i++)
+        var table = new Table().AddColumns(
+            "registers", "bytes", "batch", "file ÷ values", "start ms", "accept us", "disk ÷ value", "prepare us",
+            "read us", "memory MiB");
+        (int Registers, int Bytes, int Batch)[] cases =
+        [
+            (Few, 128, 50), (registers, 128, 50), (registers / 20, 1_600, 50), (Few, 4_200, 50), (Few, 33_000, 1),
+            (Few, 33_000, 8), (Few / 10, 1 << 20, 1),
+        ];
+        foreach (var (count, bytes, batch) in cases)
         {
-            await bench.FillAsync(Few, bytes: 128);
+            await using var store = await EmbeddedStores.CreateAsync(folder);
+            var figures = await new StoreSizeBench(store, count, bytes, batch).MeasureAsync(duration);
+            table.AddRow([.. figures.Select(static one => one.ToString("#,0.##", CultureInfo.InvariantCulture))]);
         }
 
-        await bench.MeasureAsync("the same after 1,000,000 changes", Few, bytes: 128);
-        await bench.FillAsync(registers, bytes: 128);
-        await bench.MeasureAsync($"{registers:N0} registers of 128 bytes", registers, bytes: 128);
-
-        await using var large = await EmbeddedStores.CreateAsync(folder);
-        var ofLarge = new StoreSizeBench(large, duration);
-        await ofLarge.FillAsync(Few, bytes: 1 << 20);
-        await ofLarge.MeasureAsync($"{Few:N0} registers of 1 MiB", Few, bytes: 1 << 20);
-        AnsiConsole.Profile.Width = Math.Max(AnsiConsole.Profile.Width, 100);
-        AnsiConsole.Write(bench._table);
-        AnsiConsole.Write(ofLarge._table);
+        AnsiConsole.Profile.Width = Math.Max(AnsiConsole.Profile.Width, 130);
+        AnsiConsole.Write(table);
     }
 
-    private static AcceptorCall Read(int register) => new(KeyOf(register), new AcceptorRequest.Read(1));
+    private static long DiskBytes() => OperatingSystem.IsLinux()
+        ? File.ReadLines("/proc/self/io").Select(static line => line.Split(": "))
+            .Where(static words => words[0] == "write_bytes")
+            .Sum(static words => long.Parse(words[1], CultureInfo.InvariantCulture))
+        : 0;
 
-    private static RegisterKey KeyOf(int register) => new($"bench/register/{register}");
-
-    private static int RowsFor(int bytes) => bytes < 1024 ? RowsPerBatch : 1;
-
-    private async Task FillAsync(int registers, int bytes)
+    private async Task<double[]> MeasureAsync(TimeSpan duration)
     {
-        for (var first = 0; first < registers; first += RowsFor(bytes))
+        foreach (var some in Enumerable.Range(0, registers).Chunk(Math.Max(1, 250_000 / bytes)))
         {
-            var count = Math.Min(RowsFor(bytes), registers - first);
-            await store.AskAsync([.. Enumerable.Range(first, count).Select(register => Accept(register, bytes))]);
+            await store.AskAsync([.. some.Select(register => Call(register, Accept()))]);
         }
-    }
 
-    private async Task MeasureAsync(string name, int registers, int bytes)
-    {
-        var began = Stopwatch.GetTimestamp();
         await store.ReopenAsync();
-        await store.AskAsync([Read(0)]);
-        var start = Stopwatch.GetElapsedTime(began);
-        var size = store.FileBytes;
-        var accepts = await RateAsync(registers, bytes, register => Accept(register, bytes));
-        var reads = await RateAsync(registers, bytes, Read);
-        using var self = Process.GetCurrentProcess();
-        _table.AddRow(
-            name,
-            Number(size / registers),
-            Number(start.TotalMilliseconds),
-            Number(accepts),
-            Number(reads),
-            Number(self.WorkingSet64 >> 20));
+        var began = Stopwatch.GetTimestamp();
+        await store.AskAsync([Call(0, new AcceptorRequest.Read(1))]);
+        var (start, file) = (Stopwatch.GetElapsedTime(began), store.FileBytes);
+        await CostAsync(Accept, duration / 2); // Until rows move into the tables as fast as they change.
+        var accept = await CostAsync(Accept, duration);
+        var prepare = await CostAsync(() => new AcceptorRequest.Prepare(1, NextBallot()), duration / 2);
+        var read = await CostAsync(static () => new AcceptorRequest.Read(1), duration / 2);
+        return
+        [
+            registers, bytes, batch, file / (double)registers / bytes, Math.Round(start.TotalMilliseconds),
+            accept.Microseconds, accept.DiskBytes / bytes, prepare.Microseconds, read.Microseconds,
+            Environment.WorkingSet >> 20,
+        ];
     }
 
-    private async Task<double> RateAsync(int registers, int bytes, Func<int, AcceptorCall> next)
+    private async Task<(double Microseconds, double DiskBytes)> CostAsync(Func<AcceptorRequest> next, TimeSpan duration)
     {
-        var (rows, began) = (0, Stopwatch.GetTimestamp());
-        while (Stopwatch.GetElapsedTime(began) < duration)
+        var (cpu, disk, began) = (Environment.CpuUsage.TotalTime, DiskBytes(), Stopwatch.GetTimestamp());
+        var requests = 0.0;
+        for (; Stopwatch.GetElapsedTime(began) < duration; requests += batch)
         {
-            await store.AskAsync(
-                [.. Enumerable.Range(0, RowsFor(bytes)).Select(_ => next(_random.Next(registers)))]);
-            rows += RowsFor(bytes);
+            await store.AskAsync([.. Enumerable.Range(0, batch).Select(_ => Call(_random.Next(registers), next()))]);
         }
 
-        return rows / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        var microseconds = (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds;
+        return (Math.Round(microseconds / requests, 1), (DiskBytes() - disk) / requests);
     }
 
-    private AcceptorCall Accept(int register, int bytes)
+    private static AcceptorCall Call(int register, AcceptorRequest request) =>
+        new(new RegisterKey($"bench/register/{register}"), request);
+
+    /// <summary>All bytes change, because the store does not write a part of a value that it has already.</summary>
+    private AcceptorRequest.Accept Accept()
     {
-        var ballot = new Ballot(++_counter, Proposer);
-        return new(KeyOf(register), new AcceptorRequest.Accept(1, ballot, new byte[bytes], Ballot.Zero));
+        Random.Shared.NextBytes(_value);
+        return new(1, NextBallot(), _value.ToArray(), Ballot.Zero);
     }
 
-    private static string Number(double value) => value.ToString("N0", CultureInfo.InvariantCulture);
+    private Ballot NextBallot() =>
+        new(_counter = Math.Max(_counter + 1, Ballot.CounterAt(TimeProvider.System.GetUtcNow())), Proposer);
 }

@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
@@ -9,8 +8,8 @@ namespace CasPaxos.Sqlite;
 
 /// <summary>
 /// An acceptor whose registers are rows of one SQLite file of this process (docs/design.md, Layers). Each batch is one
-/// transaction: it reads the rows, <see cref="Acceptor.Decide"/> decides, and it writes the rows. The acceptor answers
-/// after the commit (rules 2 to 4). Safe for concurrent use.
+/// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
+/// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
 public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
 {
@@ -68,13 +67,17 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                     return await ReadAsync(store, batch);
                 }
 
+                var job = new BatchJob(batch) { WritesPromises = _options.WritesPromises };
                 try
                 {
-                    return await store.WriteAsync(transaction => Decide(transaction, batch));
+                    return await store.DecideAsync(job);
                 }
                 finally
                 {
-                    _marks.Written();
+                    if (job.HasChanged)
+                    {
+                        _marks.Written();
+                    }
                 }
             },
             cancellationToken);
@@ -129,7 +132,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
                 async serving =>
                 {
                     store = serving;
-                    var mark = serving.Serves ? await new StoreMarks(serving).RaiseAsync() : default;
+                    var mark = serving.Serves ? await new StoreMarks(serving).TestAsync() : default;
                     var (state, figures) = (serving.Recent.State, StoreCheck.Measure(serving, _options, mark.Mark));
                     return StoreCheck.FindProblem(serving, figures) is { } problem
                         ? throw new StoreException(problem)
@@ -196,10 +199,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         StoreTransaction transaction, Configuration configuration, string? putBack)
     {
         var identity = transaction.Identity;
-        var before = new StoreState(
-            identity.Incarnation,
-            identity.Configuration,
-            new Floors(transaction.State.Floor, transaction.State.VersionFloor));
+        var before = new StoreState(identity.Incarnation, identity.Configuration, transaction.Floors);
         try
         {
             var after = before.Adopt(configuration);
@@ -217,32 +217,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         }
     }
 
-    /// <summary>Decides all calls of a batch in one transaction.</summary>
-    private static AcceptorReply[] Decide(StoreTransaction transaction, IReadOnlyList<AcceptorCall> batch)
-    {
-        var replies = new AcceptorReply[batch.Count];
-        for (var i = 0; i < replies.Length; i++)
-        {
-            var (key, request) = batch[i];
-            if (Acceptor.FindImplausible(request, TimeProvider.System.GetUtcNow()) is { } implausible)
-            {
-                replies[i] = new AcceptorReply.Denied(implausible);
-                continue;
-            }
-
-            var row = transaction.Read(key);
-            (replies[i], var persist) = Acceptor.Decide(transaction.State with { Row = row }, request);
-            if (persist is { } next)
-            {
-                transaction.Write(key, next.Row);
-                transaction.Write(new Floors(next.Floor, next.VersionFloor));
-            }
-        }
-
-        return replies;
-    }
-
-    /// <summary>Answers a batch of reads. All its answers are of the same moment.</summary>
+    /// <summary>Answers a batch of reads. Each answer was true at some moment during the call.</summary>
     private static async Task<IReadOnlyList<AcceptorReply>> ReadAsync(Store store, IReadOnlyList<AcceptorCall> batch)
     {
         while (true)
@@ -255,7 +230,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
             }
 
             var replies = await store.ReadAsync(session => Read(recent, session.Registers, batch));
-            if (store.Recent.IsOfThisGeneration(recent))
+            if (store.Recent.IsCurrent(recent))
             {
                 return replies;
             }

@@ -1,4 +1,5 @@
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite;
 
@@ -36,9 +37,10 @@ public sealed record SqliteAcceptorOptions
     public long ReserveBytes { get; init; } = 64 * Mebibyte;
 
     /// <summary>
-    /// The maximum size of the writer's page cache, in bytes. Default 32 MiB; 1 MiB to 16 GiB.
+    /// The maximum size of the writer's page cache, in bytes. Default 1/64 of the memory that the process may use, from
+    /// 1 to 16 MiB; 1 MiB to 16 GiB.
     /// </summary>
-    public long CacheBytes { get; init; } = 32 * Mebibyte;
+    public long CacheBytes { get; init; } = StoreMemory.OfProcess.Cache;
 
     /// <summary>
     /// The longest time that a caller waits for the disk. After it, the request may still take effect. Default 2 s; 10
@@ -56,7 +58,13 @@ public sealed record SqliteAcceptorOptions
     /// The size of a generation of recent rows, in bytes. After a crash, the next start reads two generations. Other
     /// values than the default are only for tests.
     /// </summary>
-    internal int GenerationBytes { get; init; } = 4 * (int)Mebibyte;
+    internal int GenerationBytes { get; init; } = StoreMemory.OfProcess.Generation;
+
+    /// <summary>The limits for promises and for values that wait. Other values are only for tests.</summary>
+    internal StoreMemory Memory { get; init; } = StoreMemory.OfProcess;
+
+    /// <summary>True to write all promises into rows, like those far ahead of the clock. Only for tests.</summary>
+    internal bool WritesPromises { get; init; }
 
     /// <summary>A layer between the store and the operating system. Only for tests.</summary>
     internal FileLayer? Files { get; init; }

@@ -10,6 +10,9 @@ namespace CasPaxos.Sqlite;
 /// </summary>
 internal sealed class StoreMarks(Store store) : IMarkedStore
 {
+    /// <summary>How long a commit proves that the disk works. Probes may ask for the status much more often.</summary>
+    private static readonly TimeSpan ProofAge = TimeSpan.FromSeconds(5);
+
     public Task<StoreOpening> ReadAsync() => store.ReadAsync(
         session => new StoreOpening(store.Serves, store.PutBack, session.Acceptor.ReadOpenings()));
 
@@ -19,7 +22,7 @@ internal sealed class StoreMarks(Store store) : IMarkedStore
         {
             store.Serves = await store.WriteAsync(session =>
             {
-                session.Acceptor.WriteOpening(new OpeningMark(store.Opening, 1));
+                session.Mark.Begin(store.Opening);
                 return true;
             });
         }
@@ -37,7 +40,13 @@ internal sealed class StoreMarks(Store store) : IMarkedStore
         });
     }
 
-    public Task<OpeningMark> RaiseAsync() => store.WriteAsync(session =>
+    public Task<OpeningMark> RaiseAsync() => UseMarkAsync(static mark => mark.Cover());
+
+    /// <summary>Raises the mark as a test of the disk, unless another commit has just shown that it works.</summary>
+    public Task<OpeningMark> TestAsync() => UseMarkAsync(mark =>
+        store.SinceLastSync < ProofAge && store.Health.RecentFailure is null ? mark.Value : mark.Raise());
+
+    private Task<OpeningMark> UseMarkAsync(Func<OwnMark, OpeningMark> use) => store.WriteAsync(session =>
     {
         if (session.Connection.IsMoved())
         {
@@ -46,10 +55,7 @@ internal sealed class StoreMarks(Store store) : IMarkedStore
         }
 
         StoreTelemetry.Measured(store.LogBytes, store.FreeBytes);
-        var known = session.Acceptor.ReadOpenings().Single(mark => mark.Opening == store.Opening);
-        var raised = known with { Mark = known.Mark + 1 };
-        session.Acceptor.WriteOpening(raised);
-        return raised;
+        return use(session.Mark);
     });
 }
 
@@ -68,15 +74,7 @@ internal sealed class StoreWitness(SharedStore shared, StoreIdentity who) : ISlo
             var known = await store.ReadAsync(session => session.Acceptor.ReadHeard(other));
             if (mark is { } told && !ReferenceEquals(Openings.Hear(known, told), known))
             {
-                await store.WriteAsync(session =>
-                {
-                    if (Openings.FindForgotten(session.Acceptor.ReadHeard(other), [told]) is not null)
-                    {
-                        session.Acceptor.WriteHeard(other, told);
-                    }
-
-                    return true;
-                });
+                await store.Heard.WriteAsync(other, told);
             }
 
             return known;

@@ -102,7 +102,7 @@ internal sealed class SurvivingFile : ISurvivingStore
         using var log = new SurvivingLog($"{path}-wal", held is null ? LogPosition.None : StoreLock.ReadNote(held));
         using var pages = new SurvivingPages(path, log);
         _connection = Connection.CreateScratch(Path.Combine(_folder.FullName, "rows.db"));
-        _connection.Execute($"{RegisterTable.Schema} BEGIN");
+        _connection.Execute($"{RegisterTable.Schema} {LargeTable.Schema} BEGIN");
         var rows = new SurvivingRows(_table = new RegisterTable(_connection));
         foreach (var page in pages.ReadAll())
         {
@@ -115,6 +115,9 @@ internal sealed class SurvivingFile : ISurvivingStore
 
         CheckOwner(pages, rows.Identity);
         Note(log.Damage is not null, $"{log.Damage}. Registers may be missing, or lack their latest changes.");
+        Note(
+            held is not null && StoreFiles.IsOutdated(path, pages.ReadFromFile(1).Bytes, StoreLock.ReadStamp(held)),
+            $"{StoreFiles.Outdated} Registers may be missing, or have an earlier value.");
         Note(
             pages.Damaged > 0,
             $"{pages.Damaged:N0} of its {pages.Count:N0} pages are damaged or missing. Registers that were stored " +

@@ -28,6 +28,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     private volatile string? _damage;
     private volatile string? _failedSync;
     private long _lastSync;
+    private long _syncedAt;
 
     /// <summary>The damage that was found; null if none. A damaged store must not answer any more.</summary>
     public string? Damage => _damage;
@@ -43,6 +44,9 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
 
     /// <summary>The duration of the last sync of a commit.</summary>
     public TimeSpan LastSync => new(Volatile.Read(ref _lastSync));
+
+    /// <summary>The time since the last commit became durable.</summary>
+    public TimeSpan SinceLastSync => Stopwatch.GetElapsedTime(Volatile.Read(ref _syncedAt));
 
     /// <summary>
     /// The number of started syncs of commits, including failed ones. A commit can be durable only if this number has
@@ -145,6 +149,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         {
             _hasNews = false;
             Volatile.Write(ref _lastSync, took.Ticks);
+            Volatile.Write(ref _syncedAt, Stopwatch.GetTimestamp());
             StoreTelemetry.Synced(took);
             return Note();
         }

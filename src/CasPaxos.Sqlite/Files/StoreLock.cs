@@ -8,11 +8,12 @@ namespace CasPaxos.Sqlite.Files;
 /// <summary>
 /// The lock file beside a store. A process keeps it locked while it has the store open. The file also contains a note
 /// of how far the log is durable. The note distinguishes a commit that a crash has interrupted from a commit that was
-/// durable and was damaged later.
+/// durable and was damaged later. A second note has the stamp of the database (see <see cref="StoreLog"/>).
 /// </summary>
 internal sealed class StoreLock : IDisposable
 {
     private const int NoteBytes = 24;
+    private const int StampBytes = 12;
 
     private readonly SafeFileHandle _file;
 
@@ -26,6 +27,11 @@ internal sealed class StoreLock : IDisposable
         var path = $"{store}.lock";
         try
         {
+            if (!Path.Exists(path))
+            {
+                PrivateFile.Create(path);
+            }
+
             var file = Open(path);
             if (!IsLocked(path))
             {
@@ -86,6 +92,28 @@ internal sealed class StoreLock : IDisposable
     {
         WriteNote(LogPosition.None);
         RandomAccess.FlushToDisk(_file);
+    }
+
+    /// <summary>Reads the stamp that the database is known to have reached; null if there is no valid note.</summary>
+    public int? ReadStamp() => ReadStamp(_file);
+
+    /// <inheritdoc cref="ReadStamp()"/>
+    public static int? ReadStamp(SafeFileHandle file)
+    {
+        Span<byte> note = stackalloc byte[StampBytes];
+        return RandomAccess.Read(file, note, NoteBytes) == StampBytes
+            && BinaryPrimitives.ReadUInt64LittleEndian(note[4..]) == XxHash3.HashToUInt64(note[..4])
+                ? BinaryPrimitives.ReadInt32LittleEndian(note)
+                : null;
+    }
+
+    /// <summary>Notes the stamp that the database has on the disk. It needs no sync: an older note is safe.</summary>
+    public void WriteStamp(int stamp)
+    {
+        Span<byte> note = stackalloc byte[StampBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(note, stamp);
+        BinaryPrimitives.WriteUInt64LittleEndian(note[4..], XxHash3.HashToUInt64(note[..4]));
+        RandomAccess.Write(_file, note, NoteBytes);
     }
 
     /// <inheritdoc/>

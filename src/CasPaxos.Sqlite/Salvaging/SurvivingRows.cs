@@ -33,9 +33,9 @@ internal sealed class SurvivingRows(RegisterTable table)
             return null;
         }
 
-        if (isIntact && row.Number(0) != AcceptorTables.FormatVersion)
+        if (isIntact && !StoreFormat.IsKnown(row.Number(0)))
         {
-            throw new StoreException(AcceptorTables.DescribeFormat(row.Number(0)));
+            throw new StoreException(StoreFormat.Describe(row.Number(0)));
         }
 
         var ids = new StoredIdentity { Complete = row.Number(1) != 0, ClusterId = row.Id(2), Incarnation = row.Id(3) };
@@ -51,7 +51,18 @@ internal sealed class SurvivingRows(RegisterTable table)
         switch (row)
         {
             case { RowId: null, Form: ['b' or 'i', 'n', 'i', 'n', 'i', 'b' or 'i', 'n'] }:
-                AddRegister(row);
+                AddRegister(row, first: 0, value: 5);
+                break;
+            case { RowId: not null, Form: ['-', 'b' or 'i', 'n', 'i', 'n', 'i', 'n', 'b', 'b' or 'i'] }:
+                AddRegister(row, first: 1, value: 7);
+                break;
+            case { RowId: null, Form: ['b' or 'i', 'n', 'b', 'n', 'b', 'n', 'n'] }:
+                // The key of a large row. It is named as damaged if that row is not found.
+                if (page.IsIntact && page.IsInUse && RegisterKey.TryFromUtf8(row.Bytes(0).Span, out var key))
+                {
+                    Keep(key, AcceptorRow.Lost, replaces: false);
+                }
+
                 break;
             case { RowId: { } id, Form: "-b" or "-i" }:
                 var trust = !RecentTable.IsIntact(id, row.Bytes(1).Span) ? 0 : page.IsInUse ? 2 : 1;
@@ -77,20 +88,25 @@ internal sealed class SurvivingRows(RegisterTable table)
     public void ApplyRecent(bool isDamaged)
     {
         var before = new Dictionary<RegisterKey, AcceptorRow?>();
-        foreach (var (bytes, trust) in _entries.Values)
+        var changes = _entries.Values
+            .SelectMany(entry => RecentTable.ReadWhatIsLeft(entry.Bytes.Span, before), (entry, change) =>
+                (change.Key, change.Row, entry.Trust))
+            .ToList();
+        foreach (var (key, row, trust) in changes.Where(static one => !ReferenceEquals(one.Row, RecentRows.InTable)))
         {
-            foreach (var (key, row) in RecentTable.ReadWhatIsLeft(bytes.Span, before))
+            var isReplaced = ReferenceEquals(before[key], RecentRows.InTable);
+            if (row is not null)
             {
-                if (row is not null)
+                if (isDamaged || !isReplaced)
                 {
                     Keep(key, row, replaces: !isDamaged);
                 }
-                else if (trust == 2) // A deletion has no ballot. An old one could remove a register that is newer.
-                {
-                    Count -= table.Read(key) is null ? 0 : 1;
-                    table.Write(key, row: null);
-                    _outdated.Remove(key);
-                }
+            }
+            else if (trust == 2 && !isReplaced) // A deletion has no ballot. An old one could remove a newer register.
+            {
+                Count -= table.Read(key) is null ? 0 : 1;
+                table.Write(key, row: null);
+                _outdated.Remove(key);
             }
         }
     }
@@ -98,15 +114,15 @@ internal sealed class SurvivingRows(RegisterTable table)
     private static bool HasValue(RegisterKey key, AcceptorRow row) =>
         !row.Accepted.IsZero && new ValueChecksum(key).IsIntact(row.Value.Span, row.Accepted);
 
-    private void AddRegister(PageRow row)
+    private void AddRegister(PageRow row, int first, int value)
     {
-        var utf8 = row.Bytes(0).Span;
+        var utf8 = row.Bytes(first).Span;
         if (RegisterKey.TryFromUtf8(utf8, out var key))
         {
             var found = new AcceptorRow(
-                new Ballot(row.Number(1), new ProposerId(row.Id(2))),
-                new Ballot(row.Number(3), new ProposerId(row.Id(4))),
-                row.Bytes(5));
+                new Ballot(row.Number(first + 1), new ProposerId(row.Id(first + 2))),
+                new Ballot(row.Number(first + 3), new ProposerId(row.Id(first + 4))),
+                row.Bytes(value));
 
             // A salvage needs no promise, so the checksum of the value is enough.
             var isIntact = HasValue(key, found)

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
 using CasPaxos.Acceptors;
@@ -9,14 +8,14 @@ using CasPaxos.Registers.Slots;
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
-/// The acceptor's identity, and the state that applies to all its registers. Reads and writes over one connection.
+/// The acceptor's identity, and the marks of its own and other openings. Reads and writes over one connection.
 /// </summary>
 internal sealed class AcceptorTables(Connection connection)
 {
-    /// <summary>The only format that this library can read.</summary>
-    public const int FormatVersion = 4;
+    /// <summary>The format that this library writes.</summary>
+    public const int FormatVersion = 5;
 
-    /// <summary>All tables except those of the registers.</summary>
+    /// <summary>All tables except those of the registers, without the additions of <see cref="StoreFormat"/>.</summary>
     public const string Schema = """
         CREATE TABLE identity (
             format_version INTEGER NOT NULL,
@@ -49,13 +48,6 @@ internal sealed class AcceptorTables(Connection connection)
         format_version, complete, cluster_id, incarnation, configuration, put_back, checksum
         """;
 
-    private readonly Statement _floors = connection.Prepare(
-        "SELECT floor_counter, floor_proposer, version_floor, checksum FROM floors");
-
-    private readonly Statement _writeFloors = connection.Prepare(
-        "REPLACE INTO floors (rowid, floor_counter, floor_proposer, version_floor, checksum) "
-        + "VALUES (1, ?1, ?2, ?3, ?4)");
-
     private readonly Statement _identity = connection.Prepare($"SELECT {IdentityColumns} FROM identity");
     private readonly Statement _writeIdentity = connection.Prepare(
         $"REPLACE INTO identity (rowid, {IdentityColumns}) VALUES (1, ?1, ?2, ?3, ?4, ?5, ?6, ?7)");
@@ -65,36 +57,6 @@ internal sealed class AcceptorTables(Connection connection)
     private readonly Statement _heard = connection.Prepare("SELECT opening, mark FROM heard WHERE incarnation = ?1");
     private readonly Statement _writeHeard = connection.Prepare(
         "REPLACE INTO heard (incarnation, opening, mark) VALUES (?1, ?2, ?3)");
-
-    /// <summary>Reads what the store promises for registers that it has erased.</summary>
-    /// <exception cref="StoreException">The row is missing or damaged.</exception>
-    public Floors ReadFloors()
-    {
-        try
-        {
-            if (_floors.Step())
-            {
-                var floors = new Floors(
-                    new Ballot(_floors.Number(0), new ProposerId(_floors.Id(1))), _floors.Number(2));
-                if (_floors.Number(3) == ChecksumOf(floors))
-                {
-                    return floors;
-                }
-            }
-
-            throw Damaged("the floors");
-        }
-        finally
-        {
-            _floors.Reset();
-        }
-    }
-
-    /// <summary>Writes what the store promises for registers that it has erased.</summary>
-    public void WriteFloors(Floors floors) => _writeFloors
-        .Bind(1, floors.Ballot.Counter).Bind(2, floors.Ballot.Proposer.Value).Bind(3, floors.Version)
-        .Bind(4, ChecksumOf(floors))
-        .Run();
 
     /// <summary>
     /// Reads the identity, and the reason why the store never serves again (null if there is none).
@@ -110,9 +72,9 @@ internal sealed class AcceptorTables(Connection connection)
             }
 
             var version = _identity.Number(0);
-            if (version != FormatVersion)
+            if (!StoreFormat.IsKnown(version))
             {
-                return (new StoredIdentity { Unreadable = DescribeFormat(version) }, null);
+                return (new StoredIdentity { Unreadable = StoreFormat.Describe(version) }, null);
             }
 
             var (configuration, putBack) = (_identity.Text(4), _identity.Text(5));
@@ -184,11 +146,6 @@ internal sealed class AcceptorTables(Connection connection)
     public static StoredIdentity? Verify(StoredIdentity ids, string? configuration, string? putBack, long checksum) =>
         checksum == ChecksumOf(ids, configuration, putBack) ? ids with { Configuration = Decode(configuration) } : null;
 
-    /// <summary>Says what to do about a store with another format.</summary>
-    public static string DescribeFormat(long version) =>
-        $"it has the format {version}, but this library reads only the format {FormatVersion}. Use the version of " +
-        "the library that wrote it.";
-
     private static Configuration? Decode(string? configuration)
     {
         try
@@ -201,15 +158,6 @@ internal sealed class AcceptorTables(Connection connection)
         {
             throw new StoreException(failure.Message, failure) { MayPass = false };
         }
-    }
-
-    private static long ChecksumOf(Floors floors)
-    {
-        Span<byte> bytes = stackalloc byte[32];
-        BinaryPrimitives.WriteInt64LittleEndian(bytes, floors.Ballot.Counter);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], floors.Version);
-        floors.Ballot.Proposer.Value.TryWriteBytes(bytes[16..], bigEndian: true, out _);
-        return unchecked((long)XxHash3.HashToUInt64(bytes));
     }
 
     private static long ChecksumOf(StoredIdentity identity, string? configuration, string? putBack) =>

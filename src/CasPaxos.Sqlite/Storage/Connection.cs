@@ -42,6 +42,12 @@ internal sealed class Connection : IDisposable
     /// <summary>True if no transaction is open.</summary>
     public bool IsIdle => raw.sqlite3_get_autocommit(_handle) != 0;
 
+    /// <summary>The id of the row that was inserted last.</summary>
+    public long LastRowId => raw.sqlite3_last_insert_rowid(_handle);
+
+    /// <summary>How many rows the last statement has changed.</summary>
+    public int Changes => raw.sqlite3_changes(_handle);
+
     /// <summary>Opens an existing file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="files">The layer that checks the pages that SQLite reads.</param>
@@ -86,11 +92,22 @@ internal sealed class Connection : IDisposable
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));
 
     /// <summary>Moves the log into the database.</summary>
+    /// <returns>True if the database now has all commits.</returns>
     /// <exception cref="StoreException">It failed, or a reader blocks it.</exception>
-    public void Checkpoint(Checkpoint kind) =>
-        Check(raw.sqlite3_wal_checkpoint_v2(_handle, "main", (int)kind, out _, out _));
+    public bool Checkpoint(Checkpoint kind)
+    {
+        Check(raw.sqlite3_wal_checkpoint_v2(_handle, "main", (int)kind, out var frames, out var moved));
+        return moved == frames;
+    }
 
-    /// <summary>Copies all tables into a new file.</summary>
+    /// <summary>Returns the first value of a query as text; null if there is none.</summary>
+    public string? Ask(string sql)
+    {
+        using var statement = new Statement(this, PrepareOnce(sql));
+        return statement.Step() ? statement.Text(0) : null;
+    }
+
+    /// <summary>Copies all tables into an empty file.</summary>
     public void Copy(string path) => Prepare("VACUUM INTO ?1").Bind(1, path).Run();
 
     /// <summary>Opens a copy of a store, which no other program uses.</summary>
@@ -208,12 +225,6 @@ internal sealed class Connection : IDisposable
                 $"the SQLite setting {name} is {found}, but must be {value}. Otherwise confirmed changes could be " +
                 "lost. If another program has changed the file, replace the slot by a new member with an empty store.");
         }
-    }
-
-    private string? Ask(string sql)
-    {
-        using var statement = new Statement(this, PrepareOnce(sql));
-        return statement.Step() ? statement.Text(0) : null;
     }
 
     private sqlite3_stmt PrepareOnce(string sql)

@@ -23,6 +23,12 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     private AcceptorState _state = state;
     private long _generation;
 
+    /// <summary>Stands for a row that was written into the table, and so replaces the recent ones of its key.</summary>
+    public static AcceptorRow InTable { get; } = new(Ballot.Zero, Ballot.Zero, default);
+
+    /// <summary>The ceiling of <see cref="PromiseMemory"/>. Only for the writer.</summary>
+    public long Ceiling { get; private set; }
+
     /// <summary>The epoch and the floors: the state of a register that has no row.</summary>
     public AcceptorState State
     {
@@ -58,14 +64,23 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     }
 
     /// <summary>Adds what a transaction has written, after its commit.</summary>
-    public void Add(Dictionary<RegisterKey, AcceptorRow?> rows, StoredIdentity identity, AcceptorState state)
+    public void Add(
+        Dictionary<RegisterKey, AcceptorRow?> rows, StoredIdentity identity, AcceptorState state, long ceiling)
     {
         lock (_gate)
         {
-            (_identity, _state) = (identity, state);
+            (_identity, _state, Ceiling) = (identity, state, ceiling);
             foreach (var (key, row) in rows)
             {
-                _young[key] = row;
+                if (ReferenceEquals(row, InTable))
+                {
+                    _young.Remove(key);
+                    _old.Remove(key);
+                }
+                else
+                {
+                    _young[key] = row;
+                }
             }
         }
     }
@@ -85,23 +100,12 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
         return [.. _old.OrderBy(static row => row.Key)];
     }
 
-    /// <summary>Returns true if the register has a row that is newer than the old generation.</summary>
-    public bool IsYoung(RegisterKey key)
-    {
-        lock (_gate)
-        {
-            return _young.ContainsKey(key);
-        }
-    }
+    /// <summary>Returns the generations that have a row of a register. Only for the writer.</summary>
+    public (bool IsYoung, bool IsOld) FindGenerations(RegisterKey key) =>
+        (_young.ContainsKey(key), _old.ContainsKey(key));
 
-    /// <summary>Returns the value that a register has in the young generation; empty if it has none there.</summary>
-    public ReadOnlyMemory<byte> FindYoungValue(RegisterKey key)
-    {
-        lock (_gate)
-        {
-            return _young.GetValueOrDefault(key)?.Value ?? default;
-        }
-    }
+    /// <summary>Returns the value of a register in the young generation, if any. Only for the writer.</summary>
+    public ReadOnlyMemory<byte> FindYoungValue(RegisterKey key) => _young.GetValueOrDefault(key)?.Value ?? default;
 
     /// <summary>Looks up the rows of a batch, all at the same moment.</summary>
     public RecentView View(IReadOnlyList<AcceptorCall> batch)
@@ -117,7 +121,7 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
                 }
             }
 
-            return new RecentView(_state, rows, _generation);
+            return new RecentView(_state, rows, _generation, Ceiling);
         }
     }
 
@@ -136,19 +140,20 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
                 }
             }
 
-            return new RecentView(_state, rows, _generation);
+            return new RecentView(_state, rows, _generation, Ceiling);
         }
     }
 
     /// <summary>
     /// Returns true if the view can be combined with what was read from the table in the meantime. In a later
-    /// generation, the table may have rows that are newer than the view.
+    /// generation, the table may lack rows that the floors of the view do not cover. In a later epoch, it may have rows
+    /// of that epoch.
     /// </summary>
-    public bool IsOfThisGeneration(RecentView view)
+    public bool IsCurrent(RecentView view)
     {
         lock (_gate)
         {
-            return _generation == view.Generation;
+            return _generation == view.Generation && _state.Epoch == view.State.Epoch;
         }
     }
 
@@ -159,13 +164,15 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
 /// <summary>Some of the recent rows at one moment.</summary>
 /// <param name="State">The epoch and the floors.</param>
 /// <param name="Rows">The rows; null for a deleted one. All other rows are in the table.</param>
-/// <param name="Generation">See <see cref="RecentRows.IsOfThisGeneration"/>.</param>
-internal sealed record RecentView(AcceptorState State, Dictionary<RegisterKey, AcceptorRow?> Rows, long Generation)
+/// <param name="Generation">See <see cref="RecentRows.IsCurrent"/>.</param>
+/// <param name="Ceiling">Covers the promises that no row shows.</param>
+internal sealed record RecentView(
+    AcceptorState State, Dictionary<RegisterKey, AcceptorRow?> Rows, long Generation, long Ceiling)
 {
     /// <summary>Replaces the outdated rows of a page, and adds those that the table does not have.</summary>
     public ScanPage Merge(ScanPage table, ScanRequest request)
     {
-        var floors = new Floors(State.Floor, State.VersionFloor);
+        var floors = PromiseMemory.Listed(new Floors(State.Floor, State.VersionFloor), Ceiling);
         if (Rows.Count == 0)
         {
             return table with { Floors = floors };

@@ -25,6 +25,11 @@ internal sealed class RecentTable(Connection connection)
     private const int ChecksumBytes = sizeof(ulong);
     private const int BallotBytes = RegisterTable.BallotBytes;
 
+    // The byte after a key.
+    private const byte Deleted = 0;
+    private const byte Present = 1;
+    private const byte InTable = 2;
+
     /// <summary>Where the repeated part of a value begins. The bytes before it change with each version.</summary>
     private const int RepeatAt = 128;
 
@@ -38,7 +43,7 @@ internal sealed class RecentTable(Connection connection)
 
     /// <summary>Adds an entry.</summary>
     /// <param name="id">Greater than those of all earlier entries.</param>
-    /// <param name="rows">The changed rows; null for a deleted one.</param>
+    /// <param name="rows">The changed rows; null for a deleted one. See <see cref="RecentRows.InTable"/> too.</param>
     /// <param name="before">The rows of the earlier entries.</param>
     /// <returns>The size of the entry, in bytes.</returns>
     public int Add(long id, Dictionary<RegisterKey, AcceptorRow?> rows, RecentRows before)
@@ -81,7 +86,7 @@ internal sealed class RecentTable(Connection connection)
                 for (entry = entry[..^ChecksumBytes]; !entry.IsEmpty;)
                 {
                     var (key, row) = Read(ref entry, rows, isSalvage: false);
-                    rows[key] = row;
+                    rows[key] = row; // If the last one is InTable, the recent rows ignore the key.
                 }
             }
         }
@@ -125,8 +130,8 @@ internal sealed class RecentTable(Connection connection)
     }
 
     /// <summary>
-    /// Writes a row: the length of the key, the key, and 1 if there is a row. Then its two ballots, the length of its
-    /// value, the offset and length of the repeated part in the previous value, and the value without this part.
+    /// Writes a row: the length of the key, the key, and its kind. A present row continues with its two ballots, the
+    /// length of its value, the offset and length of the repeated part in the previous value, and the other bytes.
     /// </summary>
     private void Write(RegisterKey key, AcceptorRow? row, ReadOnlySpan<byte> previous)
     {
@@ -137,8 +142,8 @@ internal sealed class RecentTable(Connection connection)
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key.Text, bytes[sizeof(ushort)..]);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)keyBytes);
         var end = sizeof(ushort) + keyBytes;
-        bytes[end++] = row is null ? (byte)0 : (byte)1;
-        if (row is not null)
+        var kind = bytes[end++] = row is null ? Deleted : ReferenceEquals(row, RecentRows.InTable) ? InTable : Present;
+        if (row is not null && kind == Present)
         {
             RegisterTable.Write(row.Promised, bytes[end..]);
             RegisterTable.Write(row.Accepted, bytes[(end + BallotBytes)..]);
@@ -166,9 +171,9 @@ internal sealed class RecentTable(Connection connection)
         ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before, bool isSalvage)
     {
         var key = RegisterKey.FromUtf8(Take(ref entry, BinaryPrimitives.ReadUInt16LittleEndian(Take(ref entry, 2))));
-        if (Take(ref entry, 1)[0] == 0)
+        if (Take(ref entry, 1)[0] is (Deleted or InTable) and var kind)
         {
-            return (key, null);
+            return (key, kind == InTable ? RecentRows.InTable : null);
         }
 
         var promised = ReadBallot(Take(ref entry, BallotBytes));

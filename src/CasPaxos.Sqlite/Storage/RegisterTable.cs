@@ -7,7 +7,10 @@ using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Sqlite.Storage;
 
-/// <summary>The rows of the registers, except for the recent ones. Reads and writes over one connection.</summary>
+/// <summary>
+/// The rows of the registers, except for the recent ones. For a row in <see cref="LargeTable"/>, this table has only
+/// the key, and the id of that row in place of the value. Reads and writes over one connection.
+/// </summary>
 internal sealed class RegisterTable(Connection connection)
 {
     /// <summary>Without a rowid, SQLite stores whole rows in one tree, in the byte order of their keys.</summary>
@@ -26,32 +29,48 @@ internal sealed class RegisterTable(Connection connection)
     /// <summary>The length of a ballot that <see cref="Write(Ballot, Span{byte})"/> has written.</summary>
     public const int BallotBytes = sizeof(long) + 16;
 
-    private const string Columns =
+    /// <summary>The columns of a row, in the order of <see cref="Bind"/> and <see cref="ReadRow"/>.</summary>
+    public const string Columns =
         "promised_counter, promised_proposer, accepted_counter, accepted_proposer, value, checksum, key";
 
+    private const int ValueColumn = 4;
     private const int KeyColumn = 6;
 
+    /// <summary>The greatest value in the tree of the keys. Up to this size, a second lookup would cost more.</summary>
+    private const int SmallBytesMax = 512;
+
+    private readonly LargeTable _large = new(connection);
     private readonly Statement _read = connection.Prepare($"SELECT {Columns} FROM register WHERE key = ?1");
     private readonly Statement _scan = connection.Prepare(
         $"SELECT {Columns} FROM register WHERE key >= ?1 ORDER BY key");
 
-    private readonly Statement _write = connection.Prepare($"""
-        REPLACE INTO register ({Columns}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
+    private readonly Statement _writeSmall = connection.Prepare($"""
+        INSERT INTO register ({Columns}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
+        ON CONFLICT DO UPDATE SET promised_counter = ?1, promised_proposer = ?2, accepted_counter = ?3,
+            accepted_proposer = ?4, value = ?5, checksum = ?6
+        WHERE typeof(value) <> 'integer'
         """);
+
+    private readonly Statement _readId = connection.Prepare(
+        "SELECT value FROM register WHERE key = ?1 AND typeof(value) = 'integer'");
+
+    private readonly Statement _writeId = connection.Prepare(
+        $"REPLACE INTO register ({Columns}) VALUES (0, x'', 0, x'', ?1, 0, ?2)");
 
     private readonly Statement _delete = connection.Prepare("DELETE FROM register WHERE key = ?1");
 
     /// <summary>Reads a row.</summary>
     /// <param name="key">The register.</param>
+    /// <param name="valueOnlyOf">Leaves the value out unless it was accepted with this ballot.</param>
     /// <returns>Null if there is none; <see cref="AcceptorRow.Lost"/> if it is damaged (rule M15).</returns>
-    public AcceptorRow? Read(RegisterKey key)
+    public AcceptorRow? Read(RegisterKey key, Ballot? valueOnlyOf = null)
     {
         Span<byte> buffer = stackalloc byte[RegisterKey.BytesMax];
         var utf8 = buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
         _read.Bind(1, utf8);
         try
         {
-            return _read.Step() ? ReadRow(_read, utf8) : null;
+            return _read.Step() ? Follow(_read, utf8, valueOnlyOf) : null;
         }
         finally
         {
@@ -68,16 +87,26 @@ internal sealed class RegisterTable(Connection connection)
         var utf8 = buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
         if (row is null)
         {
-            _delete.Bind(1, utf8).Run();
-            return;
+            Delete(utf8);
         }
-
-        _write.Bind(1, row.Promised.Counter).Bind(2, row.Promised.Proposer.Value)
-            .Bind(3, row.Accepted.Counter).Bind(4, row.Accepted.Proposer.Value)
-            .Bind(5, row.Value.Span)
-            .Bind(6, ChecksumOf(utf8, row.Promised, row.Accepted, row.Value.Span))
-            .Bind(7, utf8)
-            .Run();
+        else if (row.Value.Length > SmallBytesMax)
+        {
+            var known = FindId(utf8);
+            var id = _large.Write(known, utf8, row);
+            if (id != known)
+            {
+                _writeId.Bind(1, id).Bind(2, utf8).Run();
+            }
+        }
+        else
+        {
+            Bind(_writeSmall, utf8, row).Run();
+            if (connection.Changes == 0) // The row was a large one.
+            {
+                Delete(utf8);
+                _writeSmall.Run();
+            }
+        }
     }
 
     /// <summary>Reads a page of rows.</summary>
@@ -114,7 +143,7 @@ internal sealed class RegisterTable(Connection connection)
                     return new ScanPage(rows, Complete: false);
                 }
 
-                var row = ReadRow(_scan, key);
+                var row = Follow(_scan, key, valueOnlyOf: null);
 
                 // Count the whole value even if only its head is returned, because SQLite reads all of it. The limit
                 // keeps the transaction short.
@@ -139,14 +168,24 @@ internal sealed class RegisterTable(Connection connection)
             : row.Value[..RecordHead.BytesMax].ToArray(),
         row.Promised);
 
-    private static AcceptorRow ReadRow(Statement statement, ReadOnlySpan<byte> key)
+    /// <summary>Reads and checks the <see cref="Columns"/> of the current row of a statement.</summary>
+    public static AcceptorRow ReadRow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf)
     {
         var promised = new Ballot(statement.Number(0), new ProposerId(statement.Id(1)));
         var accepted = new Ballot(statement.Number(2), new ProposerId(statement.Id(3)));
-        var value = statement.Bytes(4);
-        var isIntact = statement.Number(5) == ChecksumOf(key, promised, accepted, value);
-        return isIntact ? new AcceptorRow(promised, accepted, value.ToArray()) : AcceptorRow.Lost;
+        var value = statement.Bytes(ValueColumn);
+        return statement.Number(5) == ChecksumOf(key, promised, accepted, value)
+            ? new AcceptorRow(promised, accepted, (valueOnlyOf ?? accepted) == accepted ? value.ToArray() : default)
+            : AcceptorRow.Lost;
     }
+
+    /// <summary>Binds the <see cref="Columns"/> to the first parameters of a statement.</summary>
+    public static Statement Bind(Statement statement, ReadOnlySpan<byte> key, AcceptorRow row) => statement
+        .Bind(1, row.Promised.Counter).Bind(2, row.Promised.Proposer.Value)
+        .Bind(3, row.Accepted.Counter).Bind(4, row.Accepted.Proposer.Value)
+        .Bind(5, row.Value.Span)
+        .Bind(6, ChecksumOf(key, row.Promised, row.Accepted, row.Value.Span))
+        .Bind(7, key);
 
     /// <summary>Returns the checksum over key, promise, accepted ballot and value (rule 21).</summary>
     public static long ChecksumOf(ReadOnlySpan<byte> key, Ballot promised, Ballot accepted, ReadOnlySpan<byte> value)
@@ -167,5 +206,33 @@ internal sealed class RegisterTable(Connection connection)
     {
         BinaryPrimitives.WriteInt64LittleEndian(bytes, ballot.Counter);
         ballot.Proposer.Value.TryWriteBytes(bytes[sizeof(long)..], bigEndian: true, out _);
+    }
+
+    private AcceptorRow Follow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf) =>
+        statement.IsNumber(ValueColumn)
+            ? _large.Read(statement.Number(ValueColumn), key, valueOnlyOf)
+            : ReadRow(statement, key, valueOnlyOf);
+
+    private long? FindId(ReadOnlySpan<byte> key)
+    {
+        _readId.Bind(1, key);
+        try
+        {
+            return _readId.Step() ? _readId.Number(0) : null;
+        }
+        finally
+        {
+            _readId.Reset();
+        }
+    }
+
+    private void Delete(ReadOnlySpan<byte> key)
+    {
+        if (FindId(key) is { } id)
+        {
+            _large.Delete(id);
+        }
+
+        _delete.Bind(1, key).Run();
     }
 }

@@ -67,6 +67,9 @@ internal sealed class Statement(Connection connection, sqlite3_stmt handle) : ID
     /// </summary>
     public void Reset() => _ = raw.sqlite3_reset(handle);
 
+    /// <summary>Returns true if a column of the current row has a number.</summary>
+    public bool IsNumber(int column) => raw.sqlite3_column_type(handle, column) == raw.SQLITE_INTEGER;
+
     /// <summary>Reads a number from the current row.</summary>
     public long Number(int column) => raw.sqlite3_column_int64(handle, column);
 

@@ -1,3 +1,4 @@
+using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
@@ -26,29 +27,30 @@ internal sealed class Store : IDisposable
     {
         Path = path;
         _lock = held;
-        var identityPage = StoreFiles.Check(path, held);
+        var head = StoreFiles.Check(path, held);
         _files = new CheckedFiles(held, options.Files);
         Health = new StoreHealth(path, _files);
         StoreSession Open() => new(Connection.Open(path, _files, ReaderCacheBytes));
-        _log = new StoreLog(path, _files, options, Open);
+        _log = new StoreLog(path, _files, held, options, Open);
         Connection? connection = null;
         try
         {
             connection = Connection.Open(path, _files, options.CacheBytes);
-            var session = new StoreSession(connection);
-            (var identity, PutBack) = session.Acceptor.ReadIdentity();
+            (var identity, PutBack) = new AcceptorTables(connection).ReadIdentity();
             if (identity.Unreadable is { } reason)
             {
                 throw new StoreException(reason) { MayPass = false }; // Another format may have other tables.
             }
 
-            StoreFiles.CheckOwner(identityPage, identity);
-
-            // An earlier process may have left data that was written but not synced. This writes and syncs it again.
-            _log.Empty(connection);
-            var transaction = new StoreTransaction(session, identity, options.GenerationBytes);
+            StoreFiles.CheckPair(head, identity);
+            _log.Recover(connection);
+            StoreFormat.Migrate(connection);
+            var transaction = new StoreTransaction(
+                new StoreSession(connection), identity, options.GenerationBytes, options.Memory.Promises);
             Recent = transaction.Recent;
-            _writer = new StoreWriter(transaction, _files, _log, options.WaitingMax, Health);
+            _writer = new StoreWriter(
+                transaction, _files, _log, new JobQueue(options.WaitingMax, options.Memory), Health);
+            Heard = new HeardMarks(_writer);
         }
         catch (StoreException failure)
         {
@@ -85,6 +87,9 @@ internal sealed class Store : IDisposable
     /// <summary>The rows that are not in the table of the registers yet.</summary>
     public RecentRows Recent { get; }
 
+    /// <summary>Writes the marks of other slots.</summary>
+    public HeardMarks Heard { get; }
+
     /// <summary>Whether this process may use the store.</summary>
     public StoreHealth Health { get; }
 
@@ -93,6 +98,9 @@ internal sealed class Store : IDisposable
 
     /// <summary>The duration of the last sync of a commit.</summary>
     public TimeSpan LastSync => _files.LastSync;
+
+    /// <summary>The time since the last commit became durable.</summary>
+    public TimeSpan SinceLastSync => _files.SinceLastSync;
 
     /// <summary>Free space on the disk, in bytes; 0 if unknown.</summary>
     public long FreeBytes => StorePlace.FreeBytes(System.IO.Path.GetDirectoryName(Path)!);
@@ -149,6 +157,7 @@ internal sealed class Store : IDisposable
             File.Delete(left);
         }
 
+        PrivateFile.Create(made);
         using (var files = new CheckedFiles(held, options.Files))
         using (var session = Create(made, files, options, identity))
         {
@@ -169,6 +178,9 @@ internal sealed class Store : IDisposable
     /// <summary>Runs an action in the next transaction; see <see cref="StoreWriter.WriteAsync"/>.</summary>
     public Task<T> WriteAsync<T>(Func<StoreTransaction, T> work) => _writer.WriteAsync(work);
 
+    /// <summary>Decides a batch; see <see cref="StoreWriter.RunAsync"/>.</summary>
+    public Task<AcceptorReply[]> DecideAsync(BatchJob batch) => _writer.RunAsync(batch);
+
     /// <summary>Reads from a snapshot that contains all earlier commits.</summary>
     /// <exception cref="StoreException">The store cannot be read.</exception>
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read) => ReadAsync(_readers, read);
@@ -186,7 +198,7 @@ internal sealed class Store : IDisposable
             }
 
             var table = await ReadAsync(_scanners, session => session.Registers.Scan(request));
-            if (!Recent.IsOfThisGeneration(recent))
+            if (!Recent.IsCurrent(recent))
             {
                 continue;
             }
@@ -208,14 +220,23 @@ internal sealed class Store : IDisposable
     /// <exception cref="StoreException">The copy could not be made.</exception>
     public void Copy(string path)
     {
+        try
+        {
+            PrivateFile.Create(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new StoreException($"its copy cannot be made: {failure.Message}", failure);
+        }
+
         using (var connection = Connection.Open(Path, _files, ReaderCacheBytes))
         {
             connection.Copy(path);
         }
 
         using var copy = new StoreSession(Connection.OpenCopy(path));
-        new StoreTransaction(copy, Identity, int.MaxValue).MoveAll();
-        copy.Connection.Execute("DROP TABLE recent; DROP TABLE identity");
+        new StoreTransaction(copy, Identity, int.MaxValue, promiseBytes: 0).MoveAll();
+        copy.Connection.Execute($"{LargeTable.Dissolution} DROP TABLE recent; DROP TABLE identity");
     }
 
     /// <summary>Finishes all waiting jobs, moves the log into the database, and releases the file.</summary>
@@ -244,12 +265,11 @@ internal sealed class Store : IDisposable
         var connection = Connection.Create(path, files, options.CacheBytes);
         try
         {
-            connection.Execute(
-                $"BEGIN; {RegisterTable.Schema} {RecentTable.Schema} {AcceptorTables.Schema} COMMIT");
+            StoreFormat.Create(connection);
             var session = new StoreSession(connection);
             session.Begin();
             session.Acceptor.WriteIdentity(identity, putBack: null);
-            session.Acceptor.WriteFloors(default);
+            new FloorsTable(connection).Write(default, ceiling: 0);
             session.Commit();
             return session;
         }

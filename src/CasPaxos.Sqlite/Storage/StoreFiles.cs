@@ -1,8 +1,14 @@
+using System.Buffers.Binary;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
 using SQLitePCL;
 
 namespace CasPaxos.Sqlite.Storage;
+
+/// <summary>What the file of a store shows without its log.</summary>
+/// <param name="IdentityPage">If a crash has torn it, the log replaces it.</param>
+/// <param name="IsOutdated">See <see cref="StoreFiles.IsOutdated"/>.</param>
+internal readonly record struct FileHead(byte[] IdentityPage, bool IsOutdated);
 
 /// <summary>
 /// Checks the files of a store before SQLite changes them. What is left of a damaged store must stay for a salvage.
@@ -16,6 +22,12 @@ internal static class StoreFiles
     public const string AccessRemedy =
         "Check that this process may read and write the folder and the files of the store, and that the disk works " +
         "and has space. If the files are lost, replace the slot by a new member with an empty store.";
+
+    /// <summary>Describes a file that <see cref="IsOutdated"/>.</summary>
+    public const string Outdated =
+        "its file is an old copy, which lacks changes that came before those in its log.";
+
+    private const int StampOffset = 60; // SQLite's "user version".
 
     /// <summary>Returns true if there is a store, or a part of one.</summary>
     /// <exception cref="StoreException">The folder cannot be read, so nothing is known.</exception>
@@ -37,9 +49,9 @@ internal static class StoreFiles
     }
 
     /// <summary>Checks the file and its log.</summary>
-    /// <returns>The <see cref="IdentityPage"/> of the file, for <see cref="CheckOwner"/>.</returns>
+    /// <returns>What <see cref="CheckPair"/> needs.</returns>
     /// <exception cref="StoreException">They are damaged, or cannot be read.</exception>
-    public static byte[] Check(string path, StoreLock held)
+    public static FileHead Check(string path, StoreLock held)
     {
         try
         {
@@ -57,10 +69,11 @@ internal static class StoreFiles
                 throw StoreException.Damaged($"{damage}. Changes that were confirmed are lost.");
             }
 
-            var page = new byte[LogFormat.PageBytes];
+            var (first, page) = (new byte[LogFormat.PageBytes], new byte[LogFormat.PageBytes]);
             using var file = File.OpenHandle(path, share: FileShare.ReadWrite);
             RandomAccess.Read(file, page, LogFormat.OffsetOfPage(IdentityPage));
-            return page;
+            RandomAccess.Read(file, first, 0);
+            return new FileHead(page, IsOutdated(path, first, held.ReadStamp()));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -69,19 +82,36 @@ internal static class StoreFiles
     }
 
     /// <summary>
-    /// Refuses the file of another store. If the log contains the identity, the rows of that store would be served
-    /// under it (rule 5).
+    /// Refuses a file that does not belong under its log. The identity and the marks in the log would vouch for the
+    /// rows of another store, or for old ones (rule 5).
     /// </summary>
-    /// <param name="page">The result of <see cref="Check"/>. If a crash has torn it, the log replaces it.</param>
+    /// <param name="file">The result of <see cref="Check"/>.</param>
     /// <param name="identity">The identity that file and log have together.</param>
-    /// <exception cref="StoreException">The file has another identity than the log.</exception>
-    public static void CheckOwner(ReadOnlySpan<byte> page, StoredIdentity identity)
+    /// <exception cref="StoreException">The file has another identity than the log, or is an old copy.</exception>
+    public static void CheckPair(FileHead file, StoredIdentity identity)
     {
-        if (CheckedFiles.HasChecksum(page, LogFormat.OffsetOfPage(IdentityPage)) && !Names(page, identity))
+        if (CheckedFiles.HasChecksum(file.IdentityPage, LogFormat.OffsetOfPage(IdentityPage))
+            && !Names(file.IdentityPage, identity))
         {
             throw StoreException.Damaged("its file and its log belong to different stores.");
         }
+
+        if (file.IsOutdated)
+        {
+            throw StoreException.Damaged($"{Outdated} If the original file still exists, put it back.");
+        }
     }
+
+    /// <summary>
+    /// Returns true if a file is older than the one to which its log was written. Without a log, the file has its own
+    /// marks, and the other slots recognise it.
+    /// </summary>
+    /// <param name="path">The file.</param>
+    /// <param name="firstPage">Its first page, without regard to the log.</param>
+    /// <param name="noted">The stamp in the lock file. Stamps may wrap around.</param>
+    public static bool IsOutdated(string path, ReadOnlySpan<byte> firstPage, int? noted) =>
+        HasLog(path) && CheckedFiles.HasChecksum(firstPage, 0)
+        && unchecked(noted - BinaryPrimitives.ReadInt32BigEndian(firstPage[StampOffset..])) > 0;
 
     /// <summary>Returns true if an <see cref="IdentityPage"/> has the incarnation of an identity.</summary>
     public static bool Names(ReadOnlySpan<byte> page, StoredIdentity identity) =>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;
@@ -7,22 +8,42 @@ namespace CasPaxos.Sqlite.Storage;
 /// The writer waits only when the log has reached its maximum size. A reserve file takes up disk space. If the disk is
 /// full, the file is deleted, so that the log can be emptied.
 /// </summary>
+/// <remarks>
+/// The last commit before a log ends raises the stamp, a number in the database. When the database has all of the log,
+/// the lock file notes the stamp. So an older copy of the database is recognised under a later log (rule 5).
+/// </remarks>
 /// <param name="path">The store's file.</param>
 /// <param name="files">Shows the size of the log.</param>
+/// <param name="held">Notes the stamp.</param>
 /// <param name="options">The maximum size of the log, and the size of the reserve.</param>
 /// <param name="open">Opens a connection for the background task.</param>
 internal sealed class StoreLog(
-    string path, CheckedFiles files, SqliteAcceptorOptions options, Func<StoreSession> open) : IDisposable
+    string path, CheckedFiles files, StoreLock held, SqliteAcceptorOptions options, Func<StoreSession> open)
+    : IDisposable
 {
     private readonly Lock _moving = new();
     private readonly string _reserve = $"{path}.reserve";
     private StoreSession? _session;
     private int _underWay;
     private volatile bool _isBehindByLittle;
+    private int _stamp;
+    private bool _isStampNoted;
     private bool _disposed;
 
     /// <summary>True if the reserve file exists, or if the options ask for none.</summary>
     public bool HasReserve { get; private set; } = options.ReserveBytes == 0;
+
+    /// <summary>
+    /// Empties the log of an earlier process. It may have data that was written but not synced, which this writes and
+    /// syncs again.
+    /// </summary>
+    /// <exception cref="StoreException">The log cannot be emptied now.</exception>
+    public void Recover(Connection writer)
+    {
+        _stamp = int.Parse(writer.Ask("PRAGMA user_version")!, CultureInfo.InvariantCulture);
+        Empty(writer);
+        Empty(writer); // With a new stamp, which a copy from before the recovery lacks.
+    }
 
     /// <summary>Makes space in the log. The writer calls it before each transaction.</summary>
     /// <param name="writer">The connection of the writer.</param>
@@ -38,7 +59,11 @@ internal sealed class StoreLog(
             // The background task has just moved all but the latest commits. Move these too. The next commit can then
             // start again at the beginning of the log, unless a reader still uses the log.
             _isBehindByLittle = false;
-            Move(writer);
+            RaiseStamp(writer);
+            if (Move(writer))
+            {
+                NoteStamp();
+            }
         }
     }
 
@@ -61,6 +86,7 @@ internal sealed class StoreLog(
     /// <exception cref="StoreException">The log cannot be emptied now.</exception>
     public void Empty(Connection connection, Checkpoint kind = Checkpoint.Truncate)
     {
+        RaiseStamp(connection);
         lock (_moving)
         {
             try
@@ -81,6 +107,8 @@ internal sealed class StoreLog(
                     failure);
             }
         }
+
+        NoteStamp();
     }
 
     /// <summary>Makes the reserve file if it does not exist.</summary>
@@ -98,7 +126,7 @@ internal sealed class StoreLog(
             if (!file.Exists || file.Length != options.ReserveBytes)
             {
                 file.Delete();
-                Reserve();
+                PrivateFile.Create(_reserve, options.ReserveBytes);
             }
 
             HasReserve = true;
@@ -139,11 +167,34 @@ internal sealed class StoreLog(
         }
     }
 
-    private void Reserve()
+    /// <summary>Does nothing until the last stamp is noted, because a log that cannot end must not grow.</summary>
+    private void RaiseStamp(Connection writer)
     {
-        using var file = File.OpenHandle(
-            _reserve, FileMode.CreateNew, FileAccess.Write, preallocationSize: options.ReserveBytes);
-        RandomAccess.SetLength(file, options.ReserveBytes);
+        try
+        {
+            if (_isStampNoted)
+            {
+                writer.Execute(FormattableString.Invariant($"PRAGMA user_version={unchecked(_stamp + 1)}"));
+                (_stamp, _isStampNoted) = (unchecked(_stamp + 1), false);
+            }
+        }
+        catch (StoreException failure) when (failure.IsFull)
+        {
+            // To empty the log is the way to get space.
+        }
+    }
+
+    private void NoteStamp()
+    {
+        try
+        {
+            held.WriteStamp(_stamp);
+            _isStampNoted = true;
+        }
+        catch (IOException)
+        {
+            // The next commit cannot write its note either, and reports it.
+        }
     }
 
     private void MoveBeside()
@@ -167,17 +218,19 @@ internal sealed class StoreLog(
         Volatile.Write(ref _underWay, 0);
     }
 
-    private void Move(Connection connection)
+    /// <returns>True if the database has all of the log.</returns>
+    private bool Move(Connection connection)
     {
         lock (_moving)
         {
             try
             {
-                connection.Checkpoint(Checkpoint.Beside);
+                return connection.Checkpoint(Checkpoint.Beside);
             }
             catch (StoreException)
             {
                 // When the log reaches its maximum size, the writer meets the same problem, and reports it.
+                return false;
             }
         }
     }

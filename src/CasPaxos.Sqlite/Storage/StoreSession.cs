@@ -34,11 +34,20 @@ internal sealed class StoreSession : IDisposable
     /// <summary>The rows of the registers, except for the recent ones.</summary>
     public RegisterTable Registers { get; }
 
-    /// <summary>The acceptor's identity, its floors and its openings.</summary>
+    /// <summary>The acceptor's identity and its openings.</summary>
     public AcceptorTables Acceptor { get; }
 
     /// <summary>Begins a transaction that writes.</summary>
     public void Begin() => _beginToWrite.Run();
+
+    /// <summary>Begins a transaction that reads, unless one is open. Its statements then share their locks.</summary>
+    public void BeginReading()
+    {
+        if (Connection.IsIdle)
+        {
+            _begin.Run();
+        }
+    }
 
     /// <summary>Makes all writes since <see cref="Begin"/> durable.</summary>
     public void Commit() => _commit.Run();

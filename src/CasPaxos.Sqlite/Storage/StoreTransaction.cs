@@ -4,18 +4,37 @@ using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Sqlite.Storage;
 
-/// <summary>The store as its writer sees it. Not safe for concurrent use.</summary>
+/// <summary>
+/// The store as its writer sees it. A transaction begins with its first use, and may end without a write. Not safe for
+/// concurrent use.
+/// </summary>
 internal sealed class StoreTransaction : IDisposable
 {
     /// <summary>A commit moves a row for so many bytes. Otherwise a few large values would fill the log.</summary>
     private const int BytesPerMove = 1024;
 
+    /// <summary>
+    /// A value of this size fills pages by itself. To write it to the recent rows first would only double its bytes.
+    /// </summary>
+    private const int DirectBytes = 8 * 1024;
+
+    /// <summary>
+    /// Such values count for a generation with this part of their size. Otherwise small rows that replace large ones
+    /// might never move, and the file would grow.
+    /// </summary>
+    private const int DirectShare = 8;
+
     private readonly StoreSession _session;
     private readonly RecentTable _recent;
+    private readonly FloorsTable _floors;
+    private readonly PromiseMemory _promises;
     private readonly int _generationBytes;
     private readonly Dictionary<RegisterKey, AcceptorRow?> _changes = [];
+    private readonly List<(RegisterKey Key, AcceptorRow Row)> _direct = [];
     private StoredIdentity _identity;
     private AcceptorState _state;
+    private bool _raisesFloors;
+    private bool _isWriting;
     private long _entry; // The id of the last entry of recent rows.
     private long _oldEntry; // The id of the last entry of the old generation.
     private long _bytes; // The size of the entries of the young generation.
@@ -26,42 +45,52 @@ internal sealed class StoreTransaction : IDisposable
     /// <param name="session">The connection of the writer.</param>
     /// <param name="identity">The identity that the store contains.</param>
     /// <param name="generationBytes">When the entries of a generation have this size, the next one begins.</param>
+    /// <param name="promiseBytes">The memory for promises.</param>
     /// <exception cref="StoreException">The rows or the floors are damaged.</exception>
-    public StoreTransaction(StoreSession session, StoredIdentity identity, int generationBytes)
+    public StoreTransaction(StoreSession session, StoredIdentity identity, int generationBytes, long promiseBytes)
     {
-        (_session, _generationBytes) = (session, generationBytes);
-        _recent = new RecentTable(session.Connection);
-        _identity = identity;
-        _state = new StoreState(identity.Incarnation, identity.Configuration, session.Acceptor.ReadFloors())
-            .Of(row: null);
+        (_session, _generationBytes, _identity) = (session, generationBytes, identity);
+        (_recent, _floors) = (new RecentTable(session.Connection), new FloorsTable(session.Connection));
+        var (floors, ceiling) = _floors.Read();
+        _state = new StoreState(identity.Incarnation, identity.Configuration, floors).Of(row: null);
+        _promises = PromiseMemory.Open(ceiling, promiseBytes);
+        Mark = new OwnMark(session.Acceptor);
         Recent = new RecentRows(_identity, _state);
         (var rows, _entry) = _recent.ReadAll();
-        Recent.Add(rows, _identity, _state);
+        Recent.Add(rows, _identity, _state, ceiling);
         BeginGeneration();
     }
 
     /// <summary>The recent rows. They change with each commit.</summary>
     public RecentRows Recent { get; }
 
+    /// <summary>The mark of this opening.</summary>
+    public OwnMark Mark { get; }
+
     /// <summary>The openings of the store.</summary>
     public AcceptorTables Acceptor => _session.Acceptor;
 
     public Connection Connection => _session.Connection;
 
-    /// <summary>The epoch and the floors: the state of a register that has no row.</summary>
-    public AcceptorState State => _state;
+    /// <summary>The floors, with the changes of this transaction.</summary>
+    public Floors Floors => new(_state.Floor, _state.VersionFloor);
 
     /// <summary>The acceptor's identity, with its configuration.</summary>
     public StoredIdentity Identity => _identity;
 
-    /// <summary>Writes the floors, if they have changed.</summary>
+    /// <summary>True if the transaction changes rows, the floors or the ceiling.</summary>
+    public bool HasChanges => _changes.Count > 0 || ChangesFloors;
+
+    /// <summary>True if all that the transaction has seen so far is durable.</summary>
+    public bool IsClean => !_isWriting && !HasChanges;
+
+    private bool ChangesFloors => _raisesFloors || _promises.Ceiling != Recent.Ceiling;
+
+    /// <summary>Sets the floors.</summary>
     public void Write(Floors floors)
     {
-        if (floors != new Floors(_state.Floor, _state.VersionFloor))
-        {
-            _session.Acceptor.WriteFloors(floors);
-            _state = _state with { Floor = floors.Ballot, VersionFloor = floors.Version };
-        }
+        _raisesFloors |= floors != Floors;
+        _state = _state with { Floor = floors.Ballot, VersionFloor = floors.Version };
     }
 
     /// <summary>Writes the identity.</summary>
@@ -71,42 +100,62 @@ internal sealed class StoreTransaction : IDisposable
     {
         _session.Acceptor.WriteIdentity(identity, putBack);
         _identity = identity;
-        _state = new StoreState(
-            identity.Incarnation, identity.Configuration, new Floors(_state.Floor, _state.VersionFloor)).Of(row: null);
+        _state = new StoreState(identity.Incarnation, identity.Configuration, Floors).Of(row: null);
     }
 
-    /// <inheritdoc cref="RegisterTable.Read"/>
-    public AcceptorRow? Read(RegisterKey key) =>
-        _changes.TryGetValue(key, out var row) || Recent.TryFind(key, out row) ? row : _session.Registers.Read(key);
-
-    /// <summary>Writes a whole row (rule 4), or deletes it. Copies its value.</summary>
+    /// <summary>
+    /// Decides a prepare, an accept or an erasure, after all earlier ones (rule 2). Keep the reply back until
+    /// <see cref="Commit"/> or <see cref="KeepPromises"/>.
+    /// </summary>
     /// <param name="key">The register.</param>
-    /// <param name="row">The row; null to delete it.</param>
-    public void Write(RegisterKey key, AcceptorRow? row) =>
-        _changes[key] = row is null ? null : row with { Value = row.Value.ToArray() };
-
-    /// <summary>Begins a transaction.</summary>
-    public void Begin() => _session.Begin();
-
-    /// <summary>Makes all changes since <see cref="Begin"/> durable, and shows them to the readers.</summary>
-    public void Commit()
+    /// <param name="request">The request. Its value must stay as it is until the transaction ends.</param>
+    /// <param name="now">The clock, as a counter of ballots.</param>
+    public AcceptorReply Decide(RegisterKey key, AcceptorRequest request, long now)
     {
-        var (moved, bytes) = (_moved, 0);
-        if (_changes.Count > 0)
+        if (!_changes.TryGetValue(key, out var row) && !Recent.TryFind(key, out row))
         {
-            bytes = _recent.Add(++_entry, _changes, Recent);
-
-            // Rows that change again need not move. So the move begins when the young generation is half full. With
-            // twice as many rows as were written, it ends when that generation is full.
-            if (_bytes + bytes >= _generationBytes / 2)
-            {
-                moved = Move(Math.Max(2 * _changes.Count, bytes / BytesPerMove));
-            }
+            // An accept looks at the stored value only to recognise its own repetition.
+            _session.BeginReading();
+            row = _session.Registers.Read(key, valueOnlyOf: (request as AcceptorRequest.Accept)?.Ballot);
         }
 
-        _session.Commit();
-        Recent.Add(_changes, _identity, _state);
-        _changes.Clear();
+        var (reply, persist) = _promises.Decide(key, _state with { Row = row }, request, now);
+        if (persist is { } next)
+        {
+            _changes[key] = next.Row is { Value.Length: < DirectBytes } small ? Copy(small) : next.Row;
+            Write(new Floors(next.Floor, next.VersionFloor));
+        }
+
+        return reply;
+    }
+
+    /// <summary>Makes the decisions so far final. The transaction must be <see cref="IsClean"/>.</summary>
+    public void KeepPromises() => _promises.Commit();
+
+    /// <summary>Call it before a write to a table.</summary>
+    public void BeginWriting()
+    {
+        if (!_isWriting)
+        {
+            _session.RollBack(); // If a reader becomes a writer, SQLite does not wait for the lock.
+            _session.Begin();
+            _isWriting = true;
+        }
+    }
+
+    /// <summary>Makes all changes durable, and shows them to the readers.</summary>
+    public void Commit()
+    {
+        var (moved, bytes) = HasChanges ? WriteChanges() : (_moved, 0);
+        if (_isWriting)
+        {
+            _session.Commit();
+            Recent.Add(_changes, _identity, _state, _promises.Ceiling);
+        }
+
+        _promises.Commit();
+        Mark.Commit();
+        End();
         (_moved, _bytes) = (moved, _bytes + bytes);
         if (_bytes >= _generationBytes && _moved == _old.Length)
         {
@@ -114,17 +163,16 @@ internal sealed class StoreTransaction : IDisposable
         }
     }
 
-    /// <summary>Undoes all changes since <see cref="Begin"/>. Has no effect outside a transaction.</summary>
+    /// <summary>Undoes all changes of the transaction.</summary>
     public void RollBack()
     {
-        _changes.Clear();
         (_identity, _state) = (Recent.Identity, Recent.State);
-        _session.RollBack();
+        _promises.RollBack();
+        Mark.RollBack();
+        End();
     }
 
-    /// <summary>
-    /// Moves all recent rows into the table, so that other programs find all registers there after the store is closed.
-    /// </summary>
+    /// <summary>Moves all recent rows into the tables, so that the next opening need not read them.</summary>
     public void MoveAll()
     {
         for (var generation = 0; generation < 2; generation++)
@@ -138,6 +186,76 @@ internal sealed class StoreTransaction : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _session.Dispose();
+
+    /// <summary>The recent rows outlive the request, and so need bytes of their own (rule 23).</summary>
+    private static AcceptorRow Copy(AcceptorRow row) => row with { Value = row.Value.ToArray() };
+
+    private void End()
+    {
+        _changes.Clear();
+        _direct.Clear();
+        (_isWriting, _raisesFloors) = (false, false);
+        _session.RollBack();
+    }
+
+    /// <returns>The result of <see cref="Move"/>, and the bytes that count for the young generation.</returns>
+    private (int Moved, int Bytes) WriteChanges()
+    {
+        BeginWriting();
+        Mark.Change();
+        if (ChangesFloors)
+        {
+            _floors.Write(Floors, _promises.Ceiling);
+        }
+
+        TakeDirectRows();
+        var (moved, bytes) = (_moved, _changes.Count > 0 ? _recent.Add(++_entry, _changes, Recent) : 0);
+        bytes += _direct.Sum(static large => large.Row.Value.Length / DirectShare);
+
+        // Rows that change again need not move. So the move begins when the young generation is half full. With twice
+        // as many rows as were written, it ends when that generation is full.
+        if (_bytes + bytes >= _generationBytes / 2)
+        {
+            moved = Move(Math.Max(2 * _changes.Count, bytes / BytesPerMove));
+        }
+
+        foreach (var (key, row) in _direct)
+        {
+            _session.Registers.Write(key, row); // After the move, which may write an older row of the key.
+        }
+
+        return (moved, bytes);
+    }
+
+    /// <summary>Separates the large rows that go into their table at once.</summary>
+    /// <remarks>
+    /// Readers see the table a moment before <see cref="Recent"/> learns of the commit. No reader may show the new row
+    /// while a later one could still get an older row or epoch from there. So the row must have no recent version, or
+    /// one in the old generation, which all current readers have found.
+    /// </remarks>
+    private void TakeDirectRows()
+    {
+        foreach (var (key, row) in _changes)
+        {
+            if (row is { Value.Length: >= DirectBytes })
+            {
+                _direct.Add((key, row));
+            }
+        }
+
+        _direct.RemoveAll(large =>
+        {
+            var (isYoung, isOld) = Recent.FindGenerations(large.Key);
+            var isLogged = (isYoung && !isOld) || _state.Epoch != Recent.State.Epoch;
+            _changes.Remove(large.Key);
+            if (isLogged || isOld)
+            {
+                _changes[large.Key] = isLogged ? Copy(large.Row) : RecentRows.InTable;
+            }
+
+            return isLogged;
+        });
+    }
 
     private void BeginGeneration()
     {
@@ -153,7 +271,7 @@ internal sealed class StoreTransaction : IDisposable
         for (; moved < _old.Length && most > 0; moved++)
         {
             var (key, row) = _old[moved];
-            if (!Recent.IsYoung(key))
+            if (Recent.FindGenerations(key) is (IsYoung: false, IsOld: true))
             {
                 _session.Registers.Write(key, row);
                 most--;

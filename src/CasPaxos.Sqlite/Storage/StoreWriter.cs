@@ -4,89 +4,58 @@ namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
 /// The only writer of a store, with its own thread. All jobs that arrive during a commit share the next transaction
-/// (group commit), so no job waits for a timer. A job completes only after its commit is durable (rule 3).
+/// (group commit), so no job waits for a timer. A job completes only when all that it has written or seen is
+/// durable (rule 3).
 /// </summary>
 internal sealed class StoreWriter : IDisposable
 {
-    /// <summary>The greatest number of jobs in one transaction.</summary>
-    private const int GroupMax = 512;
-
     private readonly StoreTransaction _transaction;
     private readonly CheckedFiles _files;
     private readonly StoreLog _log;
     private readonly StoreHealth _health;
-    private readonly int _waitingMax;
+    private readonly JobQueue _jobs;
     private readonly Thread _thread;
-    private readonly Queue<IJob> _waiting = new(); // Also the lock for this queue and for _ended.
-    private bool _ended;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="transaction">The writer's own connection. <see cref="Dispose"/> closes it.</param>
     /// <param name="files">Shows whether a failed commit may be durable.</param>
     /// <param name="log">The log, which the writer keeps short.</param>
-    /// <param name="waitingMax">The greatest number of waiting jobs. Further ones are refused.</param>
+    /// <param name="jobs">An empty queue.</param>
     /// <param name="health">Whether the store may be used.</param>
     public StoreWriter(
-        StoreTransaction transaction, CheckedFiles files, StoreLog log, int waitingMax, StoreHealth health)
+        StoreTransaction transaction, CheckedFiles files, StoreLog log, JobQueue jobs, StoreHealth health)
     {
-        (_transaction, _files, _log, _health, _waitingMax) = (transaction, files, log, health, waitingMax);
+        (_transaction, _files, _log, _health, _jobs) = (transaction, files, log, health, jobs);
         _thread = new Thread(Run) { IsBackground = true, Name = "CasPaxos store" };
         _thread.Start();
-    }
-
-    private interface IJob
-    {
-        void Run(StoreTransaction transaction);
-
-        void Complete();
-
-        void Fail(StoreException reason);
     }
 
     /// <summary>Runs an action in the next transaction.</summary>
     /// <param name="work">Reads and writes. It must not block, because other callers share the transaction.</param>
     /// <returns>The result of the action, after its writes are durable.</returns>
     /// <exception cref="StoreException">It failed. The exception says whether it may have taken effect.</exception>
-    public Task<T> WriteAsync<T>(Func<StoreTransaction, T> work)
-    {
-        var job = new Job<T>(work);
-        lock (_waiting)
-        {
-            if (_ended)
-            {
-                job.Fail(new StoreException("it was closed."));
-            }
-            else if (_waiting.Count >= _waitingMax)
-            {
-                job.Fail(new StoreException($"{_waitingMax} batches already wait for its disk, which is the limit."));
-            }
-            else
-            {
-                _waiting.Enqueue(job);
-                Monitor.Pulse(_waiting);
-            }
-        }
+    public Task<T> WriteAsync<T>(Func<StoreTransaction, T> work) => RunAsync(new ActionJob<T>(work));
 
+    /// <summary>Runs a job in the next transaction.</summary>
+    /// <exception cref="StoreException">It failed. The exception says whether it may have taken effect.</exception>
+    public Task<T> RunAsync<T>(StoreJob<T> job)
+    {
+        _jobs.Add(job);
         return job.Task;
     }
 
     /// <summary>Finishes all waiting jobs, and closes the connection.</summary>
     public void Dispose()
     {
-        lock (_waiting)
-        {
-            _ended = true;
-            Monitor.Pulse(_waiting);
-        }
-
+        _jobs.End();
         _thread.Join();
         _transaction.Dispose();
     }
 
     private void Run()
     {
-        var group = new List<IJob>(GroupMax);
-        while (Take(group))
+        var group = new List<StoreJob>();
+        while (_jobs.Take(group))
         {
             if (TryCommit(group) is { } failure)
             {
@@ -95,7 +64,6 @@ internal sealed class StoreWriter : IDisposable
             }
             else
             {
-                StoreTelemetry.Committed(group.Count);
                 group.ForEach(static job => job.Complete());
                 _log.Shorten();
             }
@@ -115,52 +83,43 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    private bool Take(List<IJob> group)
-    {
-        lock (_waiting)
-        {
-            while (_waiting.Count == 0)
-            {
-                if (_ended)
-                {
-                    return false;
-                }
-
-                Monitor.Wait(_waiting);
-            }
-
-            while (group.Count < GroupMax && _waiting.TryDequeue(out var job))
-            {
-                group.Add(job);
-            }
-
-            return true;
-        }
-    }
-
     /// <summary>Runs a group of jobs in one transaction.</summary>
     /// <returns>Null if the transaction is durable; otherwise the failure for the callers.</returns>
-    private StoreException? TryCommit(List<IJob> group)
+    private StoreException? TryCommit(List<StoreJob> group)
     {
-        var syncs = _files.CommitSyncs;
+        long? syncs = null; // To make room is a commit of its own.
         try
         {
             _health.Check();
             _log.KeepReserve();
             _log.MakeRoom(_transaction.Connection);
             syncs = _files.CommitSyncs;
-            _transaction.Begin();
+            var waiting = 0;
             foreach (var job in group)
             {
                 job.Run(_transaction);
+                if (_transaction.IsClean)
+                {
+                    _transaction.KeepPromises();
+                    job.Complete();
+                }
+                else
+                {
+                    waiting++;
+                }
             }
 
             _transaction.Commit();
+            if (_files.CommitSyncs != syncs)
+            {
+                StoreTelemetry.Committed(waiting);
+            }
+
             return null;
         }
         catch (Exception failure)
         {
-            return Explain(failure, mayBeDurable: _files.CommitSyncs != syncs);
+            return Explain(failure, mayBeDurable: _files.CommitSyncs > syncs);
         }
     }
 
@@ -192,17 +151,5 @@ internal sealed class StoreWriter : IDisposable
         }
 
         return new StoreException(known.Message, failure) { Code = known.Code, MayHaveTakenEffect = mayBeDurable };
-    }
-
-    private sealed class Job<T>(Func<StoreTransaction, T> work)
-        : TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously), IJob
-    {
-        private T _result = default!;
-
-        public void Run(StoreTransaction transaction) => _result = work(transaction);
-
-        public void Complete() => SetResult(_result);
-
-        public void Fail(StoreException reason) => SetException(reason);
     }
 }

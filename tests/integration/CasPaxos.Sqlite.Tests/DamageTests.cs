@@ -8,14 +8,17 @@ namespace CasPaxos.Sqlite.Tests;
 /// <summary>Damaged data never counts as an answer (rule 21).</summary>
 public sealed class DamageTests
 {
-    [Fact]
-    public async Task A_damaged_row_has_lost_its_promise_and_gives_no_vote_and_the_others_do()
+    [Theory]
+    [InlineData(1, "UPDATE register SET promised_counter = 5 WHERE key = CAST('a' AS BLOB)")]
+    [InlineData(600, "UPDATE large SET promised_counter = 5")]
+    [InlineData(600, "DELETE FROM large")]
+    public async Task A_damaged_row_has_lost_its_promise_and_gives_no_vote_and_the_others_do(int bytes, string damage)
     {
         await using var stores = await TestStores.CreateAsync();
-        await stores.Acceptor.AcceptAsync("a", B(5), "v", next: B(9));
+        await stores.Acceptor.AcceptAsync("a", B(5), new string('v', bytes), next: B(9));
         await stores.Acceptor.AcceptAsync("b", B(5), "v");
         await stores.ReopenAsync(); // The rows are in the table now, and no longer in memory.
-        await ExecuteAsync(stores, "UPDATE register SET promised_counter = 5 WHERE key = CAST('a' AS BLOB)");
+        await ExecuteAsync(stores, damage);
 
         var replies = await stores.Acceptor.AskAsync([PrepareCall("a", B(7)), PrepareCall("b", B(7))], default);
         var accept = await stores.Acceptor.AcceptAsync("a", B(7), "w");
@@ -39,6 +42,7 @@ public sealed class DamageTests
     [Theory]
     [InlineData("UPDATE floors SET version_floor = 3")]
     [InlineData("UPDATE floors SET floor_counter = floor_counter - 1")]
+    [InlineData("UPDATE floors SET ceiling = 1")]
     [InlineData("DELETE FROM floors")]
     [InlineData("UPDATE identity SET configuration = NULL")]
     [InlineData("UPDATE identity SET configuration = replace(configuration, '\"accept\":1', '\"accept\":2')")]

@@ -20,13 +20,13 @@ public sealed class EquivalenceTests
     public async Task Random_batches_give_the_replies_and_the_rows_of_the_rule_also_after_a_restart(int seed)
     {
         await using var stores = await TestStores.CreateAsync();
-        var model = new MemoryAcceptor();
+        var model = new RuleModel();
         var random = new Random(seed);
 
         for (var step = 0; step < 500; step++)
         {
-            var batch = NextBatch(random, step);
-            var expected = (await model.AskAsync(batch, default)).Select(Text).ToList();
+            var batch = NextBatch(random, step + (step / 100 * RuleModel.StepsOfRestart));
+            var expected = model.Ask(batch).Select(Text).ToList();
             var actual = (await stores.Acceptor.AskAsync(batch, default)).Select(Text).ToList();
 
             var context = $"seed {seed}, step {step}: {string.Join("; ", batch)}";
@@ -34,12 +34,14 @@ public sealed class EquivalenceTests
                 + $"store: {string.Join("; ", actual)}");
             if (step % 100 == 99)
             {
-                await stores.ReopenAsync();
+                await (step % 200 == 99 ? (await Image.TakeAsync(stores)).PutAsync() : stores.CloseAsync());
+                stores.Open();
+                model.Restart();
             }
 
             if (step % 5 == 4)
             {
-                Assert.True(await RowsAsync(model) == await RowsAsync(stores.Acceptor), context);
+                Assert.True(model.Rows == await RuleModel.RowsOfAsync(stores.Acceptor), context);
             }
         }
     }
@@ -79,6 +81,40 @@ public sealed class EquivalenceTests
             await stores.Acceptor.AskAsync([.. keys.Select(key => AcceptCall(key, B(i), "v"))], default);
             Volatile.Write(ref answered, i);
             await stores.Acceptor.AcceptAsync($"other{i}", B(1), "v"); // Ends generations at all points.
+        }
+
+        Volatile.Write(ref stopped, true);
+        await Task.WhenAll(readers);
+    }
+
+    // A large row bypasses the recent ones, and so becomes visible in another way.
+    [Fact]
+    public async Task Reads_of_a_value_that_changes_between_small_and_large_never_go_back()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        static string ValueOf(long i) => new((char)('a' + (i % 26)), i % 5 < 2 ? 200 : 9_000);
+        await stores.Acceptor.AcceptAsync("a", B(1), ValueOf(1));
+        var (known, stopped) = (1L, false);
+
+        async Task ReadAsync()
+        {
+            while (!Volatile.Read(ref stopped))
+            {
+                var before = Volatile.Read(ref known);
+                var report = Assert.IsType<AcceptorReply.Report>(await stores.Acceptor.ReadAsync("a"));
+                var seen = report.AcceptedBallot.Counter;
+                Assert.True(seen >= before && report.Value.Span.SequenceEqual(Bytes(ValueOf(seen)).Span), $"{seen}");
+                Interlocked.CompareExchange(ref known, seen, before);
+                await Task.Yield();
+            }
+        }
+
+        Task[] readers = [Task.Run(ReadAsync), Task.Run(ReadAsync)];
+        for (var i = 2; i < 1_000 && !readers.Any(reader => reader.IsCompleted); i++)
+        {
+            await stores.Acceptor.AcceptAsync("a", B(i), ValueOf(i));
+            Volatile.Write(ref known, i);
+            await stores.Acceptor.AcceptAsync($"other{i % 7}", B(i), "v");
         }
 
         Volatile.Write(ref stopped, true);
@@ -130,24 +166,9 @@ public sealed class EquivalenceTests
                 }
                 while (lane != request switch { AcceptorRequest.Read => 1, AcceptorRequest.Erase => 2, _ => 0 });
 
-                return new AcceptorCall(new RegisterKey(Keys[random.Next(Keys.Length)]), request);
+                return new AcceptorCall(
+                    new RegisterKey(Keys[random.Next(Keys.Length)]), RuleModel.Resize(request, random));
             }),
         ];
-    }
-
-    private static async Task<string> RowsAsync(IAcceptor acceptor)
-    {
-        var rows = new List<ScannedRow>();
-        ScanPage page;
-        do
-        {
-            var after = rows.Count > 0 ? rows[^1].Key : default(RegisterKey?);
-            page = await acceptor.ScanAsync(new ScanRequest(1, "", after, 2) { WithValues = true }, default);
-            rows.AddRange(page.Rows);
-        }
-        while (!page.Complete);
-
-        return string.Join("; ", rows.Select(row =>
-            $"{row.Key} {row.Promised} {row.AcceptedBallot} {Convert.ToHexString(row.Value.Span)}"));
     }
 }

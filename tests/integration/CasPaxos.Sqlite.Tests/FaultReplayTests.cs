@@ -28,13 +28,13 @@ public sealed class FaultReplayTests
         var (rolledBack, doubtful) = (0, 0);
         for (var step = 0; step < 600; step++)
         {
-            var batch = NextBatch(random, step);
+            var batch = NextBatch(random, step + (doubtful * RuleModel.StepsOfRestart));
             files.Fail = random.Next(3) == 0 ? NextFault(random, files.Steps) : static _ => null;
             try
             {
                 var replies = await stores.Acceptor.AskAsync(batch, default);
                 held.Add(batch);
-                Assert.Equal((await ReplayAsync(held)).Replies, string.Join("; ", replies.Select(Text)));
+                Assert.Equal(Replay(held).Replies, string.Join("; ", replies.Select(Text)));
             }
             catch (AcceptorUnavailableException failure)
             {
@@ -43,7 +43,7 @@ public sealed class FaultReplayTests
                 if (!failure.MayHaveTakenEffect && await TryRowsAsync(stores.Acceptor) is { } rows)
                 {
                     rolledBack++;
-                    Assert.True((await ReplayAsync(held)).Rows == rows, context);
+                    Assert.True(Replay(held).Rows == rows, context);
                     continue;
                 }
 
@@ -53,13 +53,10 @@ public sealed class FaultReplayTests
                 StoreHealth.Forget(stores.Options[0].Path);
                 stores.Open();
                 var found = await TryRowsAsync(stores.Acceptor);
-                var before = (await ReplayAsync(held)).Rows;
-                var after = (await ReplayAsync([.. held, batch])).Rows;
+                var before = Replay(held).Rows;
+                var after = Replay([.. held, batch]).Rows;
                 Assert.True(found == before || (failure.MayHaveTakenEffect && found == after), $"{context}\n{found}");
-                if (found != before)
-                {
-                    held.Add(batch);
-                }
+                held.AddRange(found == before ? [[]] : [batch, []]);
             }
         }
 
@@ -91,33 +88,36 @@ public sealed class FaultReplayTests
                 }
                 while (request is AcceptorRequest.Read || request is AcceptorRequest.Erase != erases);
 
-                return new AcceptorCall(new RegisterKey(key), request);
+                return new AcceptorCall(new RegisterKey(key), RuleModel.Resize(request, random));
             }),
         ];
     }
 
-    /// <summary>Applies the rule to batches. Returns the replies to the last batch, and the rows.</summary>
-    private static async Task<(string Replies, string Rows)> ReplayAsync(IEnumerable<AcceptorCall[]> batches)
+    /// <summary>
+    /// Applies the rule to batches; an empty one is a restart. Returns the replies to the last batch, and the rows.
+    /// </summary>
+    private static (string Replies, string Rows) Replay(IEnumerable<AcceptorCall[]> batches)
     {
-        var model = new MemoryAcceptor();
-        IReadOnlyList<AcceptorReply> replies = [];
+        var model = new RuleModel();
+        List<AcceptorReply> replies = [];
         foreach (var batch in batches)
         {
-            replies = await model.AskAsync(batch, default);
+            replies = model.Ask(batch);
+            if (batch.Length == 0)
+            {
+                model.Restart();
+            }
         }
 
-        return (string.Join("; ", replies.Select(Text)), (await TryRowsAsync(model))!);
+        return (string.Join("; ", replies.Select(Text)), model.Rows);
     }
 
-    /// <summary>All rows, and the reply for a register without a row; null if the store does not serve.</summary>
+    /// <summary>All rows and the floors; null if the store does not serve.</summary>
     private static async Task<string?> TryRowsAsync(IAcceptor acceptor)
     {
         try
         {
-            var page = await acceptor.ScanAsync(new ScanRequest(1, "", null, 100) { WithValues = true }, default);
-            var absent = await acceptor.ReadAsync("absent");
-            return string.Join("; ", page.Rows.Select(row =>
-                $"{row.Key} {row.Promised} {row.AcceptedBallot} {Convert.ToHexString(row.Value.Span)}")) + Text(absent);
+            return await RuleModel.RowsOfAsync(acceptor);
         }
         catch (AcceptorUnavailableException)
         {

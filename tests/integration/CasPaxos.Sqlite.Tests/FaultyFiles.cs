@@ -40,12 +40,15 @@ internal sealed class FaultyFiles() : FileLayer(below: null)
     private const int SectorBytes = 512;
 
     private long _steps;
+    private long _bytes;
 
     /// <summary>Called before each step. Returns the fault, or null for none.</summary>
     public Func<FileStep, FileFault?> Fail { get; set; } = static _ => null;
 
     /// <summary>How many steps have changed something or have tried to.</summary>
     public long Steps => Volatile.Read(ref _steps);
+
+    public long BytesWritten => Volatile.Read(ref _bytes);
 
     protected override int Read(FileBelow file, Span<byte> buffer, long offset) =>
         Fail(new FileStep(Steps, file.Kind, StepKind.Read, offset))?.Code ?? file.Read(buffer, offset);
@@ -54,6 +57,7 @@ internal sealed class FaultyFiles() : FileLayer(below: null)
     {
         if (Fail(Next(file, StepKind.Write, offset)) is not { } fault)
         {
+            Interlocked.Add(ref _bytes, bytes.Length);
             return file.Write(bytes, offset);
         }
 

@@ -53,7 +53,7 @@ internal static class Flips
         for (var i = 0; i < 60; i++)
         {
             var key = $"k{i:d2}";
-            var value = i % 7 == 0 ? Tombstone : new string('v', i * 20);
+            var value = i % 7 == 0 ? Tombstone : new string('v', i % 20 == 19 ? 9_000 : i * 20);
             AssertEqual(
                 new AcceptorReply.Accepted(PromiseOf(i)),
                 await stores.Acceptor.AcceptAsync(key, B((10 * i) + 1), value, next: PromiseOf(i)));

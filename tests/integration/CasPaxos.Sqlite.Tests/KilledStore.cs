@@ -1,5 +1,4 @@
 using System.Text;
-using CasPaxos.Acceptors;
 using CasPaxos.Registers;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
@@ -22,7 +21,8 @@ public sealed class KilledStore : IAsyncLifetime
     internal Image Image { get; private set; } = null!;
 
     public static string ValueOf(string key, int round) =>
-        $"round {round} of {key}." + new string('v', key.EndsWith("50", StringComparison.Ordinal) ? 20_000 : 0);
+        $"round {round} of {key}." + new string(
+            'v', (key[^2..], round) switch { ("50", _) or ("61", 1) => 20_000, ("51", _) => 1_500, _ => 0 });
 
     public async Task InitializeAsync()
     {
@@ -62,8 +62,7 @@ public sealed class KilledStore : IAsyncLifetime
     {
         foreach (var key in numbers.Select(number => $"old/{number:0000}"))
         {
-            var ballot = B(Assert.IsType<AcceptorReply.Report>(await stores.Acceptor.ReadAsync(key))
-                .AcceptedBallot.Counter + 1000);
+            var ballot = B(Ballot.CounterAt(DateTimeOffset.UtcNow.AddMinutes(1))); // Above the ceiling.
             await stores.Acceptor.AcceptAsync(key, ballot, Tombstone);
             await stores.Acceptor.EraseAsync(key, ballot);
             Values.Remove(key);

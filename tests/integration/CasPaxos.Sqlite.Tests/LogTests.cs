@@ -38,18 +38,18 @@ public sealed class LogTests
     }
 
     [Fact]
-    public async Task A_commit_joins_its_pages_and_omits_the_bytes_that_have_not_changed()
+    public async Task A_commit_joins_its_pages_and_omits_those_that_have_not_changed()
     {
         using var files = new FaultyFiles();
         await using var stores = await TestStores.CreateAsync(
             configure: options => options with { Files = files, GenerationBytes = 10_000_000 });
-        var value = Noise(new Random(1), 400 * LogFormat.PageBytes);
+        var value = Noise(new Random(1), (400 * LogFormat.PageBytes) + 1);
         await stores.Acceptor.PrepareAsync("a", B(1));
 
         var before = files.Steps;
-        await stores.Acceptor.AcceptAsync("a", B(1), value);
+        await stores.Acceptor.AcceptAsync("a", B(2), value);
         var between = files.Steps;
-        await stores.Acceptor.AcceptAsync("a", B(2), $"new {value} new");
+        await stores.Acceptor.AcceptAsync("a", B(3), $"{value}new");
 
         // The store may also write a mark in the meantime.
         Assert.InRange(between - before, 14, 30);
@@ -62,11 +62,12 @@ public sealed class LogTests
     {
         await using var stores = await TestStores.CreateAsync(
             configure: options => options with { GenerationBytes = 50_000 }, inMemory: true);
-        await stores.Acceptor.AskAsync([.. Enumerable.Range(0, 1000).Select(i => PrepareCall($"{i}", B(1)))], default);
+        await stores.Acceptor.AskAsync(
+            [.. Enumerable.Range(0, 1000).Select(i => AcceptCall($"{i}", B(1), "v"))], default);
 
-        for (var step = 1; step <= 100; step++)
+        for (var step = 1; step <= 1_400; step++)
         {
-            await stores.Acceptor.AcceptAsync("large", B(step), Noise(new Random(step), 100_000));
+            await stores.Acceptor.AcceptAsync("large", B(step), Noise(new Random(step), 7_000));
         }
 
         await stores.CloseAsync();

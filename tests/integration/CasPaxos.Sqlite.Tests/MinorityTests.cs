@@ -71,7 +71,7 @@ public sealed class MinorityTests
             RandomAccess.SetLength(file, RandomAccess.GetLength(file) - 10);
         }
 
-        Assert.Throws<StoreException>(() => connection.Execute("SELECT * FROM heard")); // The last page.
+        Assert.Throws<StoreException>(() => connection.Execute("SELECT * FROM large")); // The last page.
         Assert.Contains("fail their checksum", files.Damage, StringComparison.Ordinal);
     }
 

@@ -211,6 +211,7 @@ public sealed class OpeningTests
     {
         await using var stores = await TestStores.CreateAsync();
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
+        await stores.Acceptor.AcceptAsync("b", B(1), new string('w', 9_000));
         var copy = Path.Combine(stores.Folder, "copy.db");
 
         await stores.Acceptor.CopyAsync(copy, default);
@@ -219,10 +220,28 @@ public sealed class OpeningTests
         SQLitePCL.raw.sqlite3_prepare_v2(tool, "SELECT CAST(value AS TEXT) FROM register", out var rows);
         Assert.Equal(SQLitePCL.raw.SQLITE_ROW, SQLitePCL.raw.sqlite3_step(rows));
         Assert.Equal("v", SQLitePCL.raw.sqlite3_column_text(rows, 0).utf8_to_string());
+        Assert.Equal(SQLitePCL.raw.SQLITE_ROW, SQLitePCL.raw.sqlite3_step(rows));
+        Assert.Equal(new string('w', 9_000), SQLitePCL.raw.sqlite3_column_text(rows, 0).utf8_to_string());
         rows.Dispose();
         tool.Dispose();
         await stores.ReopenAsync(options => options with { Path = copy });
         await RefusalAsync(stores.Acceptor);
+    }
+
+    [Fact]
+    [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
+    public async Task Only_the_owner_can_read_the_files_of_a_new_store_and_its_copy()
+    {
+        await using var stores = await TestStores.CreateAsync(
+            configure: options => options with { LogBytesMax = 1 << 20, ReserveBytes = 1 << 20 });
+        await stores.Acceptor.AcceptAsync("a", B(1), "v");
+        await stores.Acceptor.CopyAsync(Path.Combine(stores.Folder, "copy.db"), default);
+
+        var files = Directory.GetFiles(stores.Folder, "*", SearchOption.AllDirectories);
+
+        Assert.Equal(6, files.Length);
+        Assert.All(files, file =>
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file)));
     }
 
     [Fact]

@@ -26,10 +26,11 @@ internal static class Program
             case ["live", var path, var from, var killAt, var part]:
                 await Kills.LiveAsync(path, long.Parse(from), long.Parse(killAt), int.Parse(part));
                 return 0;
-            case ["open", var path]:
+            case ["open", var path, .. var step]:
                 try
                 {
-                    Store.Open(TestStores.OptionsFor(path)).Dispose();
+                    using var files = step is [var at] ? Kills.KillingAt(long.Parse(at), part: 1) : null;
+                    Store.Open(TestStores.OptionsFor(path) with { Files = files }).Dispose();
                     Console.WriteLine("opened");
                 }
                 catch (StoreException failure)

@@ -70,6 +70,49 @@ public sealed class PutBackTests
         await RefusedAsync(stores, 0, "another copy of it has served");
     }
 
+    // The log has the latest marks, so the other slots see nothing wrong.
+    [Theory]
+    [InlineData("a stop")]
+    [InlineData("a kill")]
+    [InlineData("a checkpoint")]
+    public async Task An_old_file_under_the_present_log_is_refused_and_the_original_may_return(string between)
+    {
+        await using var stores = await TestStores.CreateAsync(
+            slots: 3, options => options with { LogBytesMax = 1 << 20 }, inMemory: true);
+        var (old, newer) = (new string('o', 9_000), new string('n', 9_000));
+        await AcceptAsync(stores, B(1), old, 0, 1, 2);
+        await stores.ReopenAsync();
+        await AskAsync(stores, 0, ReadCall("a"));
+        var backup = await Image.TakeAsync(stores);
+        await AcceptAsync(stores, B(2), newer, 0, 1);
+        if (between == "a checkpoint")
+        {
+            for (var i = 1; i < 400; i++)
+            {
+                await AskAsync(stores, 0, AcceptCall("b", B(i), "v"));
+            }
+        }
+        else
+        {
+            await (between == "a kill" ? (await Image.TakeAsync(stores)).PutAsync() : stores.CloseAsync());
+            stores.Open();
+        }
+
+        await HeardAsync(stores, at: 2, of: 0);
+        await stores.CloseAsync(1, 2);
+        var image = await Image.TakeAsync(stores);
+        (var original, image[""]) = (image[""], backup[""]);
+
+        await image.PutAsync();
+        stores.Open();
+
+        await RefusedAsync(stores, 0, "its file is an old copy");
+        await stores.CloseAsync(0);
+        await File.WriteAllBytesAsync(stores.Options[0].Path, original);
+        stores.Open(0);
+        AssertEqual(new AcceptorReply.Report(B(2), Bytes(newer)), await AskAsync(stores, 0, ReadCall("a")));
+    }
+
     [Fact]
     public async Task A_new_member_does_not_serve_before_others_confirm_it_because_it_may_be_an_early_copy()
     {
@@ -203,7 +246,7 @@ public sealed class PutBackTests
     private static async Task HeardAsync(TestStores stores, int at, int of)
     {
         var mark = (await stores[of].StatusAsync(default)).Store!.Mark;
-        await AskAsync(stores, of, PrepareCall("other", B(mark + 1000))); // This raises the mark.
+        await AskAsync(stores, of, AcceptCall("other", B(mark + 1000), "v")); // This raises the mark.
         var heard = stores.Configuration.Incarnations[of];
         await Eventually.HoldsAsync(async () =>
         {

@@ -2,6 +2,7 @@ using System.Text;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Storage;
+using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Sqlite.Tests;
 
@@ -10,6 +11,7 @@ public sealed class SalvageTests(KilledStore killed) : IClassFixture<KilledStore
 {
     private const int Page = 4096;
     private const int Frame = 4120;
+    private const byte FreePage = 2; // In a pointer map.
 
     private readonly string _folder = TestStores.NewFolder(inMemory: true);
     private byte[] _file = [.. killed.Image[""]];
@@ -102,6 +104,25 @@ public sealed class SalvageTests(KilledStore killed) : IClassFixture<KilledStore
 
         Assert.Equal(KilledStore.ValueOf(KilledStore.Last, round: 0), found[KilledStore.Last]);
         Assert.EndsWith($"earlier ones: {KilledStore.Last}.", salvage.Damage[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_large_row_that_has_replaced_a_recent_one_or_a_recent_deletion_is_the_result()
+    {
+        await using var stores = await TestStores.CreateAsync(
+            configure: options => options with { GenerationBytes = 1 << 22 }, inMemory: true);
+        await stores.Acceptor.AskAsync([AcceptCall("a", B(1), "small"), AcceptCall("b", B(1), Tombstone)], default);
+        await stores.Acceptor.EraseAsync("b", B(1));
+        await (await Image.TakeAsync(stores)).PutAsync();
+        stores.Open(); // The rows are of the old generation now.
+        var large = new string('v', 9_000);
+        await stores.Acceptor.AskAsync([AcceptCall("a", B(2), large), AcceptCall("b", B(2), large)], default);
+        await (await Image.TakeAsync(stores)).PutAsync();
+
+        await using var store = await SurvivingFile.OpenAsync(stores.Options[0].Path);
+
+        var page = await store.ScanAsync(new(1, "", null, 10) { WithValues = true }, default);
+        Assert.Equal([9_000, 9_000], page.Rows.Select(row => row.Value.Length));
     }
 
     [Fact]
@@ -202,11 +223,15 @@ public sealed class SalvageTests(KilledStore killed) : IClassFixture<KilledStore
             "a row" => () => _file[row]++,
             "the header of a leaf" => () => Array.Clear(_file, leaf, 64),
             "a leaf" => () => Array.Clear(_file, leaf, Page),
-            "the file's end" => () => _file = _file[..^(3 * Page)],
+            "the file's end" => () => _file = _file[..((LastPageOnlyInFile() - 1) * Page)],
             _ => throw new ArgumentException(what),
         };
         damage();
     }
+
+    /// <summary>The last pages may be free, or be in the log too. Their loss would be no damage.</summary>
+    private int LastPageOnlyInFile() => Enumerable.Range(3, (_file.Length / Page) - 2).Last(page =>
+        LastVersionOf(page).Overlaps(_file) && LastVersionOf(page: 2)[5 * (page - 3)] != FreePage);
 
     private Span<byte> LastVersionOf(int page)
     {

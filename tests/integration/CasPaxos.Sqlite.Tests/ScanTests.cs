@@ -33,8 +33,9 @@ public sealed class ScanTests
     {
         await using var stores = await TestStores.CreateAsync();
         var value = new string('v', 100) + new string('w', 50_000);
+        var ahead = B(Ballot.CounterAt(DateTimeOffset.UtcNow.AddHours(1))); // Too high for a promise in memory.
         await stores.Acceptor.AskAsync(
-            [AcceptCall("long", B(1), value), AcceptCall("short", B(1), "s", next: B(2)), PrepareCall("up", B(9))],
+            [AcceptCall("long", B(1), value), AcceptCall("short", B(1), "s", next: B(2)), PrepareCall("up", ahead)],
             default);
 
         var rows = (await stores.Acceptor.ScanAsync(new ScanRequest(1, "", null, 10), default)).Rows;
@@ -42,7 +43,7 @@ public sealed class ScanTests
         Assert.Equal(Bytes(value[..RecordHead.BytesMax]).ToArray(), rows[0].Value.ToArray());
         Assert.Equal("s"u8.ToArray(), rows[1].Value.ToArray());
         Assert.Equal((Ballot.Zero, 0), (rows[2].AcceptedBallot, rows[2].Value.Length));
-        Assert.Equal([B(1), B(2), B(9)], rows.Select(row => row.Promised));
+        Assert.Equal([B(1), B(2), ahead], rows.Select(row => row.Promised));
     }
 
     // Otherwise a change of the configuration could miss a register that an older attempt writes after the scan.

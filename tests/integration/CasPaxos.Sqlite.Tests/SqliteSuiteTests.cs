@@ -17,9 +17,13 @@ public sealed class SqliteSuiteTests : AcceptorSuite, IAsyncLifetime
         }
     }
 
-    protected override async Task<StoreUnderTest> NewAsync()
+    protected override Task<StoreUnderTest> NewAsync() => NewAsync(writesPromises: false);
+
+    protected override Task<StoreUnderTest> NewWithPromisesInRowsAsync() => NewAsync(writesPromises: true);
+
+    private async Task<StoreUnderTest> NewAsync(bool writesPromises)
     {
-        var stores = await TestStores.CreateAsync();
+        var stores = await TestStores.CreateAsync(configure: usual => usual with { WritesPromises = writesPromises });
         var other = stores.Another();
         _opened.AddRange([stores, other]);
         return new StoreUnderTest(stores.Acceptor, other, stores.Configuration);

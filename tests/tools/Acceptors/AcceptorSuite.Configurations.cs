@@ -92,7 +92,7 @@ public abstract partial class AcceptorSuite
     [SkippableFact]
     public async Task A_scan_is_refused_in_every_other_epoch_and_reports_the_floors()
     {
-        var store = await NewAsync();
+        var store = await NewWithPromisesInRowsAsync();
         var request = new ScanRequest(Epoch: 1, Prefix: "", After: null, Limit: 10);
         if (!await CanScanAsync(store.Left, request))
         {

@@ -16,6 +16,9 @@ public abstract partial class AcceptorSuite
     /// <summary>Makes a new, empty slot.</summary>
     protected abstract Task<StoreUnderTest> NewAsync();
 
+    /// <summary>The same for tests whose replies show whether a promise is in a row.</summary>
+    protected virtual Task<StoreUnderTest> NewWithPromisesInRowsAsync() => NewAsync();
+
     [SkippableFact]
     public async Task A_prepare_is_promised_above_every_ballot_seen_and_reports_what_is_accepted()
     {
@@ -54,7 +57,7 @@ public abstract partial class AcceptorSuite
     [SkippableFact]
     public async Task The_very_same_accept_again_holds_and_other_bytes_are_refused()
     {
-        var acceptor = (await NewAsync()).Left;
+        var acceptor = (await NewWithPromisesInRowsAsync()).Left;
         await acceptor.AcceptAsync("a", B(3), "v", next: B(4));
         await acceptor.PrepareAsync("a", B(9, P2));
 
@@ -213,7 +216,7 @@ public abstract partial class AcceptorSuite
     [InlineData(2)]
     public async Task Random_sequences_give_the_replies_of_the_rule(int seed)
     {
-        var store = await NewAsync();
+        var store = await NewWithPromisesInRowsAsync();
         var random = new Random(seed);
         var state = new AcceptorState(1, Ballot.Zero, null);
 
@@ -233,7 +236,7 @@ public abstract partial class AcceptorSuite
     [SkippableFact]
     public async Task Two_activations_at_once_answer_as_one_after_the_other_would_two_hundred_times() // T-O1, T-O2
     {
-        var store = await NewAsync();
+        var store = await NewWithPromisesInRowsAsync();
         var random = new Random(7);
         var state = new AcceptorState(1, Ballot.Zero, null);
         for (var round = 0; round < 200; round++)

@@ -25,7 +25,10 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     private int _steps;
     private bool _verifies; // Silos of both versions then verify each other's records. Refused commits cannot.
 
-    /// <summary>Upgrades one silo after the other, and then takes each upgrade back.</summary>
+    /// <summary>
+    /// Upgrades one silo after the other, and then takes each upgrade back. A node cannot go back: the older program
+    /// must refuse its migrated store, and do it no harm.
+    /// </summary>
     /// <param name="older">The folder with the programs of the older commit.</param>
     public async Task RollAsync(string older)
     {
@@ -46,11 +49,13 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             for (var slot = 0; slot < Slots; slot++)
             {
                 Expect.That(await _silos[slot].StopAsync() == 0, $"a silo did not stop well: {_silos[slot].ReadLog()}");
-                await StartSilo(slot, programs).WaitUntilReadyAsync();
+                var isRefused = programs == older && store == StoreKind.Embedded;
+                await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
+                await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);
                 Console.WriteLine(
-                    $"Silo {slot} is {(programs == older ? "old again" : "new")}. Longest gap: " +
-                    $"{load.Meter.TakeGaps().OfOneKey.TotalMilliseconds:N0} ms.");
+                    $"Silo {slot} is {(isRefused ? "still new" : programs == older ? "old again" : "new")}. " +
+                    $"Longest gap: {load.Meter.TakeGaps().OfOneKey.TotalMilliseconds:N0} ms.");
             }
         }
 
@@ -77,18 +82,12 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         await CommandAsync(older, "put kept value --allow-shared-server");
         await _silos[0].StopAsync();
 
-        var silo = StartSilo(0, Present);
-        var refusal = await Eventually.ReachedAsync(
-            () => Task.FromResult(
-                silo.ReadLog().Split('\n').FirstOrDefault(line => line.Contains("this library reads"))),
-            line => line is not null || silo.Id is null);
-        Expect.That(refusal is not null, $"the new silo has not named the formats: {silo.ReadLog()}");
-        await silo.KillAsync();
+        var refusal = await ExpectRefusalAsync(0, Present);
 
         await StartSilo(0, older).WaitUntilReadyAsync();
         await _silos[1].StopAsync();
         Expect.That(await CommandAsync(older, "get kept --allow-shared-server") == "value", "a value was lost");
-        Console.WriteLine($"Refused, and the old version still has its data: {refusal!.Trim()}");
+        Console.WriteLine($"Refused, and the old version still has its data: {refusal}");
     }
 
     public async ValueTask DisposeAsync()
@@ -99,6 +98,19 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         }
 
         _folder.Delete(recursive: true);
+    }
+
+    /// <summary>Starts a silo on a store of another format, and returns the line with which it refuses it.</summary>
+    private async Task<string> ExpectRefusalAsync(int slot, string programs)
+    {
+        var silo = StartSilo(slot, programs);
+        var refusal = await Eventually.ReachedAsync(
+            () => Task.FromResult(
+                silo.ReadLog().Split('\n').FirstOrDefault(line => line.Contains("this library reads"))),
+            line => line is not null || silo.Id is null);
+        Expect.That(refusal is not null, $"the silo has not named the formats: {silo.ReadLog()}");
+        await silo.KillAsync();
+        return refusal!.Trim();
     }
 
     /// <summary>Uses grain states and reminders, and the command lines of both versions through one silo.</summary>

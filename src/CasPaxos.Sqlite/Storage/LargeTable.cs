@@ -1,0 +1,90 @@
+using System.Numerics;
+using CasPaxos.Acceptors;
+
+namespace CasPaxos.Sqlite.Storage;
+
+/// <summary>
+/// The rows with large values. In the tree of the keys, such a row would make the tree deep, and would take a page of
+/// its own from a quarter of a page on. Reads and writes over one connection.
+/// </summary>
+/// <remarks>
+/// A row here is whole (rule 4), and keeps its id. So a change does not touch the tree of the keys, and a salvage does
+/// not need it.
+/// </remarks>
+internal sealed class LargeTable(Connection connection)
+{
+    public const string Schema = """
+        CREATE TABLE large (
+            id                INTEGER NOT NULL PRIMARY KEY,
+            key               BLOB    NOT NULL,
+            promised_counter  INTEGER NOT NULL,
+            promised_proposer BLOB    NOT NULL,
+            accepted_counter  INTEGER NOT NULL,
+            accepted_proposer BLOB    NOT NULL,
+            checksum          INTEGER NOT NULL,
+            value             BLOB    NOT NULL,
+            padding           BLOB    NOT NULL
+        );
+        """;
+
+    /// <summary>Puts all rows into the table "register", for a copy that other programs read.</summary>
+    public const string Dissolution = $"""
+        REPLACE INTO register ({RegisterTable.Columns}) SELECT {RegisterTable.Columns} FROM large;
+        DROP TABLE large;
+        """;
+
+    private readonly Statement _read = connection.Prepare($"SELECT {RegisterTable.Columns} FROM large WHERE id = ?1");
+    private readonly Statement _insert = connection.Prepare(
+        $"INSERT INTO large ({RegisterTable.Columns}, padding) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, zeroblob(?8))");
+
+    /// <summary>SQLite overwrites a row in place only if it has read a column of it, here the key.</summary>
+    private readonly Statement _update = connection.Prepare("""
+        UPDATE large SET promised_counter = ?1, promised_proposer = ?2, accepted_counter = ?3, accepted_proposer = ?4,
+            value = ?5, checksum = ?6, padding = zeroblob(?8)
+        WHERE id = ?9 AND key = ?7
+        """);
+
+    private readonly Statement _delete = connection.Prepare("DELETE FROM large WHERE id = ?1");
+
+    /// <summary>Reads a row; <see cref="AcceptorRow.Lost"/> if it is missing, damaged or of another key.</summary>
+    public AcceptorRow Read(long id, ReadOnlySpan<byte> key, Ballot? valueOnlyOf)
+    {
+        _read.Bind(1, id);
+        try
+        {
+            return _read.Step() ? RegisterTable.ReadRow(_read, key, valueOnlyOf) : AcceptorRow.Lost;
+        }
+        finally
+        {
+            _read.Reset();
+        }
+    }
+
+    /// <summary>Writes a row, and returns its id.</summary>
+    /// <param name="id">The id of the row that it replaces; null if there is none.</param>
+    /// <param name="key">The register.</param>
+    /// <param name="row">The row.</param>
+    public long Write(long? id, ReadOnlySpan<byte> key, AcceptorRow row)
+    {
+        var padding = PaddingOf(row.Value.Length);
+        if (id is { } known)
+        {
+            RegisterTable.Bind(_update, key, row).Bind(8, padding).Bind(9, known).Run();
+            if (connection.Changes == 1)
+            {
+                return known;
+            }
+        }
+
+        RegisterTable.Bind(_insert, key, row).Bind(8, padding).Run();
+        return connection.LastRowId;
+    }
+
+    public void Delete(long id) => _delete.Bind(1, id).Run();
+
+    /// <summary>
+    /// Adds at most 1/32, so that most changes keep the size of the row. SQLite then overwrites only the pages that
+    /// differ. Otherwise it takes new pages, and also rewrites the pages that keep account of them.
+    /// </summary>
+    private static int PaddingOf(int length) => -length & ((1 << BitOperations.Log2((uint)length / 32)) - 1);
+}
