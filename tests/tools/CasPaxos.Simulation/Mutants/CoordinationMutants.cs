@@ -10,7 +10,7 @@ internal static class CoordinationMutants
             "A fence admits a smaller token.",
             new Patch("core/FencingToken.cs", " && token.Number >= Number", ""))
         {
-            From = 89,
+            From = 257,
         },
         new(
             "fence-refuses-equal",
@@ -113,7 +113,7 @@ internal static class CoordinationMutants
             "A waiter trusts its session.",
             new Patch("coordination/GrantWait.cs", "await _claim.Session.RenewAsync(stop);", ""))
         {
-            From = 121,
+            From = 417,
         },
         new(
             "unknown-join-is-forgotten",
@@ -124,7 +124,7 @@ internal static class CoordinationMutants
             "An entry that may remain is not withdrawn.",
             new Patch("coordination/Attempt.cs", "refusal is not (null or RefusalReason.Absent)", "false"))
         {
-            From = 35,
+            From = 141,
         },
         new(
             "replace-is-blind",
