@@ -53,6 +53,7 @@ internal static class RestoreCommand
         var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses)
         {
             IsRestore = isRestore,
+            Keep = MembershipRecord.KeepInRestore,
             Prefix = context.Get(Job.Prefix) ?? "",
             After = Job.ReadAfter(context),
             Overwrite = context.Get(Overwrite),

@@ -32,6 +32,12 @@ internal partial class CasPaxosMembershipTable(
     private SiloAddress? _self = silo;
     private MembershipRecord _seen = MembershipRecord.Empty;
 
+    /// <summary>
+    /// True if this silo uses Orleans' own grain directory, false if it uses that in registers. It joins only silos
+    /// with the same. Null if the application looks after this.
+    /// </summary>
+    public bool? UsesOrleansDirectory { get; set; }
+
     /// <summary>Nothing needs to be created.</summary>
     public Task InitializeMembershipTableAsync(
         bool tryInitTableVersion, CancellationToken cancellationToken = default) => Task.CompletedTask;
@@ -42,6 +48,10 @@ internal partial class CasPaxosMembershipTable(
         var entries = await Task.WhenAll(table.Rows.Select(row => ToEntryAsync(row, cancellationToken)));
         return new MembershipTableData([.. entries], new TableVersion(table.Version, etag.ToString()));
     }
+
+    /// <summary>Returns the stored table; null if the cluster has none yet.</summary>
+    public async Task<MembershipRecord?> ReadRecordAsync(CancellationToken cancellationToken) =>
+        await ReadTableAsync(cancellationToken) is var (table, etag) && etag.IsAbsent ? null : table;
 
     /// <summary>Where clients can connect now.</summary>
     public async Task<IReadOnlyList<Uri>> ReadGatewaysAsync(CancellationToken cancellationToken) =>
@@ -60,7 +70,9 @@ internal partial class CasPaxosMembershipTable(
         MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken = default) =>
         TryChangeAsync(
             tableVersion,
-            table => table.Find(entry.SiloAddress) is null ? table.Insert(entry, tableVersion.Version) : null,
+            table => table.Find(entry.SiloAddress) is null
+                ? Admit(table, entry).Insert(entry, tableVersion.Version)
+                : null,
             cancellationToken);
 
     public async Task<bool> UpdateRowAsync(
@@ -162,6 +174,13 @@ internal partial class CasPaxosMembershipTable(
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => CleanupDefunctSiloEntriesAsync(beforeDate);
 
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId);
+
+    /// <summary>Part of the compare-and-swap that inserts a silo, so two directories are never admitted.</summary>
+    private MembershipRecord Admit(MembershipRecord table, MembershipEntry entry) =>
+        UsesOrleansDirectory is not { } own || entry.Status == SiloStatus.Dead ? table
+        : table.Admit(own) ?? throw new OrleansConfigurationException(
+            "This silo cannot join, because a silo with the other grain directory has just started the cluster. Give " +
+            "all silos the same CasPaxos:Cluster:GrainDirectory, or none, and start this one again.");
 
     /// <summary>Changes the table if the caller has seen its latest state.</summary>
     /// <param name="next">The new version, and the ETag of the state that the caller has seen.</param>

@@ -22,6 +22,10 @@ internal sealed class MembershipKeys(string serviceId, string clusterId)
     /// <summary>The prefix of the keys of <see cref="AliveOf"/>.</summary>
     public string AlivePrefix => $"{_table}/alive/";
 
+    /// <summary>True for the <see cref="Table"/> of any cluster.</summary>
+    public static bool IsTable(RegisterKey key) =>
+        key.Text.StartsWith(ReservedKeys.Membership, StringComparison.Ordinal) && key.Text.AsSpan().Count('/') == 2;
+
     /// <summary>Returns the register of a silo's last heartbeat.</summary>
     public RegisterKey AliveOf(SiloAddress silo) => new(AlivePrefix + silo.ToParsableString());
 

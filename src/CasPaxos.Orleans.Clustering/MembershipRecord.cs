@@ -12,16 +12,18 @@ namespace CasPaxos.Orleans;
 /// <summary>
 /// The stored membership table. It is one value, so that a row and the version of the table change together.
 /// </summary>
-/// <param name="Format">The version of the encoding; <see cref="FormatNow"/>.</param>
+/// <param name="Format">The version of the encoding; see <see cref="UsesOrleansDirectory"/>.</param>
 /// <param name="Version">The table's version. It rises with every insert and update.</param>
 /// <param name="Rows">The silos, including dead ones, in the order of their insertion.</param>
 internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<MembershipRow> Rows)
 {
-    /// <summary>The encoding that this code writes, and the newest that it reads.</summary>
-    public const int FormatNow = 1;
+    /// <summary>The newest encoding that this code reads.</summary>
+    public const int FormatNow = 2;
+
+    private const int FormatFirst = 1;
 
     /// <summary>The table of a cluster that no silo has joined.</summary>
-    public static readonly MembershipRecord Empty = new(FormatNow, 0, []);
+    public static readonly MembershipRecord Empty = new(FormatFirst, 0, []);
 
     /// <summary>
     /// A table of up to this size is stored as JSON, which any tool can show. A larger one is compressed, to about an
@@ -50,6 +52,42 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
            let silo = row.Address
            select SiloAddress.New(silo.Endpoint.Address, row.ProxyPort, silo.Generation).ToGatewayUri(),
     ];
+
+    /// <summary>
+    /// True if the nodes of this cluster use Orleans' own grain directory. Only this sets format 2 apart from format 1.
+    /// Silos of protocol 3 always use the directory in registers, and must refuse such a table.
+    /// </summary>
+    [JsonIgnore]
+    public bool UsesOrleansDirectory => Format != FormatFirst;
+
+    /// <summary>The silos that may have activations, or may get some.</summary>
+    [JsonIgnore]
+    public IEnumerable<MembershipRow> Living => Rows.Where(static row => row.Status != SiloStatus.Dead);
+
+    /// <summary>
+    /// Returns the table with the directory of a silo that joins. Null if living silos have the other one, because a
+    /// grain would then be activated twice.
+    /// </summary>
+    public MembershipRecord? Admit(bool usesOrleansDirectory) =>
+        usesOrleansDirectory == UsesOrleansDirectory ? this
+        : Living.Any() ? null
+        : this with { Format = usesOrleansDirectory ? FormatNow : FormatFirst };
+
+    /// <summary>
+    /// Returns what a restore keeps of a register: of a table its version and its directory, without the silos. Null
+    /// for any other register.
+    /// </summary>
+    public static byte[]? KeepInRestore(RegisterKey key, ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            return MembershipKeys.IsTable(key) ? (Decode(key, value) with { Rows = [] }).Encode() : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null; // Silos would refuse it.
+        }
+    }
 
     /// <summary>The row of a silo; null if it has none.</summary>
     public MembershipRow? Find(SiloAddress silo)
@@ -92,15 +130,13 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
     /// <exception cref="InvalidDataException">
     /// The value is not a membership table, has an unknown format, or has invalid contents.
     /// </exception>
-    public static MembershipRecord Decode(RegisterKey key, Snapshot snapshot)
-    {
-        if (!snapshot.Exists)
-        {
-            return Empty;
-        }
+    public static MembershipRecord Decode(RegisterKey key, Snapshot snapshot) =>
+        snapshot.Exists ? Decode(key, snapshot.Payload) : Empty;
 
+    private static MembershipRecord Decode(RegisterKey key, ReadOnlyMemory<byte> value)
+    {
         var record = FormattedJson.Decode<MembershipRecord>(
-            key, "membership table", FormatNow, Json, () => Unpack(snapshot.Payload));
+            key, "membership table", FormatNow, Json, () => Unpack(value), older: FormatFirst);
         return record.FindProblem() is { } problem ? throw Refused(key, problem) : record;
     }
 

@@ -8,21 +8,27 @@ internal static class FormattedJson
     /// <summary>Decodes the value of a register.</summary>
     /// <param name="key">The register, for messages.</param>
     /// <param name="what">The expected content, for messages.</param>
-    /// <param name="known">The only format that this version can read.</param>
+    /// <param name="known">The format that this version can read.</param>
     /// <param name="options">The options for the other properties.</param>
     /// <param name="json">
     /// Returns the text. If it throws while it decompresses the value, this counts as invalid JSON.
     /// </param>
+    /// <param name="older">An older format that it reads too; null for none.</param>
     /// <exception cref="InvalidDataException">The value has another content, or another format.</exception>
     public static T Decode<T>(
-        RegisterKey key, string what, int known, JsonSerializerOptions options, Func<ReadOnlyMemory<byte>> json)
+        RegisterKey key,
+        string what,
+        int known,
+        JsonSerializerOptions options,
+        Func<ReadOnlyMemory<byte>> json,
+        int? older = null)
     {
         try
         {
             // Check the format first, because the other properties may have another meaning in a newer format.
             using var document = JsonDocument.Parse(json());
             var format = document.RootElement.GetProperty("format").GetInt32();
-            return format == known
+            return format == known || format == older
                 ? document.Deserialize<T>(options)!
                 : throw new InvalidDataException(
                     $"Register '{key}' holds the {what} in format {format}, but this silo knows only format {known}. " +

@@ -72,6 +72,13 @@ public sealed class CasPaxosClusterOptions
     /// </summary>
     public bool AllowSharedServer { get; set; }
 
+    /// <summary>
+    /// The directory of the grains that name none: <c>Orleans</c> or <c>Registers</c>. Default null: the one that the
+    /// cluster has recorded, and <c>Orleans</c> for a new cluster. To change it, stop all silos first.
+    /// <c>UseCasPaxosGrainDirectoryAsDefault</c> always means <c>Registers</c>.
+    /// </summary>
+    public GrainDirectoryKind? GrainDirectory { get; set; }
+
     /// <summary>The store of this node.</summary>
     internal SqliteAcceptorOptions Store => new()
     {

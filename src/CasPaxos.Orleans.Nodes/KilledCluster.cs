@@ -33,6 +33,9 @@ internal sealed partial class KilledCluster(
     private long _silentSince;
     private long _lookedAt;
 
+    /// <summary>The silos that are watched and declared dead. By default the active ones.</summary>
+    public Func<SiloStatus, bool> Counts { get; init; } = static status => status == SiloStatus.Active;
+
     /// <summary>True if a process accepts connections at the address of a silo. A paused one does.</summary>
     public static async Task<bool> ListensAsync(SiloAddress silo, CancellationToken cancellationToken)
     {
@@ -91,7 +94,7 @@ internal sealed partial class KilledCluster(
         // Each change is conditional on the table that was read. So none is made after a silo has become active.
         while (await table.ReadAllAsync(cancellationToken) is var members
             && HeartbeatsIn(members).IsSubsetOf(_seen)
-            && members.Members.FirstOrDefault(static row => row.Item1.Status == SiloStatus.Active) is var (silo, etag))
+            && members.Members.FirstOrDefault(row => Counts(row.Item1.Status)) is var (silo, etag))
         {
             silo.Status = SiloStatus.Dead;
             silo.AddSuspector(self, time.GetUtcNow().UtcDateTime);
@@ -102,10 +105,10 @@ internal sealed partial class KilledCluster(
         }
     }
 
-    private static HashSet<(SiloAddress Silo, DateTime Heartbeat)> HeartbeatsIn(MembershipTableData members) =>
+    private HashSet<(SiloAddress Silo, DateTime Heartbeat)> HeartbeatsIn(MembershipTableData members) =>
     [
         .. from row in members.Members
-           where row.Item1.Status == SiloStatus.Active
+           where Counts(row.Item1.Status)
            select (row.Item1.SiloAddress, row.Item1.IAmAliveTime),
     ];
 

@@ -28,6 +28,11 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
 
         errors.CheckNodes(options.Nodes.Where(CasPaxosClusterOptions.IsAddress), options.Nodes, options.Tls);
         CheckNode(options, registers.Value, errors);
+        if (options.GrainDirectory is { } directory && !Enum.IsDefined(directory))
+        {
+            errors.AddError($"{directory} is neither Orleans nor Registers.", nameof(options.GrainDirectory));
+        }
+
         ConnectionGuardOptions.Check(options.ClusterSecrets, nameof(options.ClusterSecrets), errors);
         ConnectionGuardOptions.Check(options.ClientSecrets, nameof(options.ClientSecrets), errors);
         if (options is { ClusterSecrets.Count: 0, Tls: null })

@@ -138,6 +138,7 @@ internal sealed partial class SiloNode
 
         await (_membership ?? Service).StartAsync(cancellationToken);
         IsWaiting = false;
+        await _services.GetRequiredService<DefaultDirectory>().ChooseAsync(cancellationToken);
         if (_hosted is { } hosted)
         {
             _watch = new StoreWatch(

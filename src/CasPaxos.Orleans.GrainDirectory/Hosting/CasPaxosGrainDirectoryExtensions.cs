@@ -84,14 +84,19 @@ public static class CasPaxosGrainDirectoryExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(configure);
-        configure(
-            services.AddProviderOptions<CasPaxosGrainDirectoryOptions, CasPaxosGrainDirectoryOptions.Validator>(name));
-        ProviderHosts.AddTo(services);
+        configure(AddOptions(services, name));
         services.AddGrainDirectory(name, Make);
         return services;
     }
 
-    private static CasPaxosGrainDirectory Make(IServiceProvider services, string name)
+    internal static OptionsBuilder<CasPaxosGrainDirectoryOptions> AddOptions(IServiceCollection services, string name)
+    {
+        ProviderHosts.AddTo(services);
+        return services
+            .AddProviderOptions<CasPaxosGrainDirectoryOptions, CasPaxosGrainDirectoryOptions.Validator>(name);
+    }
+
+    internal static CasPaxosGrainDirectory Make(IServiceProvider services, string name)
     {
         var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainDirectoryOptions>>().Get(name);
         var keys = new DirectoryKeys(services.GetRequiredService<IOptions<ClusterOptions>>().Value, name);

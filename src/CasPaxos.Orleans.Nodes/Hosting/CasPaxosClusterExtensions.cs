@@ -14,8 +14,8 @@ namespace Orleans.Hosting;
 public static class CasPaxosClusterExtensions
 {
     /// <summary>
-    /// Stores the whole state of the cluster in registers on its own nodes: membership, grain state, reminders and the
-    /// grain directory. The cluster needs no database. This method also adds the register service. The section
+    /// Stores the whole state of the cluster in registers on its own nodes: membership, grain state and reminders.
+    /// The cluster needs no database. This method also adds the register service. The section
     /// <c>CasPaxos</c> of the host's configuration applies, with its access rules, and options from code override it.
     /// To set the options of the service in code, call
     /// <see cref="CasPaxosSiloBuilderExtensions.AddCasPaxos(ISiloBuilder, Action{CasPaxosOptions})"/>.
@@ -72,6 +72,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<SiloNode>();
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
+        DefaultDirectory.AddTo(services);
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
@@ -86,8 +87,7 @@ public static class CasPaxosClusterExtensions
                 static (registers, clustering) => registers.ClusterId ??= clustering.Value.ClusterId))
             .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases))
             .AddCasPaxosGrainStorageAsDefault()
-            .UseCasPaxosReminders()
-            .UseCasPaxosGrainDirectoryAsDefault();
+            .UseCasPaxosReminders();
     }
 
     private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)

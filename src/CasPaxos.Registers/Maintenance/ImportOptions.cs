@@ -28,6 +28,11 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>True if the time in the file is wrong, and the clock of this process is right.</summary>
     public bool IgnoreFileTime { get; init; }
 
+    /// <summary>
+    /// Returns the part of a left-out register that a restore creates, unless the register exists; null for none.
+    /// </summary>
+    public Func<RegisterKey, ReadOnlyMemory<byte>, byte[]?>? Keep { get; init; }
+
     /// <summary>True if the options include a register.</summary>
     public bool Wants(RegisterKey key) => !(key <= After)
         && !SystemKeys.Contains(key)

@@ -23,6 +23,7 @@ internal sealed class Importer
 
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
+    private readonly Dictionary<RegisterKey, byte[]> _kept = [];
     private readonly Stream _file;
     private readonly ImportOptions _options;
     private readonly string _name;
@@ -100,6 +101,12 @@ internal sealed class Importer
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);
             await pace.AddAsync(page.Count, page.Sum(static line => line.Value?.Length ?? 0L), cancellationToken);
+        }
+
+        foreach (var (key, part) in _kept)
+        {
+            await pace.RetryAsync(
+                () => _registers.Slots.DecideAsync(key, new Change.Create(part), cancellationToken), cancellationToken);
         }
 
         await RecordAsync(Finished, cancellationToken);
@@ -197,6 +204,12 @@ internal sealed class Importer
             if (!IsWanted(line.Key!))
             {
                 Summary.Counts[ImportResult.Skipped]++;
+                if (_options is { IsRestore: true, DryRun: false } && line.Value is { } value
+                    && _options.Keep?.Invoke(new RegisterKey(line.Key!), value) is { } part)
+                {
+                    _kept[new RegisterKey(line.Key!)] = part;
+                }
+
                 continue;
             }
 

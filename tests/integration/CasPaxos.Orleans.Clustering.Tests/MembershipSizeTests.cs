@@ -104,7 +104,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableTheory]
-    [InlineData("{\"format\":2,\"rows\":{}}", "format 2")]
+    [InlineData("{\"format\":3,\"rows\":{}}", "format 3")]
     [InlineData("{}", "no membership table")]
     [InlineData("hello", "no membership table")]
     public async Task A_table_of_another_format_is_neither_read_nor_changed(string text, string reason)

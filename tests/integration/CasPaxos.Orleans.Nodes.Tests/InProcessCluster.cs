@@ -23,6 +23,9 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
     private readonly Dictionary<int, IHost> _silos = [];
     private bool _isInitialized;
 
+    /// <summary>Adds to the silos that start from now on.</summary>
+    public Action<ISiloBuilder>? Configure { get; set; }
+
     /// <summary>The services of a running silo.</summary>
     public IServiceProvider this[int silo] => _silos[silo].Services;
 
@@ -93,6 +96,7 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
                 options.ClusterSecrets.Add(Secret);
                 options.AllowSharedServer = options.AllowAnyFileSystem = true;
             });
+            Configure?.Invoke(silo);
         });
         return builder.Build();
     }

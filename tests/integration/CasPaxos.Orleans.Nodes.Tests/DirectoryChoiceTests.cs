@@ -1,0 +1,77 @@
+using System.Net;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+public sealed class DirectoryChoiceTests
+{
+    private static int _grains;
+
+    [Fact]
+    public async Task A_new_cluster_uses_the_directory_of_Orleans_and_refuses_a_silo_with_the_other()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1);
+        await cluster.StartAsync(0);
+
+        cluster.Configure = silo => silo.UseCasPaxosGrainDirectoryAsDefault();
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => cluster.StartAsync(1));
+
+        Assert.Contains("stop all silos first", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(GrainDirectoryKind.Orleans, await FindDirectoryAsync(cluster, 0));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_cluster_keeps_its_directory_until_all_silos_have_stopped_and_another_is_asked_for()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1);
+        var found = new List<GrainDirectoryKind>();
+        GrainDirectoryKind?[] settings = [GrainDirectoryKind.Registers, null, GrainDirectoryKind.Orleans, null];
+
+        foreach (var setting in settings)
+        {
+            cluster.Configure = silo => silo.UseCasPaxosCluster(options => options.GrainDirectory = setting);
+            await cluster.StartAsync(0);
+            found.Add(await FindDirectoryAsync(cluster, 0));
+            await cluster.StopAsync(0);
+        }
+
+        Assert.Equal(["Registers", "Registers", "Orleans", "Orleans"], found.Select(kind => $"{kind}"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Silos_that_were_killed_do_not_prevent_a_change_of_the_directory()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1);
+        await cluster.StartAsync(0);
+        var table = cluster[0].GetRequiredService<IMembershipTable>();
+        var killed = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, FreePorts.Next(), 1),
+            Status = SiloStatus.Joining,
+        };
+        await Eventually.HoldsAsync(
+            async () => await table.InsertRowAsync(killed, (await table.ReadAllAsync()).Version.Next()));
+        await cluster.StopAsync(0);
+
+        cluster.Configure = silo => silo.UseCasPaxosGrainDirectoryAsDefault();
+        await cluster.StartAsync(0);
+
+        Assert.Equal(GrainDirectoryKind.Registers, await FindDirectoryAsync(cluster, 0));
+    }
+
+    /// <summary>Activates a grain, and looks for its entry in the registers.</summary>
+    private static async Task<GrainDirectoryKind> FindDirectoryAsync(InProcessCluster cluster, int silo)
+    {
+        var key = $"note-{Interlocked.Increment(ref _grains)}-";
+        await cluster.GrainsOf(silo).GetGrain<INoteGrain>(key).WriteAsync("text");
+        var entries = await cluster[silo].GetRequiredService<IRegisterClient>()
+            .ListAsync(new ListQuery(ReservedKeys.Directory));
+        return entries.Registers.Any(entry => entry.Key.Text.Contains(key, StringComparison.Ordinal))
+            ? GrainDirectoryKind.Registers
+            : GrainDirectoryKind.Orleans;
+    }
+}
