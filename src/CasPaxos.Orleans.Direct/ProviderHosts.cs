@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Direct;
 
 /// <summary>
-/// Gives providers their registers, and keeps the hosts of those that do not use the register service. Orleans creates
-/// most providers before it starts, and their hosts are opened first. Any other is opened at its first use.
+/// Gives providers their registers, and keeps the hosts of those that do not use the register service. They are opened
+/// when the silo starts. A host that is added later is opened at its first use.
 /// </summary>
 internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterHost> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
@@ -21,6 +21,10 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
             static provider => provider.GetRequiredService<ProviderHosts>()));
     }
+
+    /// <summary>Also creates a provider before the silo starts. Orleans would wait for its first use.</summary>
+    public static void AddTo(IServiceCollection services, Action<IServiceProvider> createProvider) =>
+        AddTo(services.AddSingleton(new EarlyProvider(createProvider)));
 
     /// <summary>Returns the registers of a provider.</summary>
     /// <param name="own">The provider's own slots; null to use the register service.</param>
@@ -39,15 +43,16 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
 
     public void Participate(ISiloLifecycle lifecycle)
     {
+        foreach (var provider in services.GetServices<EarlyProvider>())
+        {
+            provider.Create(services);
+        }
+
         lifecycle.Subscribe(nameof(ProviderHosts), ServiceLifecycleStage.RuntimeInitialize, StartAsync);
         lifecycle.Subscribe(
             nameof(ProviderHosts),
             ServiceLifecycleStage.Active,
-            async stop =>
-            {
-                await StartAsync(stop);
-                await Task.WhenAll(_hosts.Select(host => host.Erasing.Start(stop)));
-            },
+            stop => Task.WhenAll(_hosts.Select(host => host.Erasing.Start(stop))),
             stop => Task.WhenAll(_hosts.Select(host => host.Erasing.StopAsync(stop))));
     }
 
@@ -60,4 +65,6 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
     }
 
     private Task StartAsync(CancellationToken stop) => Task.WhenAll(_hosts.Select(host => host.StartAsync(stop)));
+
+    private sealed record EarlyProvider(Action<IServiceProvider> Create);
 }

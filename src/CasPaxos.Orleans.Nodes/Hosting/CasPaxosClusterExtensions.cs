@@ -92,12 +92,13 @@ public static class CasPaxosClusterExtensions
 
     private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)
     {
-        if (clustering.HasDatabases)
+        if (clustering.HasDatabases || clustering.ConfigureDataSource is not null || clustering.AllowSharedServer
+            || clustering.ConnectionsMax != new CasPaxosClusteringOptions().ConnectionsMax)
         {
             SettingsWarnings.Add(
                 clustering,
-                "The databases in the options of clustering have no effect, because UseCasPaxosCluster keeps the " +
-                "membership in the slots of the cluster. Remove them.");
+                "The databases in the options of clustering have no effect, nor have the settings of their " +
+                "connections, because UseCasPaxosCluster keeps the membership in the slots of the cluster. Remove them.");
         }
     }
 

@@ -52,7 +52,7 @@ public static class CasPaxosReminderExtensions
         ArgumentNullException.ThrowIfNull(configure);
         services.AddReminders();
         configure(services.AddProviderOptions<CasPaxosReminderOptions, CasPaxosReminderOptions.Validator>());
-        ProviderHosts.AddTo(services);
+        ProviderHosts.AddTo(services, static provider => provider.GetService<IReminderTable>());
         return services.AddSingleton<IReminderTable>(Make);
     }
 

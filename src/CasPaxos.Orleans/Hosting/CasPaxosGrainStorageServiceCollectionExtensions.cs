@@ -41,6 +41,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         configure(services.AddProviderOptions<CasPaxosGrainStorageOptions, CasPaxosGrainStorageOptionsValidator>(name));
         AddSharedServices(services);
         services.AddGrainStorage(name, Make);
+        ProviderHosts.AddTo(services, provider => provider.GetKeyedService<IGrainStorage>(name));
         services.AddSingleton(provider => new ReservedPrefix(
             $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));
         return services;
