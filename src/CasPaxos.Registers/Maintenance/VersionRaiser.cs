@@ -72,7 +72,8 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
         do
         {
             var page = await pace.RetryAsync(
-                () => registers.Lister.ScanAsync(query, awaited, isPatient: false, cancellationToken), cancellationToken);
+                () => registers.Lister.ScanAsync(query, awaited, isPatient: true, cancellationToken),
+                cancellationToken);
 
             // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
             var low = page.Rows.Where(rows => rows.Select(static found => HeadOf(found.Row))

@@ -42,7 +42,9 @@ public static class VersionClock
     /// <summary>Returns the version after an accepted loss.</summary>
     /// <param name="version">The greatest version that is still known.</param>
     /// <param name="counter">The time of day, see <see cref="Ballot.CounterAt"/>.</param>
-    internal static long FindAbove(long version, long counter) => counter - Origin + Lead(version + Second, counter);
+    /// <remarks>A version just ahead of the clock, as after a first try, must not add an era.</remarks>
+    internal static long FindAbove(long version, long counter) =>
+        Math.Max(counter - Origin + Lead(version - SkewMax, counter), version + Second);
 
     /// <summary>
     /// Gives a record a higher version, because a floor covers only registers without a row. Value and fence stay. The

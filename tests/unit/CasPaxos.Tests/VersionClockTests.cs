@@ -55,6 +55,15 @@ public sealed class VersionClockTests
     }
 
     [Fact]
+    public void A_loss_that_is_accepted_twice_ends_below_a_later_restore()
+    {
+        var first = VersionClock.FindAbove(0, Ballot.CounterAt(Start));
+        var second = VersionClock.FindAbove(first, Ballot.CounterAt(Start.AddMilliseconds(200)));
+
+        Assert.InRange(second, first + 1, VersionClock.FindFloor(0, Start, Start.AddMinutes(1))!.Value);
+    }
+
+    [Fact]
     public void A_raised_lock_keeps_its_holder_with_its_token_and_judges_no_earlier_retry()
     {
         var (key, holder) = (new RegisterKey($"{LockQueue.KeyPrefix}a"), new LockEntry(Guid.NewGuid(), "s", "o", 1));
