@@ -33,10 +33,9 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
                 return null;
             }
 
-            session!.Detach();
             endsAt = _process.Now + terms.Duration;
-            isGranted = waiting.Duration == terms.Duration
-                || await UpdateAsync(session.Id, record => record with { Duration = terms.Duration }, stop) is not null;
+            isGranted = session!.Detach() && (waiting.Duration == terms.Duration
+                || await UpdateAsync(session.Id, old => old with { Duration = terms.Duration }, stop) is not null);
             return isGranted ? (session.Id, handle.IsExclusive ? handle.Token : null)
                 : throw _process.Registers.ToException(
                     CoordinationKeys.OfLock(name), new Outcome.Unavailable("The lease ended before it was granted."));

@@ -137,12 +137,15 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
     }
 
     /// <summary>Stops the heartbeats, and leaves the register to somebody who renews it by other means.</summary>
-    public void Detach()
+    /// <returns>False if the session had ended before. Its register is then about to be deleted.</returns>
+    public bool Detach()
     {
         lock (_gate)
         {
+            var wasAlive = IsAlive;
             _isDetached = true;
             End();
+            return wasAlive;
         }
     }
 
