@@ -220,7 +220,7 @@ public sealed partial class RegisterClient : IRegisterClient
         Action<ErasureCounts>? swept,
         CancellationToken cancellationToken,
         Action<Exception>? failed = null) =>
-        _sweeper.EraseInBackgroundAsync(tombstoneAge, interval, swept, cancellationToken, failed);
+        _sweeper.EraseInBackgroundAsync(tombstoneAge, interval, swept, failed, cancellationToken);
 
     /// <inheritdoc/>
     public Exception ToException(RegisterKey key, Outcome outcome) => outcome switch

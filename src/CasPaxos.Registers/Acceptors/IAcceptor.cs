@@ -3,7 +3,7 @@ using CasPaxos.Acceptors;
 namespace CasPaxos.Registers.Acceptors;
 
 /// <summary>
-/// One acceptor: the interface between the protocol and storage (docs/design.md, Layers). The proposer treats all
+/// One acceptor: the interface between the protocol and storage (docs/architecture.md, Layers). The proposer treats all
 /// implementations alike. Safe for concurrent use.
 /// </summary>
 public interface IAcceptor

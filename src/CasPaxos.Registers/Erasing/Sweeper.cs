@@ -147,8 +147,8 @@ internal sealed class Sweeper(RegisterClient client)
         TimeSpan tombstoneAge,
         TimeSpan interval,
         Action<ErasureCounts>? swept,
-        CancellationToken cancellationToken,
-        Action<Exception>? failed)
+        Action<Exception>? failed,
+        CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(interval, TimeSpan.Zero);
