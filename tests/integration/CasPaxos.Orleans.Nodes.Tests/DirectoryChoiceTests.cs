@@ -16,9 +16,9 @@ public sealed class DirectoryChoiceTests
         await cluster.StartAsync(0);
 
         cluster.Configure = silo => silo.UseCasPaxosGrainDirectoryAsDefault();
-        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => cluster.StartAsync(1));
+        var refusal = await cluster.RefuseAsync(1);
 
-        Assert.Contains("stop all silos first", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("stop all silos first", refusal, StringComparison.Ordinal);
         Assert.Equal(GrainDirectoryKind.Orleans, await FindDirectoryAsync(cluster, 0));
     }
 

@@ -61,6 +61,14 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
         await Task.WhenAll(others, hosts[0].StartAsync());
     }
 
+    /// <summary>Starts a silo that must refuse its settings, and returns the reason.</summary>
+    public async Task<string> RefuseAsync(int silo)
+    {
+        var host = Build(silo);
+        await using var disposal = (IAsyncDisposable)host;
+        return (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync())).Message;
+    }
+
     /// <summary>Stops silos at the same time, as SIGTERM does.</summary>
     public Task StopAsync(params int[] silos) => Task.WhenAll(silos.Select(silo =>
     {
