@@ -21,6 +21,9 @@ internal static class SiloProgram
     /// <summary>The setting that makes a node initialise the cluster at its first start.</summary>
     public const string Initializes = "Initializes";
 
+    /// <summary>The setting with the folder of a development cluster, which replaces all other settings.</summary>
+    public const string Localhost = "Localhost";
+
     public static async Task Main(string[] arguments)
     {
         var builder = Host.CreateApplicationBuilder(arguments);
@@ -33,6 +36,12 @@ internal static class SiloProgram
             && !Directory.Exists(builder.Configuration["CasPaxos:Cluster:DataDirectory"]);
         builder.UseOrleans(silo =>
         {
+            if (builder.Configuration[Localhost] is { } folder)
+            {
+                silo.UseCasPaxosLocalhostCluster(folder, Port("SiloPort"), Port("GatewayPort"));
+                return;
+            }
+
             silo.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"));
             if (builder.Configuration[Storage] is { } storage)
             {
