@@ -107,6 +107,17 @@ internal partial class CasPaxosMembershipTable(
             cancellationToken);
 
     /// <summary>
+    /// Asks each active silo for a heartbeat within its next period. Whoever takes silence for death must call the roll
+    /// before each look. The call is stored as the heartbeat of no silo, so the cleanup removes it.
+    /// </summary>
+    public Task CallRollAsync(CancellationToken cancellationToken) => UpdateIAmAliveAsync(
+        new MembershipEntry { SiloAddress = SiloAddress.Zero, IAmAliveTime = DateTime.UtcNow }, cancellationToken);
+
+    /// <summary>Returns a value that changes with each <see cref="CallRollAsync"/>.</summary>
+    public async Task<ETag> ReadRollCallAsync(CancellationToken cancellationToken) =>
+        (await registers.ReadAsync(_keys.AliveOf(SiloAddress.Zero), timeout, cancellationToken)).ETag;
+
+    /// <summary>
     /// Removes dead silos without a heartbeat or a vote against them since the given time. Silos in any other state
     /// stay, however old their rows are: they may be joining or leaving, and only Orleans declares them dead. As with
     /// other providers, the version does not change, since no silo needs to react.

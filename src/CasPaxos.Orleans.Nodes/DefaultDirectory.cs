@@ -136,6 +136,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
                         "CasPaxos:Cluster:GrainDirectory or UseCasPaxosGrainDirectoryAsDefault from this one.");
                 }
 
+                await table.CallRollAsync(cancellationToken);
                 await killed.LookAsync(cancellationToken);
             }
             catch (RegisterGrainException failure)
