@@ -90,7 +90,7 @@ public sealed class CasPaxosClusterOptions
     internal EndPoint EndPoint => Listen is null ? ListenAddress.Of(new Uri(Node!)) : ListenAddress.Read(Listen)!;
 
     /// <summary>Copies these settings to the options of the register service, unless they are set there.</summary>
-    internal void ApplyTo(CasPaxosOptions registers)
+    internal void ApplyTo(CasPaxosOptions registers, bool guardsSilos = true)
     {
         if (registers.Slots.Count == 0)
         {
@@ -100,7 +100,7 @@ public sealed class CasPaxosClusterOptions
             }
         }
 
-        if (registers.ClusterSecrets.Count == 0)
+        if (guardsSilos && registers.ClusterSecrets.Count == 0)
         {
             foreach (var secret in ClusterSecrets)
             {

@@ -183,8 +183,9 @@ internal sealed partial class SiloNode
     };
 
     private Task<IReadOnlyList<Uri>> FindGatewaysAsync(CancellationToken cancellationToken) =>
-        ((CasPaxosMembershipTable)_services.GetRequiredService<IMembershipTable>())
-            .ReadGatewaysAsync(cancellationToken);
+        _services.GetRequiredService<IMembershipTable>() is CasPaxosMembershipTable own
+            ? own.ReadGatewaysAsync(cancellationToken)
+            : Task.FromResult<IReadOnlyList<Uri>>([]); // Clients ask the provider that has the membership.
 
     /// <summary>
     /// Finds the stores of all slots. The others store the marks of this one, which asks for them before it serves

@@ -93,7 +93,7 @@ internal sealed partial class StopGate(
                 silos.ConvertAll(static silo => silo.SiloAddress),
                 silos.Exists(static silo => silo.Status.IsTerminating()));
         }
-        catch (Exception failure) when (failure is RegisterGrainException or InvalidDataException)
+        catch (Exception failure) when (failure is not OperationCanceledException) // Any provider may have it.
         {
             return null;
         }

@@ -11,6 +11,12 @@ namespace CasPaxos.Orleans;
 /// </summary>
 public sealed class CasPaxosReminderOptions : DirectRegisterOptions
 {
+    /// <summary>
+    /// The phase of a move from the reminder service that was added to the silo before this one. The phases
+    /// <c>Prepare</c> and <c>Move</c> need that service. Default <c>None</c>.
+    /// </summary>
+    public MovePhase MovePhase { get; set; }
+
     /// <summary>Reports every invalid setting, so that an operator sees all of them at once.</summary>
     internal sealed class Validator(IServiceProvider services, IServiceProviderIsService known)
         : IValidateOptions<CasPaxosReminderOptions>
@@ -24,6 +30,11 @@ public sealed class CasPaxosReminderOptions : DirectRegisterOptions
                 errors.AddError(
                     "there are none, and the silo has no register service. Name databases, or call AddCasPaxos.",
                     nameof(ConnectionStrings));
+            }
+
+            if (!Enum.IsDefined(options.MovePhase))
+            {
+                errors.AddError($"{options.MovePhase} is not None, Prepare, Move or Done.", nameof(MovePhase));
             }
 
             return errors.Build();

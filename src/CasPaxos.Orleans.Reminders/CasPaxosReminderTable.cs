@@ -20,6 +20,11 @@ internal sealed partial class CasPaxosReminderTable(
     private readonly ReminderKeys _keys = new(serviceId);
     private readonly ProviderCalls _calls = new("The reminder table");
 
+    /// <summary>
+    /// True during a move: a removal leaves an empty register, so that no copy from the source can undo it.
+    /// </summary>
+    public bool LeavesMarkers { get; init; }
+
     public Task StartAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <summary>Cancels the calls in flight, and all later ones.</summary>
@@ -70,7 +75,7 @@ internal sealed partial class CasPaxosReminderTable(
             {
                 var key = _keys.Of(grainId, reminderName);
                 var seen = await registers.ReadAsync(key, timeout, stop);
-                return seen.Exists ? ReminderRecord.Decode(key, seen.Payload) : null;
+                return HasReminder(seen) ? ReminderRecord.Decode(key, seen.Payload) : null;
             },
             cancellationToken);
 
@@ -100,8 +105,38 @@ internal sealed partial class CasPaxosReminderTable(
         },
         cancellationToken);
 
+    /// <summary>Stores a reminder of another table with its ETag. Returns false if it has a register.</summary>
+    public Task<bool> TryCopyAsync(ReminderEntry entry, CancellationToken cancellationToken)
+    {
+        var copy = ReminderRecord.From(entry);
+        var value = (copy with { ETag = entry.ETag ?? copy.ETag }).Encode();
+        return TryCreateAsync(_keys.Of(entry.GrainId, entry.ReminderName), value, cancellationToken);
+    }
+
+    /// <summary>Stores the marker of a removal, unless the reminder has a register.</summary>
+    public Task TryMarkAsync(GrainId grainId, string reminderName, CancellationToken cancellationToken) =>
+        TryCreateAsync(_keys.Of(grainId, reminderName), [], cancellationToken);
+
+    /// <summary>Deletes the markers of a move that has ended.</summary>
+    public async Task DeleteMarkersAsync(CancellationToken cancellationToken)
+    {
+        var all = registers.ListReadableAsync(
+            new ListQuery(_keys.Prefix) { WithValues = true }, static _ => { }, cancellationToken);
+        await foreach (var marker in all.Where(static one => one.Value.IsEmpty))
+        {
+            await registers.DecideAsync(marker.Key, new Change.Delete(marker.ETag), timeout, cancellationToken);
+        }
+    }
+
     /// <summary>Cancels the calls in flight, and all later ones. A second call has no effect.</summary>
     public void Dispose() => _calls.Dispose();
+
+    private static bool HasReminder(Snapshot seen) => seen.Exists && !seen.Payload.IsEmpty;
+
+    private Task<bool> TryCreateAsync(RegisterKey key, byte[] value, CancellationToken cancellationToken) =>
+        _calls.RunAsync(
+            async stop => await registers.DecideAsync(key, new Change.Create(value), timeout, stop) is Outcome.Applied,
+            cancellationToken);
 
     private async Task<string?> UpsertAsync(ReminderEntry entry, CancellationToken cancellationToken)
     {
@@ -110,7 +145,7 @@ internal sealed partial class CasPaxosReminderTable(
         var seen = await registers.ReadSeenAsync(key, timeout, cancellationToken);
         while (true)
         {
-            if (seen.Exists)
+            if (HasReminder(seen))
             {
                 _ = ReminderRecord.Decode(key, seen.Payload); // Throws for a newer format.
             }
@@ -130,9 +165,11 @@ internal sealed partial class CasPaxosReminderTable(
     private async Task<bool> RemoveAsync(RegisterKey key, string eTag, CancellationToken cancellationToken)
     {
         var seen = await registers.ReadAsync(key, timeout, cancellationToken);
-        while (seen.Exists && ReminderRecord.Decode(key, seen.Payload).ETag == eTag)
+        while (HasReminder(seen) && ReminderRecord.Decode(key, seen.Payload).ETag == eTag)
         {
-            var change = new Change.Delete(seen.ETag);
+            Change change = LeavesMarkers
+                ? new Change.CompareAndSwap(seen.ETag, ReadOnlyMemory<byte>.Empty)
+                : new Change.Delete(seen.ETag);
             if (await registers.DecideAsync(key, change, timeout, cancellationToken) is not Outcome.Refused refused)
             {
                 return true;
@@ -153,7 +190,7 @@ internal sealed partial class CasPaxosReminderTable(
             query with { WithValues = true },
             skipped => LogUnreadable($"Register '{skipped.Key}': {skipped.Problem}"),
             cancellationToken);
-        await foreach (var register in readable)
+        await foreach (var register in readable.Where(static one => !one.Value.IsEmpty))
         {
             try
             {

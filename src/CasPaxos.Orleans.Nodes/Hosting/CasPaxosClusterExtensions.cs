@@ -58,15 +58,30 @@ public static class CasPaxosClusterExtensions
             options => configure(options.DefaultTo(builder.Configuration, ClusterSections.Path, ClusterSections.Keys)));
     }
 
-    private static ISiloBuilder AddCluster(
-        ISiloBuilder builder, Action<OptionsBuilder<CasPaxosClusterOptions>> configure)
+    /// <summary>
+    /// Adds the nodes and the register service to a cluster that keeps its own membership and grain directory, as it
+    /// must while it moves in without a stop. Unlike <c>UseCasPaxosCluster</c>, this adds no provider.
+    /// </summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="section">A section such as <c>CasPaxos:Cluster</c>. The settings beside it apply too.</param>
+    /// <remarks>
+    /// The secrets of the cluster protect the nodes, but not the silo port, since old silos do not know them. See
+    /// <see cref="CasPaxosOptions.AllowOpenSiloPort"/>.
+    /// </remarks>
+    public static ISiloBuilder UseCasPaxosNodes(this ISiloBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>()
+            .BindCluster(section, builder.Configuration);
+        return AddNode(builder).AddCasPaxos(options => options.DefaultToParent(section, builder.Configuration));
+    }
+
+    private static ISiloBuilder AddNode(ISiloBuilder builder)
+    {
         var services = builder.Services;
-        configure(services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>());
         if (services.Any(service => service.ServiceType == typeof(SiloNode)))
         {
-            return builder; // The services were added by an earlier call. Only the options are new.
+            return builder;
         }
 
         services.AddSingleton<SiloNode>();
@@ -77,12 +92,29 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
         services.AddSingleton(ClusterSections.KeepToNodes);
+        return builder.AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
+            (registers, cluster) => cluster.Value.ApplyTo(registers, guardsSilos: OwnsMembership(services))));
+    }
+
+    private static bool OwnsMembership(IServiceCollection services) =>
+        services.Any(service => service.ImplementationType == typeof(SiloHeartbeat));
+
+    private static ISiloBuilder AddCluster(
+        ISiloBuilder builder, Action<OptionsBuilder<CasPaxosClusterOptions>> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var services = builder.Services;
+        configure(services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>());
+        if (OwnsMembership(services))
+        {
+            return builder; // The services were added by an earlier call. Only the options are new.
+        }
+
+        AddNode(builder);
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
         return builder
-            .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
-                static (registers, cluster) => cluster.Value.ApplyTo(registers)))
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusteringOptions>>(
                 static (registers, clustering) => registers.ClusterId ??= clustering.Value.ClusterId))
             .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases))

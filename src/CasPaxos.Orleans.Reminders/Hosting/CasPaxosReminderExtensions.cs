@@ -1,9 +1,10 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
@@ -53,10 +54,13 @@ public static class CasPaxosReminderExtensions
         services.AddReminders();
         configure(services.AddProviderOptions<CasPaxosReminderOptions, CasPaxosReminderOptions.Validator>());
         ProviderHosts.AddTo(services, static provider => provider.GetService<IReminderTable>());
-        return services.AddSingleton<IReminderTable>(Make);
+        services.TryAddSingleton(Make);
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ReminderMove>(
+            static provider => provider.GetRequiredService<ReminderMove>()));
+        return services.AddSingleton(static provider => provider.GetRequiredService<ReminderMove>().Table);
     }
 
-    private static CasPaxosReminderTable Make(IServiceProvider services)
+    private static ReminderMove Make(IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptions<CasPaxosReminderOptions>>().Value;
         var serviceId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
@@ -65,11 +69,8 @@ public static class CasPaxosReminderExtensions
             ErasePrefix = new ReminderKeys(serviceId).Prefix,
             EraseInterval = TimeSpan.FromHours(1),
         };
-        return new CasPaxosReminderTable(
-            services.GetRequiredService<ProviderHosts>().Connect(own),
-            serviceId,
-            options.Timeout,
-            services.GetRequiredService<ILogger<CasPaxosReminderTable>>());
+        var registers = services.GetRequiredService<ProviderHosts>().Connect(own);
+        return new ReminderMove(serviceId, options, registers, new MoveMembers(services), services);
     }
 }
 

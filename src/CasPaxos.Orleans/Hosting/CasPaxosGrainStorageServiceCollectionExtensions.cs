@@ -1,16 +1,15 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration.Overrides;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
-using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
 [assembly: RegisterProvider("CasPaxos", "GrainStorage", "Silo", typeof(CasPaxosGrainStorageProviderBuilder))]
@@ -40,8 +39,10 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddProviderOptions<CasPaxosGrainStorageOptions, CasPaxosGrainStorageOptionsValidator>(name));
         AddSharedServices(services);
-        services.AddGrainStorage(name, Make);
         ProviderHosts.AddTo(services, provider => provider.GetKeyedService<IGrainStorage>(name));
+        services.AddStorageParts(name, Make);
+        services.AddStorageMove(name);
+        services.AddGrainStorage(name, StorageServices.StorageOf);
         services.AddSingleton(provider => new ReservedPrefix(
             $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));
         return services;
@@ -69,7 +70,8 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
     internal static void AddFallbackGrainStorage(this IServiceCollection services, string name)
     {
         AddSharedServices(services);
-        services.TryAddKeyedSingleton<IGrainStorage>(name, (provider, _) => Make(provider, name));
+        services.AddStorageParts(name, Make);
+        services.TryAddKeyedSingleton(name, (provider, _) => StorageServices.StorageOf(provider, name));
     }
 
     private static void AddSharedServices(IServiceCollection services)
@@ -80,17 +82,16 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
             DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
     }
 
-    private static CasPaxosGrainStorage Make(IServiceProvider services, string name)
+    private static StorageParts Make(IServiceProvider services, string name)
     {
         var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
-        return new CasPaxosGrainStorage(
+        return new StorageParts(
             name,
             services.GetProviderClusterOptions(name).Value.ServiceId,
             options,
             services.GetRequiredService<ProviderHosts>().Connect(options.ToOwnHost(name)),
-            services.GetRequiredService<IActivatorProvider>(),
-            services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
-            new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging of the silo.
+            new MoveMembers(services),
+            services);
     }
 }
 

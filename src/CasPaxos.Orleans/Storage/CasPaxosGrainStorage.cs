@@ -79,7 +79,7 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "cleared", cancellationToken);
-        var etag = await ChangeAsync(call, options.DeleteStateOnClear ? null : MarkerOf(call));
+        var etag = await ChangeAsync(call, options.DeletesOnClear ? null : MarkerOf(call));
         grainState.ETag = TextOf(etag);
         grainState.RecordExists = false;
         grainState.State = New<T>();

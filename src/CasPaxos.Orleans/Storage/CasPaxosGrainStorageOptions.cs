@@ -39,6 +39,18 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// </summary>
     public string KeyPrefix { get; set; } = ReservedKeys.Grains.TrimEnd('/');
 
+    /// <summary>
+    /// The phase of a move from the storage <see cref="MoveFrom"/>. Until it is <c>None</c> again, a clear leaves a
+    /// marker, whatever <see cref="DeleteStateOnClear"/> says. Default <c>None</c>.
+    /// </summary>
+    public MovePhase MovePhase { get; set; }
+
+    /// <summary>
+    /// The name of the grain storage that has the states so far. Required in the phases <c>Prepare</c> and <c>Move</c>.
+    /// Default null.
+    /// </summary>
+    public string? MoveFrom { get; set; }
+
     /// <inheritdoc/>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
@@ -82,4 +94,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
             TombstoneAge = TombstoneAge,
             EraseInterval = EraseInterval,
         };
+
+    /// <summary>During a move, a deleted state would return from the source.</summary>
+    internal bool DeletesOnClear => DeleteStateOnClear && MovePhase == MovePhase.None;
 }

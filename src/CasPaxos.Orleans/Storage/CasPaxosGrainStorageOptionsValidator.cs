@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -40,6 +41,32 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
         errors.Within(options.ProposersMax, 1, int.MaxValue, nameof(options.ProposersMax));
         errors.Within(options.ProposerBytesMax, 1024 * 1024, long.MaxValue, nameof(options.ProposerBytesMax));
         errors.NotBelowZero(options.EraseInterval, nameof(options.EraseInterval));
+        CheckMove(name, options, errors);
         return errors.Build();
+    }
+
+    private void CheckMove(string? name, CasPaxosGrainStorageOptions options, ValidateOptionsResultBuilder errors)
+    {
+        if (!Enum.IsDefined(options.MovePhase))
+        {
+            errors.AddError($"{options.MovePhase} is not None, Prepare, Move or Done.", nameof(options.MovePhase));
+        }
+
+        var problem = (options.MovePhase, options.MoveFrom) switch
+        {
+            (MovePhase.None, { Length: > 0 }) =>
+                $"has no effect without a {nameof(options.MovePhase)}. Begin with Prepare, or remove it.",
+            (not (MovePhase.Prepare or MovePhase.Move), _) => null,
+            (_, null or "") => $"is missing. Phase {options.MovePhase} needs the name of the old grain storage.",
+            (_, var source) when source == name =>
+                $"'{source}' is this storage itself. Add the old storage under another name, and name that.",
+            (_, var source) when !services.GetRequiredService<IServiceProviderIsKeyedService>()
+                .IsKeyedService(typeof(IGrainStorage), source) => $"the silo has no grain storage '{source}'.",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            errors.AddError(problem, nameof(options.MoveFrom));
+        }
     }
 }

@@ -1,0 +1,150 @@
+using System.Runtime.CompilerServices;
+using CasPaxos.Registers;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>Lists grain states by scanning their registers.</summary>
+/// <param name="storages">Finds a storage by its name.</param>
+/// <param name="types">Finds the grain type of a class or an interface.</param>
+internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Func<Type, GrainType> types)
+    : IGrainStateLister
+{
+    /// <summary>Other states of the same grains lie in between, so small pages scan more than they return.</summary>
+    private const int ScanRowsLeast = 100;
+
+    public IAsyncEnumerable<ListedGrain> ListIdsAsync(
+        GrainStateQuery query, CancellationToken cancellationToken = default) =>
+        Scan(query, cancellationToken).Select(static row => new ListedGrain
+        {
+            GrainId = row.Grain,
+            ETag = row.ETag,
+            Cursor = GrainStateRange.CursorOf(row.Key),
+            Failure = row.Failure,
+        });
+
+    public IAsyncEnumerable<ListedGrainState<TState>> ListAsync<TState>(
+        GrainStateQuery query, CancellationToken cancellationToken = default)
+    {
+        var rows = Scan(query, cancellationToken);
+        var parts = storages(query.StorageName);
+        return rows.Select(row => Deserialize<TState>(parts, row));
+    }
+
+    public async Task<GrainStatePage<TState>> ListPageAsync<TState>(
+        GrainStateQuery query, CancellationToken cancellationToken = default)
+    {
+        var states = await ListAsync<TState>(query, cancellationToken).Take(query.PageSize + 1)
+            .ToListAsync(cancellationToken);
+        return states.Count > query.PageSize
+            ? new GrainStatePage<TState> { States = states[..^1], Next = states[^2].Cursor }
+            : new GrainStatePage<TState> { States = states };
+    }
+
+    /// <summary>Checks the query at once, and not only when the enumeration begins.</summary>
+    private IAsyncEnumerable<Row> Scan(GrainStateQuery query, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        ArgumentOutOfRangeException.ThrowIfLessThan(query.PageSize, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(query.PageSize, RegisterPage.Max);
+        var parts = storages(query.StorageName);
+        if (parts.Gate.Phase is MovePhase.Prepare or MovePhase.Move && !query.AllowIncomplete)
+        {
+            throw new InvalidOperationException(
+                $"The listing would miss states, because {parts.Gate.Subject} is in phase {parts.Gate.Phase} of a " +
+                $"move. Finish the move, or set {nameof(query.AllowIncomplete)} to list those that have moved.");
+        }
+
+        var type = query.Class is { } grainClass ? types(grainClass)
+            : query.GrainType.IsDefault ? throw new ArgumentException("The query has no grain type.", nameof(query))
+            : query.GrainType;
+        var range = new GrainStateRange(
+            parts.Options.KeyPrefix, parts.ServiceId, type, query.KeyPrefix ?? "", query.StateName);
+        var limit = Math.Clamp(query.PageSize + 1, ScanRowsLeast, RegisterPage.Max);
+        var queries = range.QueriesAfter(query.After).Select(one => one with { Limit = limit, WithValues = true });
+        return ScanAsync(parts.Registers, range, queries, cancellationToken);
+    }
+
+    private static async IAsyncEnumerable<Row> ScanAsync(
+        IRegisterClient registers,
+        GrainStateRange range,
+        IEnumerable<ListQuery> queries,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (var query in queries)
+        {
+            var after = query.After;
+            do
+            {
+                var page = await registers.ListAsync(query with { After = after }, cancellationToken);
+                var rows = page.Registers.Select(register => Decode(range, register))
+                    .Concat(page.Unreadable.Select(one => Damaged(range, one.Key, new(one.Problem))));
+
+                // In the order of keys, or a cursor could skip a damaged register. A grain type may begin like a hash.
+                foreach (var row in rows.OfType<Row>().OrderBy(static row => row.Key))
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    if (range.IsHashed(row.Key) == (query.Prefix == range.HashPrefix))
+                    {
+                        yield return row;
+                    }
+                }
+
+                after = page.Next;
+            }
+            while (after is not null);
+        }
+    }
+
+    private static Row? Decode(GrainStateRange range, ListedRegister register)
+    {
+        try
+        {
+            var record = GrainStateRecord.Parse(register.Key, register.Value);
+            var name = range.IsHashed(register.Key) ? record.FullName : register.Key.Text;
+            return !record.Cleared && name is not null && range.FindGrain(name) is { } grain
+                ? new Row(register.Key, grain, register.ETag.ToString(), record.Payload, Failure: null)
+                : null;
+        }
+        catch (InvalidDataException failure)
+        {
+            return Damaged(range, register.Key, failure);
+        }
+    }
+
+    /// <summary>A hashed key does not show whether it belongs to the query, so it is reported in any case.</summary>
+    private static Row? Damaged(GrainStateRange range, RegisterKey key, InvalidDataException failure) =>
+        (range.IsHashed(key) ? default(GrainId) : range.FindGrain(key.Text)) is { } grain
+            ? new Row(key, grain, ETag: null, default, failure)
+            : null;
+
+    private static ListedGrainState<TState> Deserialize<TState>(StorageParts parts, Row row)
+    {
+        var (state, failure) = (default(TState), row.Failure);
+        try
+        {
+            if (failure is null)
+            {
+                state = parts.Options.GrainStorageSerializer.Deserialize<TState>(row.Payload)
+                    ?? parts.Activators.GetActivator<TState>().Create();
+            }
+        }
+#pragma warning disable CA1031 // The serializer is the application's, and the caller gets its exception.
+        catch (Exception thrown)
+#pragma warning restore CA1031
+        {
+            failure = thrown;
+        }
+
+        return new ListedGrainState<TState>(state!)
+        {
+            GrainId = row.Grain,
+            ETag = row.ETag,
+            Cursor = GrainStateRange.CursorOf(row.Key),
+            Failure = failure,
+        };
+    }
+
+    private sealed record Row(
+        RegisterKey Key, GrainId Grain, string? ETag, ReadOnlyMemory<byte> Payload, Exception? Failure);
+}

@@ -1,0 +1,105 @@
+using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Moving;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>Runs copy jobs, and writes their counts to the record of the move.</summary>
+internal sealed partial class GrainStateMover(Func<string?, StorageParts> storages, ILogger logger) : IGrainStateMover
+{
+    private const int JobNameMax = 100;
+    private const int FailuresMax = 100;
+    private const int StatesAtATime = 32;
+    private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(2);
+
+    public async Task<GrainStateCopyResult> CopyAsync<TState>(
+        string job,
+        string stateName,
+        IAsyncEnumerable<GrainId> grains,
+        string? storageName = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(job);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(job.Length, JobNameMax);
+        ArgumentNullException.ThrowIfNull(stateName);
+        ArgumentNullException.ThrowIfNull(grains);
+        var parts = storages(storageName);
+        if (parts.Storage is not MovingGrainStorage moving || !await parts.Gate.HasMovedAsync(cancellationToken))
+        {
+            throw new InvalidOperationException(
+                $"States can be copied only in phase Move, but {parts.Gate.Subject} is in phase {parts.Gate.Phase}.");
+        }
+
+        var run = new Run<TState>(parts, moving, stateName);
+        await parts.Gate.ReportAsync(job, run.Counts(finished: false), cancellationToken);
+        var copying = run.CopyAsync(grains, cancellationToken);
+        while (await Task.WhenAny(copying, Task.Delay(ReportEvery, parts.Gate.Time, CancellationToken.None)) != copying)
+        {
+            await parts.Gate.ReportAsync(job, run.Counts(finished: false), cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The last report must succeed.
+        }
+
+        var counts = run.Counts(finished: await copying);
+        await parts.Gate.ReportAsync(job, counts, cancellationToken);
+        if (counts is { Copied: 0, Present: 0, Failed: 0, Absent: > 0 })
+        {
+            LogNothingFound(job, stateName, counts.Absent);
+        }
+
+        return run.Failures.IsEmpty
+            ? new GrainStateCopyResult { Copied = counts.Copied, Present = counts.Present, Absent = counts.Absent }
+            : throw new AggregateException(
+                $"The copy job '{job}' has failed for {counts.Failed} states. Remove the cause, and run it again.",
+                run.Failures);
+    }
+
+    [LoggerMessage(4683, LogLevel.Warning,
+        "The copy job '{Job}' has found the state '{State}' for none of its {Grains} grains. Check the name and ids.")]
+    private partial void LogNothingFound(string job, string state, long grains);
+
+    private sealed class Run<TState>(StorageParts parts, MovingGrainStorage storage, string stateName)
+    {
+        private long _copied;
+        private long _present;
+        private long _absent;
+
+        public ConcurrentQueue<Exception> Failures { get; } = new();
+
+        public CopyCounts Counts(bool finished) => new(
+            Interlocked.Read(ref _copied),
+            Interlocked.Read(ref _present),
+            Interlocked.Read(ref _absent),
+            Failures.Count,
+            finished,
+            parts.Gate.Time.GetUtcNow());
+
+        /// <returns>False if it has given up.</returns>
+        public async Task<bool> CopyAsync(IAsyncEnumerable<GrainId> grains, CancellationToken cancellationToken)
+        {
+            await Parallel.ForEachAsync(
+                grains.TakeWhile(_ => Failures.Count < FailuresMax),
+                new ParallelOptions { MaxDegreeOfParallelism = StatesAtATime, CancellationToken = cancellationToken },
+                CopyAsync);
+            return Failures.Count < FailuresMax;
+        }
+
+        private async ValueTask CopyAsync(GrainId grain, CancellationToken cancellationToken)
+        {
+            try
+            {
+                // An ordinary read, since a sealed one would cost a commit, and the active grain its round trip.
+                var key = GrainStateKey.Of(parts.Options.KeyPrefix, parts.ServiceId, grain, stateName).Register;
+                var copied = (await parts.Registers.ReadAsync(key, parts.Options.Timeout, cancellationToken)).Exists
+                    ? false
+                    : await storage.CopyAsync<TState>(stateName, grain, cancellationToken);
+                Interlocked.Increment(ref copied is null ? ref _absent : ref copied.Value ? ref _copied : ref _present);
+            }
+            catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+            {
+                Failures.Enqueue(new OrleansException(
+                    $"The state '{stateName}' of grain {grain} was not copied: {failure.Message}", failure));
+            }
+        }
+    }
+}

@@ -1,0 +1,223 @@
+using CasPaxos.Orleans.Direct.Moving;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>A grain storage in the phases <see cref="MovePhase.Prepare"/> and <see cref="MovePhase.Move"/>.</summary>
+/// <remarks>
+/// <para>
+/// One register, the record of the move, says for all silos whether the source or the registers have the states. While
+/// it is the source, every read and write there is followed by a read of the record. If the record is unchanged, the
+/// operation came before any copy, so every copy includes it.
+/// </para>
+/// <para>
+/// Afterwards a grain sees only what is in a register. An absent register is first created from the source, as a marker
+/// if the source has no state. A late write may still change the source, but the first copy wins, and that write is
+/// acknowledged only if it is this copy. No register is deleted during a move, so nothing is copied twice.
+/// </para>
+/// </remarks>
+/// <param name="source">The old storage. Its ETags are passed on unchanged, as grains migrate to old silos.</param>
+/// <param name="target">The storage in registers.</param>
+/// <param name="gate">The move.</param>
+/// <param name="serializer">The serializer of the target.</param>
+/// <param name="activators">Creates empty states.</param>
+internal sealed class MovingGrainStorage(
+    Lazy<IGrainStorage> source,
+    IGrainStorage target,
+    MoveGate gate,
+    IGrainStorageSerializer serializer,
+    IActivatorProvider activators) : IGrainStorage
+{
+    public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public async Task ReadStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        var call = new Call(stateName, grainId, cancellationToken);
+        if (!gate.HasMoved)
+        {
+            var seen = await ReadAsync<T>(source.Value, call);
+            if (!await HasMovedAsync(call))
+            {
+                Assign(seen, grainState);
+                return;
+            }
+        }
+
+        // The target must see the grain's own object, because a read ends the doubt about its earlier write.
+        var before = Assign(grainState, new GrainState<T>());
+        await target.ReadStateAsync(stateName, grainId, grainState, cancellationToken);
+        if (grainState.ETag is null)
+        {
+            Assign(before, grainState);
+            var seen = await ReadAsync<T>(source.Value, call);
+            Assign(await TryCopyAsync(call, seen) ?? await ReadWinnerAsync<T>(call), grainState);
+        }
+    }
+
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new Call(stateName, grainId, cancellationToken), grainState, clear: false);
+
+    public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new Call(stateName, grainId, cancellationToken), grainState, clear: true);
+
+    /// <summary>Copies a state that had no register. The registers must have taken over.</summary>
+    /// <returns>True if it was copied, false if it has a register by now, null if the source has no state.</returns>
+    public async Task<bool?> CopyAsync<T>(string stateName, GrainId grainId, CancellationToken cancellationToken)
+    {
+        var call = new Call(stateName, grainId, cancellationToken);
+        var seen = await ReadAsync<T>(source.Value, call);
+        if (!seen.RecordExists)
+        {
+            return null;
+        }
+
+        if (await TryCopyAsync(call, seen) is not null)
+        {
+            return true;
+        }
+
+        await ReadWinnerAsync<T>(call);
+        return false;
+    }
+
+    private async Task ChangeAsync<T>(Call call, IGrainState<T> state, bool clear)
+    {
+        if (await HasMovedAsync(call))
+        {
+            if (!ETag.TryParse(state.ETag, out var held) || held.IsAbsent)
+            {
+                state.ETag = await TranslateAsync<T>(call, state.ETag);
+            }
+
+            await ApplyAsync(target, call, state, clear);
+            return;
+        }
+
+        var before = Assign(state, new GrainState<T>());
+        await ApplyAsync(source.Value, call, state, clear);
+        try
+        {
+            state.ETag = await ConfirmAsync<T>(call with { Token = CancellationToken.None }, state.ETag);
+        }
+        catch (Exception failure)
+        {
+            Assign(before, state);
+            throw new GrainStateOutcomeUnknownException(
+                $"It is not known whether {call} was {(clear ? "cleared" : "written")}. The source has taken the " +
+                $"change, but the registers may have taken over before. Read the state. {failure.Message}");
+        }
+    }
+
+    /// <summary>Makes sure that a change of the source counts, and returns the ETag for the next change.</summary>
+    private async Task<string?> ConfirmAsync<T>(Call call, string? written)
+    {
+        if (!await HasMovedAsync(call))
+        {
+            return written;
+        }
+
+        // Equal content in another silo's register proves nothing: two activations may both have added 1.
+        var seen = await ReadAsync<T>(source.Value, call);
+        return AreSame(seen.ETag, written) && await TryCopyAsync(call, seen) is { } copy
+            ? copy.ETag
+            : throw new InconsistentStateException("The state was used or copied elsewhere at the same time.");
+    }
+
+    /// <summary>Returns the register's ETag for an activation that has read its state from the source.</summary>
+    /// <exception cref="InconsistentStateException">The state is not the one that the activation has read.</exception>
+    private async Task<string?> TranslateAsync<T>(Call call, string? held)
+    {
+        var seen = await ReadAsync<T>(source.Value, call);
+        IGrainState<T> current = await ReadAsync<T>(target, call);
+        var copy = current.ETag is null ? await TryCopyAsync(call, seen) : null;
+        current = copy ?? (current.ETag is null ? await ReadWinnerAsync<T>(call) : current);
+        return AreSame(seen.ETag, held) && (copy is not null || AreSame(seen, current))
+            ? current.ETag
+            : throw new InconsistentStateException(
+                $"Another activation has changed {call}. Its ETag is {current.ETag}, and this activation expected " +
+                $"{held ?? "absent"}, from the source of the move.",
+                current.ETag,
+                held);
+    }
+
+    /// <summary>Creates the register from a state of the source; null if that is refused.</summary>
+    private async Task<IGrainState<T>?> TryCopyAsync<T>(Call call, GrainState<T> seen)
+    {
+        var copy = Assign(seen, new GrainState<T>());
+        copy.ETag = null;
+        try
+        {
+            await ApplyAsync(target, call, copy, clear: !seen.RecordExists);
+            return copy;
+        }
+        catch (InconsistentStateException)
+        {
+            return null;
+        }
+        catch (GrainStateOutcomeUnknownException unknown)
+        {
+            throw Unavailable(call, unknown); // A copy changes no state.
+        }
+    }
+
+    /// <summary>Reads the register after a copy was refused.</summary>
+    private async Task<IGrainState<T>> ReadWinnerAsync<T>(Call call) =>
+        await ReadAsync<T>(target, call) is { ETag: not null } current
+            ? current
+            : throw new InconsistentStateException($"Another activation has locked or deleted {call}.");
+
+    private async Task<bool> HasMovedAsync(Call call)
+    {
+        try
+        {
+            return await gate.HasMovedAsync(call.Token);
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        {
+            throw Unavailable(call, failure);
+        }
+    }
+
+    private async Task<GrainState<T>> ReadAsync<T>(IGrainStorage storage, Call call)
+    {
+        var state = new GrainState<T>(activators.GetActivator<T>().Create());
+        await storage.ReadStateAsync(call.StateName, call.Grain, state, call.Token);
+        return state;
+    }
+
+    private static Task ApplyAsync<T>(IGrainStorage storage, Call call, IGrainState<T> state, bool clear) => clear
+        ? storage.ClearStateAsync(call.StateName, call.Grain, state, call.Token)
+        : storage.WriteStateAsync(call.StateName, call.Grain, state, call.Token);
+
+    /// <summary>Both are serialized here, because the order of a hashed collection differs between processes.</summary>
+    private bool AreSame<T>(GrainState<T> left, IGrainState<T> right) => left.RecordExists == right.RecordExists
+        && (!left.RecordExists || serializer.Serialize(left.State).ToMemory().Span
+            .SequenceEqual(serializer.Serialize(right.State).ToMemory().Span));
+
+    private static bool AreSame(string? left, string? right) => (left ?? "") == (right ?? "");
+
+    private static IGrainState<T> Assign<T>(IGrainState<T> from, IGrainState<T> to)
+    {
+        (to.State, to.ETag, to.RecordExists) = (from.State, from.ETag, from.RecordExists);
+        return to;
+    }
+
+    private static GrainStateUnavailableException Unavailable(Call call, Exception failure) =>
+        new($"The registers for {call} cannot be reached during its move. {failure.Message}");
+
+    private sealed record Call(string StateName, GrainId Grain, CancellationToken Token)
+    {
+        public override string ToString() => $"the state '{StateName}' of grain {Grain}";
+    }
+}

@@ -1,0 +1,63 @@
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Registers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>A named grain storage, with what listing and moving need of it.</summary>
+internal sealed class StorageParts
+{
+    /// <param name="name">The name of the storage.</param>
+    /// <param name="serviceId">The service that its grains belong to.</param>
+    /// <param name="options">Its options.</param>
+    /// <param name="registers">Its registers.</param>
+    /// <param name="members">The silos.</param>
+    /// <param name="services">The services of the silo, with the source of a move.</param>
+    public StorageParts(
+        string name,
+        string serviceId,
+        CasPaxosGrainStorageOptions options,
+        IRegisterClient registers,
+        IMoveMembers members,
+        IServiceProvider services)
+    {
+        (ServiceId, Options) = (serviceId, options);
+        Activators = services.GetRequiredService<IActivatorProvider>();
+        Gate = new(new(serviceId, name, options.KeyPrefix), options.MovePhase, registers, members, options.Timeout);
+        Watch = new(Gate, options.StartTimeout, services.GetRequiredService<ILogger<MoveWatch>>());
+        Registers = new AdmittedRegisters(registers, Gate);
+        var plain = new CasPaxosGrainStorage(
+            name,
+            serviceId,
+            options,
+            Registers,
+            Activators,
+            services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
+            contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
+        Storage = options.MovePhase is MovePhase.Prepare or MovePhase.Move
+            ? new MovingGrainStorage(
+                new(() => services.GetRequiredKeyedService<IGrainStorage>(options.MoveFrom)),
+                plain,
+                Gate,
+                options.GrainStorageSerializer,
+                Activators)
+            : plain;
+    }
+
+    public string ServiceId { get; }
+
+    public CasPaxosGrainStorageOptions Options { get; }
+
+    public IActivatorProvider Activators { get; }
+
+    public MoveGate Gate { get; }
+
+    public MoveWatch Watch { get; }
+
+    public IRegisterClient Registers { get; }
+
+    public IGrainStorage Storage { get; }
+}
