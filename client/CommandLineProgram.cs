@@ -141,6 +141,7 @@ internal static partial class CommandLineProgram
             ContextCommand.Create(),
             BenchCommand.Create(),
             ImportCommand.Create(),
+            MoveInCommand.Create(),
         };
         foreach (var option in GlobalOptions.All)
         {

@@ -28,6 +28,12 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos get photo > photo.jpg
               caspaxos get leader --sealed              after its owner died: stops its unfinished changes
             """,
+        ["move-in"] =
+            """
+              caspaxos move-in status --count           also counts the states in the registers
+              caspaxos move-in cancel                   after going back from phase Prepare
+              caspaxos move-in forget baskets           a job that another one has replaced
+            """,
         ["put"] =
             """
               caspaxos put greeting "good morning"

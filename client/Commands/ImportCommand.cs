@@ -92,8 +92,11 @@ internal static class ImportCommand
         await using var source = OpenSource(context);
         await using var service = await DirectService.OpenAsync(
             direct, context.Token, new ChangeCatalog(settings.ValueBytesMax));
+        var move = await ImportDuringMove.FindAsync(context, service.Registers, serviceId, settings);
         await using var report = new ImportReport(context, settings.DryRun);
-        var import = new StateImport(service.Registers, mappings, settings, report.Row);
+        var import = new StateImport(
+            service.Registers, mappings, settings with { IsMoving = move.IsMoving }, report.Row);
+        await move.ReportAsync(import, failed: 0, finished: false);
         var (exitCode, reason) = (ExitCodes.Applied, default(string));
         try
         {
@@ -111,6 +114,11 @@ internal static class ImportCommand
             + (context.Get(SkipUnmapped) ? 0 : import.Count(RowResult.Unmapped));
         exitCode = exitCode == ExitCodes.Applied && left > 0 ? ExitCodes.Refused : exitCode;
         await report.EndAsync(import, mappings, exitCode, reason);
+        if (reason is null)
+        {
+            await move.ReportAsync(import, left, finished: true);
+        }
+
         return exitCode;
     }
 

@@ -35,7 +35,9 @@ internal enum RowResult
 /// <param name="ValueBytesMax">The largest state as stored, in bytes.</param>
 /// <param name="Overwrite">True to overwrite registers that contain another state.</param>
 /// <param name="DryRun">True to change nothing.</param>
-internal sealed record ImportSettings(string KeyPrefix, int ValueBytesMax, bool Overwrite, bool DryRun);
+/// <param name="IsMoving">True if silos write to the registers, so that every state there counts as imported.</param>
+internal sealed record ImportSettings(
+    string KeyPrefix, int ValueBytesMax, bool Overwrite, bool DryRun, bool IsMoving = false);
 
 /// <summary>Copies rows of Orleans' ADO.NET storage into registers, and counts the results.</summary>
 internal sealed class StateImport(
@@ -182,7 +184,8 @@ internal sealed class StateImport(
             return (RowResult.Conflict, "it contains something other than a grain state"); // Never overwritten.
         }
 
-        return !stored.Cleared && stored.Payload.Span.SequenceEqual(record.Payload.Span) ? (RowResult.Same, null)
+        var isSame = !stored.Cleared && stored.Payload.Span.SequenceEqual(record.Payload.Span);
+        return isSame || settings.IsMoving ? (RowResult.Same, null)
             : settings.Overwrite ? (RowResult.Overwritten, null)
             : stored.Cleared ? (RowResult.Conflict, $"its state was cleared, at ETag {current.ETag}")
             : (RowResult.Conflict, $"it contains another state, at ETag {current.ETag}");

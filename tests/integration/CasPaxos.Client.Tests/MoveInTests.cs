@@ -1,0 +1,116 @@
+using CasPaxos.Orleans;
+using CasPaxos.Testing;
+using Orleans.TestingHost;
+
+namespace CasPaxos.Client.Tests;
+
+/// <summary>Real silos move in from Orleans' ADO.NET storage, and the command line follows them.</summary>
+public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSource>
+{
+    private static readonly string[] GuidNotes = ["--state", "note=guidnote:guid", "--skip-unmapped"];
+
+    [SkippableFact]
+    public async Task A_silo_takes_a_state_over_and_the_status_shows_it()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare);
+        await using var silo = await StartAsync(own, MovePhase.Move);
+        var note = AdoNetSource.Notes(silo.Client).First();
+
+        Assert.Equal((AdoNetSource.TextOf(note), true), await note.GetAsync());
+        var status = await RunAsync(own, "move-in", "status", "--count");
+
+        Assert.True(status.ExitCode == 0, status.ToString());
+        Assert.Contains("grain storage 'Default': Moving since", status.Text);
+        Assert.Contains("next: copy the states that no grain has used", status.Text);
+        Assert.Matches(@"/textnote/ +text +1 +0", status.Text);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task The_import_copies_the_sleeping_states_and_a_restore_brings_no_cleared_state_back()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare);
+        Assert.Contains("Roll out phase Move first", (await ImportAsync(own, GuidNotes)).Errors);
+        await using (var silo = await StartAsync(own, MovePhase.Move))
+        {
+            await GuidNotesOf(silo)[0].ClearAsync();
+            await GuidNotesOf(silo)[1].SetAsync("newer");
+        }
+
+        using var folder = new TemporaryFolder("caspaxos-move-");
+        await using var restored = await OwnRegistersAsync();
+        Assert.Equal(0, (await RunAsync(own, "backup", folder.PathOf("backup"))).ExitCode);
+        Assert.Equal(0, (await RunAsync(restored, "restore", folder.PathOf("backup"))).ExitCode);
+        var refused = await Assert.ThrowsAnyAsync<Exception>(() => StartAndStopAsync(restored, MovePhase.Done));
+        Assert.Contains("import-adonet", refused.ToString());
+        Assert.Equal(2, (await ImportAsync(restored, [.. GuidNotes, "--overwrite"])).ExitCode);
+        Assert.Equal(0, (await ImportAsync(restored, GuidNotes)).ExitCode);
+        Assert.Contains("1 copied, 2 already here", (await RunAsync(restored, "move-in", "status")).Text);
+
+        foreach (var phase in (MovePhase[])[MovePhase.Move, MovePhase.Done, MovePhase.None])
+        {
+            await using var silo = await StartAsync(restored, phase);
+            var notes = GuidNotesOf(silo);
+            Assert.Equal(
+                [("fresh", false), ("newer", true), (AdoNetSource.TextOf(notes[2]), true)],
+                await Task.WhenAll(notes.Select(note => note.GetAsync())));
+        }
+
+        Assert.Contains("has ended", (await ImportAsync(restored, GuidNotes)).Errors);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_prepared_move_can_be_cancelled_and_a_failed_job_can_be_forgotten()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare);
+
+        Assert.Equal(0, (await RunAsync(own, "move-in", "cancel")).ExitCode);
+        Assert.Equal(3, (await RunAsync(own, "move-in", "status")).ExitCode);
+        await StartAndStopAsync(own, MovePhase.Prepare);
+        await StartAndStopAsync(own, MovePhase.Move);
+        Assert.Equal(2, (await RunAsync(own, "move-in", "cancel")).ExitCode);
+        Assert.Equal(2, (await ImportAsync(own, ["--state", "text=textnote:string", "--skip-unmapped"])).ExitCode);
+
+        var failed = await RunAsync(own, "move-in", "status", "--json");
+        Assert.Equal(9, failed.ExitCode);
+        Assert.Equal("Moving", failed.Json.GetProperty("moves")[0].GetProperty("stage").GetString());
+        Assert.Equal(3, (await RunAsync(own, "move-in", "forget", "another")).ExitCode);
+        Assert.Equal(0, (await RunAsync(own, "move-in", "forget", "import-adonet")).ExitCode);
+        Assert.Equal(0, (await RunAsync(own, "move-in", "status")).ExitCode);
+    }
+
+    private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+
+    private static IGuidNoteGrain[] GuidNotesOf(InProcessTestCluster silo) =>
+        [.. AdoNetSource.Notes(silo.Client).OfType<IGuidNoteGrain>()];
+
+    private static Task<CliResult> RunAsync(PostgresTestCluster registers, params string[] arguments) =>
+        CliProcess.RunAsync([.. arguments, "--direct", registers.ConnectionStrings[0]]);
+
+    /// <summary>A record of a move would disturb the other tests of this service.</summary>
+    private static Task<PostgresTestCluster> OwnRegistersAsync() =>
+        PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
+
+    private Task<CliResult> ImportAsync(PostgresTestCluster registers, string[] arguments) => RunAsync(
+        registers, ["import-adonet", "--from", source.Database, "--service-id", AdoNetSource.Service, .. arguments]);
+
+    private async Task StartAndStopAsync(PostgresTestCluster registers, MovePhase phase) =>
+        await (await StartAsync(registers, phase)).DisposeAsync();
+
+    private Task<InProcessTestCluster> StartAsync(PostgresTestCluster registers, MovePhase phase) =>
+        AdoNetSource.StartSiloAsync(silo => silo
+            .AddAdoNetGrainStorage("old", old => (old.Invariant, old.ConnectionString) = ("Npgsql", source.Database))
+            .AddCasPaxosGrainStorageAsDefault(options =>
+            {
+                options.ConnectionStrings.Add(registers.ConnectionStrings[0]);
+                (options.MovePhase, options.MoveFrom) = (phase, phase == MovePhase.None ? null : "old");
+                (options.DeleteStateOnClear, options.Timeout) = (true, TimeSpan.FromSeconds(30));
+            }));
+}
