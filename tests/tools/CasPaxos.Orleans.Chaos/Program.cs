@@ -12,6 +12,12 @@ if (args is [LockWorker.Command, var owner, var trigger, .. var gateways])
     return await LockWorker.RunAsync(owner, trigger, gateways);
 }
 
+if (args is [MovingSilo.Command, .. var settings])
+{
+    await MovingSilo.Build(settings).RunAsync();
+    return 0;
+}
+
 var minutes = new Option<double>("--minutes")
 {
     Description = "The duration of the load.",
@@ -124,6 +130,17 @@ var locks = new Command(
 };
 locks.SetAction(async parsed => await LockRun.RunAsync(parsed.GetValue(handOvers), parsed.GetValue(seed)) ? 0 : 1);
 root.Add(locks);
+
+var source = new Option<SourceKind>("--source") { Description = "The providers that the application has before." };
+var moveIn = new Command(
+    "move-in",
+    "Moves an application with its states and reminders to nodes, under load, by rolling restarts and kills. The " +
+    "exit status is 1 if the history is not linearizable, or if a reminder is lost or comes back.")
+{
+    source, seed,
+};
+moveIn.SetAction(async parsed => await MoveRun.RunAsync(parsed.GetValue(source), parsed.GetValue(seed)) ? 0 : 1);
+root.Add(moveIn);
 return await root.Parse(args).InvokeAsync();
 
 bool IsSkipped(ParseResult parsed)
