@@ -11,6 +11,9 @@ namespace CasPaxos.Orleans.Direct.Moving;
 /// <param name="logger">The log.</param>
 internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogger logger) : IDisposable
 {
+    /// <summary>About a minute. On a busy machine, a silo is a member long before it has entered itself.</summary>
+    public const int LooksToBeSure = 12;
+
     private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
 
@@ -19,7 +22,7 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
 
     private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
     private Task _running = Task.CompletedTask;
-    private HashSet<string> _mismatched = [];
+    private Dictionary<string, int> _mismatches = [];
     private bool _participates;
 
     /// <summary>Copies in the background, on one silo, until <see cref="MoveGate.IsCopied"/>. May be null.</summary>
@@ -62,11 +65,12 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
 
     /// <summary>
     /// Removes dead silos from the record, and notes members that are not in it. A silo joins the cluster before it
-    /// enters itself, so only a difference that two looks have seen counts.
+    /// enters itself, so only a difference that has lasted for several looks counts.
     /// </summary>
     public async Task LookAsync(CancellationToken cancellationToken)
     {
         var (self, live, mismatched) = (gate.Members.Self, gate.Members.Live, new HashSet<string>());
+        var lasting = _mismatches.Where(static one => one.Value + 1 >= LooksToBeSure).Select(static one => one.Key);
         var record = await gate.UpdateAsync(
             record =>
             {
@@ -80,12 +84,12 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
                 mismatched = [.. gone, .. strangers];
                 return record with
                 {
-                    Silos = silos.RemoveRange(gone.Intersect(_mismatched)),
-                    Strangers = [.. strangers.Intersect(_mismatched.Union(record.Strangers))],
+                    Silos = silos.RemoveRange(gone.Intersect(lasting)),
+                    Strangers = [.. strangers.Intersect(lasting.Union(record.Strangers))],
                 };
             },
             cancellationToken);
-        _mismatched = mismatched;
+        _mismatches = mismatched.ToDictionary(static silo => silo, silo => _mismatches.GetValueOrDefault(silo) + 1);
         if (record is { Stage: MoveStage.Moving or MoveStage.Done, Strangers.IsEmpty: false })
         {
             LogStrangers(string.Join(", ", record.Strangers), gate.Subject);

@@ -7,7 +7,11 @@ namespace CasPaxos.Client.Tests;
 /// <summary>Real silos move in from Orleans' ADO.NET storage, and the command line follows them.</summary>
 public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSource>
 {
-    private static readonly string[] GuidNotes = ["--state", "note=guidnote:guid", "--skip-unmapped"];
+    private static readonly string[] Notes =
+    [
+        "--state", "note=integernote:integer", "--state", "note=integercompoundnote:integer+string",
+        "--state", "note=guidnote:guid", "--state", "note=guidcompoundnote:guid+string", "--skip-unmapped",
+    ];
 
     [SkippableFact]
     public async Task A_silo_takes_a_state_over_and_the_status_shows_it()
@@ -34,7 +38,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Need();
         await using var own = await OwnRegistersAsync();
         await StartAndStopAsync(own, MovePhase.Prepare);
-        Assert.Contains("Roll out phase Move first", (await ImportAsync(own, GuidNotes)).Errors);
+        Assert.Contains("Roll out phase Move first", (await ImportAsync(own, Notes)).Errors);
         await using (var silo = await StartAsync(own, MovePhase.Move))
         {
             await GuidNotesOf(silo)[0].ClearAsync();
@@ -47,9 +51,9 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Equal(0, (await RunAsync(restored, "restore", folder.PathOf("backup"))).ExitCode);
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => StartAndStopAsync(restored, MovePhase.Done));
         Assert.Contains("import-adonet", refused.ToString());
-        Assert.Equal(2, (await ImportAsync(restored, [.. GuidNotes, "--overwrite"])).ExitCode);
-        Assert.Equal(0, (await ImportAsync(restored, GuidNotes)).ExitCode);
-        Assert.Contains("1 copied, 2 already here", (await RunAsync(restored, "move-in", "status")).Text);
+        Assert.Equal(2, (await ImportAsync(restored, [.. Notes, "--overwrite"])).ExitCode);
+        Assert.Equal(0, (await ImportAsync(restored, Notes)).ExitCode);
+        Assert.Contains("16 copied, 2 already here", (await RunAsync(restored, "move-in", "status")).Text);
 
         foreach (var phase in (MovePhase[])[MovePhase.Move, MovePhase.Done, MovePhase.None])
         {
@@ -60,7 +64,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
                 await Task.WhenAll(notes.Select(note => note.GetAsync())));
         }
 
-        Assert.Contains("has ended", (await ImportAsync(restored, GuidNotes)).Errors);
+        Assert.Contains("has ended", (await ImportAsync(restored, Notes)).Errors);
     }
 
     [SkippableFact]

@@ -159,7 +159,9 @@ public sealed class ProviderConventionTests(RegisterDatabases databases)
             .ToList();
 
         Assert.NotEmpty(types);
-        Assert.All(types, type => Assert.True(type.IsAssignableTo(typeof(IDisposable)), type.FullName));
+        Assert.All(
+            types.Where(type => !type.Name.StartsWith('<')), // The state machines of iterators are no services.
+            type => Assert.True(type.IsAssignableTo(typeof(IDisposable)), type.FullName));
     }
 
     private static void AddAll(ISiloBuilder silo, string database)

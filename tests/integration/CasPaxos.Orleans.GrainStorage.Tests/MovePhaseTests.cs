@@ -125,9 +125,11 @@ public sealed class MovePhaseTests : IDisposable
         var moving = await _cluster.RollAsync(Prepare, Move);
         var old = _cluster.JoinAsOld();
 
-        await moving.Parts.Watch.LookAsync(default);
-        Assert.Empty((await moving.RecordAsync()).Strangers); // It may be a new silo that is starting.
-        await moving.Parts.Watch.LookAsync(default);
+        for (var look = 0; look < MoveWatch.LooksToBeSure; look++)
+        {
+            Assert.Empty((await moving.RecordAsync()).Strangers); // It may be a new silo that is starting.
+            await moving.Parts.Watch.LookAsync(default);
+        }
 
         var record = await moving.RecordAsync();
         Assert.Equal([old], record.Strangers);
