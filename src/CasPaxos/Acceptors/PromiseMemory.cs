@@ -14,13 +14,18 @@ namespace CasPaxos.Acceptors;
 /// written since its last prepare is exempt from its cell for as long as there is room to remember this.
 /// </para>
 /// <para>
+/// The promise for a register without a row is also remembered exactly, while there is room. Its accept is then decided
+/// as if a row held this promise. Otherwise the erasure of another register could raise the floor above the ballot. The
+/// refusal would not prove that the accept had no effect, and its outcome would stay unknown (trap T-G8).
+/// </para>
+/// <para>
 /// Not safe for concurrent use. The only writer of a store passes all its prepares, accepts and erasures, in the order
 /// of their effects. It makes their states and the ceiling durable, calls <see cref="Commit"/>, and only then replies.
 /// </para>
 /// </remarks>
 public sealed class PromiseMemory
 {
-    /// <summary>The default size: about 350,000 cells, and some ten thousand exempt registers.</summary>
+    /// <summary>The default size: about 280,000 cells, and some ten thousand exempt registers.</summary>
     public const long BytesDefault = 16 << 20;
 
     /// <summary>
@@ -35,13 +40,14 @@ public sealed class PromiseMemory
     private readonly long _lead;
     private readonly Ballot[] _cells;
     private readonly WrittenKeys _exempt;
+    private readonly AbsentPromises _absent;
     private readonly Stack<(int Cell, Ballot Before)> _undo = [];
     private long _durableCeiling;
 
     /// <summary>Makes the memory for one opening of a store, with the sizes of its parts.</summary>
     /// <param name="ceiling">The stored ceiling; 0 if the store has none yet.</param>
     /// <param name="cells">The size of the table; 1 or more.</param>
-    /// <param name="exemptBytes">The memory for the keys of exempt registers.</param>
+    /// <param name="exemptBytes">The memory for exempt registers. As much again is for absent ones.</param>
     /// <param name="lead">How far the ceiling is raised ahead of need; 1 or more.</param>
     public PromiseMemory(long ceiling, int cells, long exemptBytes, long lead)
     {
@@ -52,6 +58,7 @@ public sealed class PromiseMemory
         _opened = GreatestBallot(ceiling);
         _cells = new Ballot[cells];
         _exempt = new WrittenKeys(exemptBytes);
+        _absent = new AbsentPromises(exemptBytes);
     }
 
     /// <summary>
@@ -64,7 +71,7 @@ public sealed class PromiseMemory
     /// <param name="ceiling">The stored ceiling; 0 if the store has none yet.</param>
     /// <param name="bytes">About how much memory it may use. Less memory costs rounds, but is as safe.</param>
     public static PromiseMemory Open(long ceiling, long bytes = BytesDefault) =>
-        new(ceiling, (int)Math.Clamp(bytes / 2 / BytesPerCell, 1, 1 << 24), bytes / 2, LeadDefault);
+        new(ceiling, (int)Math.Clamp(bytes / 10 * 4 / BytesPerCell, 1, 1 << 24), bytes / 10 * 3, LeadDefault);
 
     /// <summary>
     /// Returns the floors that a listing reports. It has no rows for the promises in memory, so its ballot floor must
@@ -81,18 +88,26 @@ public sealed class PromiseMemory
     /// <param name="now">The store's clock (<see cref="Ballot.CounterAt"/>). Safety does not depend on it.</param>
     public Decision Decide(RegisterKey key, AcceptorState state, AcceptorRequest request, long now)
     {
+        var exact = state.Row is null && request is AcceptorRequest.Accept ? _absent.Find(key) : null;
+        state = exact is { } promised ? state with { Row = new AcceptorRow(promised, Ballot.Zero, default) } : state;
         var decision = Acceptor.Decide(state, request);
         if (decision is { Persist: null, Reply: not AcceptorReply.Refused })
         {
             return decision; // No vote is given, or an accept is confirmed again.
         }
 
-        return request switch
+        decision = request switch
         {
             AcceptorRequest.Prepare prepare => Prepare(key, state, prepare.Ballot, decision, now),
-            AcceptorRequest.Accept accept => Accept(key, state, accept.Ballot, decision),
+            AcceptorRequest.Accept accept => Accept(key, state, accept.Ballot, decision, isExact: exact is not null),
             _ => decision,
         };
+        if (decision.Persist is not null)
+        {
+            _absent.Remove(key); // If the new row is erased, only the floor keeps its promise.
+        }
+
+        return decision;
     }
 
     /// <summary>Call it when the ceiling and the states of all decisions are durable.</summary>
@@ -101,6 +116,7 @@ public sealed class PromiseMemory
         _durableCeiling = Ceiling;
         _undo.Clear();
         _exempt.Commit();
+        _absent.Commit();
     }
 
     /// <summary>Takes back the decisions since the last commit. None of their replies may be sent.</summary>
@@ -113,6 +129,7 @@ public sealed class PromiseMemory
         }
 
         _exempt.RollBack();
+        _absent.RollBack();
     }
 
     private static Ballot GreatestBallot(long counter) =>
@@ -143,15 +160,20 @@ public sealed class PromiseMemory
             Ceiling = raised;
         }
 
+        if (state.Row is null)
+        {
+            _absent.Set(key, ballot);
+        }
+
         _exempt.Remove(key);
         _undo.Push((cell, _cells[cell]));
         _cells[cell] = ballot;
         return new(byRow.Reply);
     }
 
-    private Decision Accept(RegisterKey key, AcceptorState state, Ballot ballot, Decision byRow)
+    private Decision Accept(RegisterKey key, AcceptorState state, Ballot ballot, Decision byRow, bool isExact)
     {
-        var held = _exempt.Contains(key) ? Ballot.Zero : HeldIn(CellOf(key));
+        var held = isExact || _exempt.Contains(key) ? Ballot.Zero : HeldIn(CellOf(key));
         if (byRow.Persist is null || ballot < held)
         {
             return Refuse(state, held);

@@ -9,7 +9,14 @@ namespace CasPaxos.Proposers;
 /// </summary>
 internal sealed class PreparedBallot
 {
+    /// <summary>
+    /// 250 ms of counters. A slot protects the ballot of a register without a row from the floor only for a while
+    /// (<see cref="Acceptors.PromiseMemory"/>). Later, its refusal could leave the outcome unknown (trap T-G8).
+    /// </summary>
+    private const long AbsentLifetime = 250_000;
+
     private readonly Configuration _configuration;
+    private readonly long? _absentSince;
     private SlotSet _confirmed;
 
     /// <summary>Takes the ballot that was promised with a chosen accept.</summary>
@@ -20,8 +27,12 @@ internal sealed class PreparedBallot
     }
 
     /// <summary>Takes the ballot of a prepare that all slots promised and that needed no accept (rule 20).</summary>
-    public PreparedBallot(PreparePhase prepare, RegisterRecord record)
+    /// <param name="prepare">The prepare phase.</param>
+    /// <param name="record">The record that it found.</param>
+    /// <param name="clock">The proposer's clock when the attempt began.</param>
+    public PreparedBallot(PreparePhase prepare, RegisterRecord record, long clock)
     {
+        _absentSince = prepare.Promises.Highest.AcceptedBallot.IsZero ? clock : null;
         (Attempt, Ballot, Record) = (prepare.Id, prepare.Ballot, record);
         (_configuration, _confirmed) = (prepare.Configuration, prepare.Answered);
     }
@@ -35,6 +46,9 @@ internal sealed class PreparedBallot
 
     /// <summary>True if all slots have promised the ballot, and therefore hold the record.</summary>
     public bool IsEverywhere => _confirmed == _configuration.All;
+
+    /// <summary>True if the ballot is still safe to use, but a new prepare is worth its round trip.</summary>
+    public bool IsStale(long clock) => _absentSince is { } since && Math.Abs(clock - since) > AbsentLifetime;
 
     public void Confirm(int slot, Ballot promise)
     {

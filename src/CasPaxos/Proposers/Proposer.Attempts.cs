@@ -24,7 +24,7 @@ public sealed partial class Proposer
         }
 
         var operations = TakeWaiting(_settings.CombineMax);
-        if (_prepared?.IsConfirmed(_configuration) == true && !SealsByPrepare(operations))
+        if (_prepared?.IsConfirmed(_configuration) == true && !_prepared.IsStale(_clock) && !SealsByPrepare(operations))
         {
             // A sealed read may use the ballot too, but then it needs an accept. The promise was given before the read
             // began, so attempts of others may have ended since (rule 20).
@@ -279,7 +279,7 @@ public sealed partial class Proposer
         {
             // From now on, no slot accepts a lower ballot, and all slots hold the same record (rule 20). The ballot is
             // still unused, so the next change may use it, in one round trip.
-            _prepared = new PreparedBallot(prepare, proposal.Record);
+            _prepared = new PreparedBallot(prepare, proposal.Record, _clock);
             End(proposal);
             return;
         }

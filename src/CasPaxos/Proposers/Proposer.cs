@@ -116,7 +116,8 @@ public sealed partial class Proposer
 
     /// <summary>
     /// Keeps the next ballots from lagging far behind the clock. A slot with a <see cref="PromiseMemory"/> would refuse
-    /// them after its restart, or after the prepare of another register. Safety does not depend on this.
+    /// them after its restart, or after the prepare of another register. The ballot that a sealed read has prepared for
+    /// an absent register expires by this clock. Safety does not depend on it.
     /// </summary>
     /// <param name="counter">The counter at which a new proposer would start now; 0 or more.</param>
     public void TellTime(long counter)

@@ -88,6 +88,16 @@ public sealed class PromiseMemoryTests
     }
 
     [Fact]
+    public void A_promise_that_was_rolled_back_does_not_hide_the_floor()
+    {
+        Decide("r", new AcceptorRequest.Prepare(1, B(10)));
+        _memory.RollBack();
+        _disk = _disk with { Floor = B(20) };
+
+        Assert.Equal(new AcceptorReply.Refused(B(20), B(20)), Accept("r", B(10)));
+    }
+
+    [Fact]
     public void An_erasure_keeps_a_higher_promise_in_memory()
     {
         Handle("r", new AcceptorRequest.Accept(1, B(20), Tombstone, Ballot.Zero));

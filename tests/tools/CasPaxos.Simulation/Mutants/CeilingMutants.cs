@@ -34,6 +34,10 @@ internal static class CeilingMutants
                     hides ? state with { Row = new(_cells[CellOf(key)], Ballot.Zero, default) } : state, request);
                 """)) { From = 1_100 },
         new(
+            "absent-promise-outdated",
+            "The exact promise for a register without a row stays when a higher ballot is promised.",
+            new Patch(Rules, "_absent.Set(key, ballot);", "_absent.Set(key, _absent.Find(key) ?? ballot);")),
+        new(
             "prepare-overtakes-accept",
             "A store answers a prepare from its durable row while an accept is being committed.",
             new Patch(

@@ -25,9 +25,14 @@ internal sealed class Database
 
     public int Writes { get; private set; }
 
+    /// <summary>If set, the acceptor promises in memory, as a node does.</summary>
+    public PromiseMemory? Memory { get; set; }
+
     public AcceptorReply Handle(string register, AcceptorRequest request)
     {
-        var decision = Acceptor.Decide(Current.Of(register), request);
+        var decision = Memory?.Decide(new RegisterKey(register), Current.Of(register), request, Ballot.CounterMax / 2)
+            ?? Acceptor.Decide(Current.Of(register), request);
+        Memory?.Commit();
         if (decision.Persist is { } state)
         {
             Current = Current.With(register, state);
