@@ -1,8 +1,9 @@
 namespace CasPaxos.Acceptors;
 
 /// <summary>
-/// The registers that were written most recently, within a limit of memory. It may forget a key at any time, but never
-/// has one whose write is not durable.
+/// The registers that were written most recently, within a limit of memory. It may forget a key at any time. A key
+/// counts from the decision to write it, until that is rolled back. If it counted only from the commit, an accept could
+/// be refused before the commit, and a copy of it be taken afterwards (rule 22).
 /// </summary>
 /// <param name="bytesMax">About how much memory the keys may use.</param>
 internal sealed class WrittenKeys(long bytesMax)
@@ -15,9 +16,9 @@ internal sealed class WrittenKeys(long bytesMax)
     private HashSet<RegisterKey> _old = [];
     private long _youngBytes;
 
-    public bool Contains(RegisterKey key) => _young.Contains(key) || _old.Contains(key);
+    public bool Contains(RegisterKey key) => _uncommitted.Contains(key) || _young.Contains(key) || _old.Contains(key);
 
-    /// <summary>Adds a key with the next <see cref="Commit"/>.</summary>
+    /// <summary>Adds a key. It stays only if <see cref="Commit"/> follows.</summary>
     public void Add(RegisterKey key) => _uncommitted.Add(key);
 
     /// <summary>Removes a key at once.</summary>

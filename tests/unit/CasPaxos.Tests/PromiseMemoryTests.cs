@@ -177,6 +177,18 @@ public sealed class PromiseMemoryTests
     }
 
     [Fact]
+    public void An_accept_and_its_copy_get_the_same_answer_before_and_after_a_commit()
+    {
+        var accept = new AcceptorRequest.Accept(1, B(6), Encoded("y"), B(7));
+        Decide("r", new AcceptorRequest.Accept(1, B(5), Encoded("x"), B(6)));
+        Decide("other", new AcceptorRequest.Prepare(1, B(10)));
+
+        var first = Handle("r", accept);
+
+        Assert.Equal(first, Handle("r", accept));
+    }
+
+    [Fact]
     public void A_failed_commit_has_no_influence()
     {
         Prepare("r", B(10));
