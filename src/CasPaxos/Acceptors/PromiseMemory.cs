@@ -188,7 +188,8 @@ public sealed class PromiseMemory
     private Ballot HeldIn(int cell) => Ballot.Max(_opened, _cells[cell]);
 
     /// <summary>
-    /// FNV-1a. All slots use the same hash, so they refuse together, and no slot misses a write because of its cell.
+    /// FNV-1a. All slots use the same hash, so they mostly refuse together. A slot that alone has lost the exemption of
+    /// a register misses a write. Its refusal makes the proposer begin the next one with a prepare.
     /// </summary>
     private int CellOf(RegisterKey key)
     {

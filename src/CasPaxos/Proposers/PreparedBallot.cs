@@ -24,6 +24,7 @@ internal sealed class PreparedBallot
     {
         (Attempt, Ballot, Record) = (accept.Id, accept.Next, accept.Record);
         (_configuration, _confirmed) = (accept.Configuration, accept.Confirmed);
+        WasRefused = accept.Conflict;
     }
 
     /// <summary>Takes the ballot of a prepare that all slots promised and that needed no accept (rule 20).</summary>
@@ -44,11 +45,18 @@ internal sealed class PreparedBallot
     /// <summary>Exactly the accepted record, which is what a prepare would find.</summary>
     public RegisterRecord Record { get; }
 
+    /// <summary>
+    /// True if a slot has refused the accept. It may refuse every later one too, while the others are a quorum without
+    /// it. Only a prepare gets ahead of its promise.
+    /// </summary>
+    public bool WasRefused { get; set; }
+
     /// <summary>True if all slots have promised the ballot, and therefore hold the record.</summary>
     public bool IsEverywhere => _confirmed == _configuration.All;
 
     /// <summary>True if the ballot is still safe to use, but a new prepare is worth its round trip.</summary>
-    public bool IsStale(long clock) => _absentSince is { } since && Math.Abs(clock - since) > AbsentLifetime;
+    public bool IsStale(long clock) =>
+        WasRefused || (_absentSince is { } since && Math.Abs(clock - since) > AbsentLifetime);
 
     public void Confirm(int slot, Ballot promise)
     {

@@ -173,6 +173,7 @@ public sealed partial class Proposer
                     break;
                 case AcceptorReply.Refused refused when !IsImplausible(refused.Winner, _firstCounter):
                     _counter = Math.Max(_counter, refused.Winner.Counter);
+                    _prepared.WasRefused = true;
                     break;
             }
         }
