@@ -148,6 +148,10 @@ internal sealed partial class SiloNode
                 _services.GetService<HealthSources>(),
                 _logger);
             _watch.Start();
+            if (_store!.OpenAsync() is { IsCompletedSuccessfully: true } opened)
+            {
+                _watch.CheckCeiling((await opened).Recent.Ceiling, TimeProvider.System.GetUtcNow());
+            }
         }
     }
 

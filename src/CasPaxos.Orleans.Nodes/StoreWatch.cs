@@ -29,6 +29,9 @@ internal sealed partial class StoreWatch(
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
+    /// <summary>With a steady clock, the ceiling is about a second ahead of it.</summary>
+    private static readonly TimeSpan CeilingLeadMax = TimeSpan.FromSeconds(10);
+
     private readonly CancellationTokenSource _end = new();
     private Task _running = Task.CompletedTask;
     private string? _problem;
@@ -63,6 +66,16 @@ internal sealed partial class StoreWatch(
         await _end.CancelAsync();
         await _running;
         _end.Dispose();
+    }
+
+    /// <summary>Warns if the store has opened with a ceiling far ahead of the clock (rule 3).</summary>
+    internal void CheckCeiling(long ceiling, DateTimeOffset now)
+    {
+        var lead = ceiling - Ballot.CounterAt(now);
+        if (lead > CeilingLeadMax.TotalMicroseconds)
+        {
+            LogCeilingAhead(slot, lead / TimeSpan.MicrosecondsPerSecond);
+        }
     }
 
     /// <summary>Returns a problem that an operator should solve; null if there is none.</summary>
@@ -116,4 +129,12 @@ internal sealed partial class StoreWatch(
 
     [LoggerMessage(2033, LogLevel.Information, "The store of slot {Slot}, on this node, has no problem any more.")]
     private partial void LogWell(int slot);
+
+    [LoggerMessage(
+        2035,
+        LogLevel.Warning,
+        "The store of slot {Slot}, on this node, has promised ballots {Seconds} s ahead of the clock. For that long " +
+        "it misses first writes, which then have one copy less. Correct the clock if it is behind. If it was ahead " +
+        "before, wait or replace the node.")]
+    private partial void LogCeilingAhead(int slot, long seconds);
 }

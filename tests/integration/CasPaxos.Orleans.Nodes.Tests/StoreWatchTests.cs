@@ -1,5 +1,6 @@
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
@@ -38,16 +39,46 @@ public sealed class StoreWatchTests
         Assert.Contains("it is damaged", health.ToString());
     }
 
+    [Fact]
+    public async Task Only_a_ceiling_far_ahead_of_the_clock_is_logged()
+    {
+        var (now, log) = (DateTimeOffset.UtcNow, new Lines());
+        await using var watch = Watch(new SlotStatus(null, 1, Ballot.Zero, 0, null), log);
+
+        watch.CheckCeiling(0, now);
+        watch.CheckCeiling(Ballot.CounterAt(now.AddSeconds(1)), now);
+        watch.CheckCeiling(Ballot.CounterAt(now.AddDays(1)), now);
+
+        Assert.Contains("86400 s ahead of the clock", Assert.Single(log.All));
+    }
+
     private static string? Find(StoreFigures figures)
     {
         var status = new SlotStatus(null, 1, Ballot.Zero, 0, null) { Store = figures };
         return Watch(status).FindProblem(status);
     }
 
-    private static StoreWatch Watch(SlotStatus status) => new(
+    private static StoreWatch Watch(SlotStatus status, ILogger? logger = null) => new(
         0,
         new SqliteAcceptorOptions { Path = "/data/registers.db" },
         _ => Task.FromResult(status),
         health: null,
-        NullLogger.Instance);
+        logger ?? NullLogger.Instance);
+
+    private sealed class Lines : ILogger
+    {
+        public List<string> All { get; } = [];
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) => All.Add(formatter(state, exception));
+    }
 }
