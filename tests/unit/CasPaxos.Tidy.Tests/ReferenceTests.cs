@@ -47,6 +47,7 @@ public sealed class ReferenceTests
             "CasPaxos.Sqlite",
             "Microsoft.Orleans.Sdk",
         ],
+        ["CasPaxos.Orleans.TestingHost"] = ["CasPaxos.Orleans.Nodes", "Microsoft.Orleans.TestingHost"],
         ["CasPaxos.Orleans.AdoNet"] = ["CasPaxos.Orleans", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
     };
 

@@ -1,0 +1,81 @@
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.TestingHost;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>The package for the tests of applications.</summary>
+public sealed class TestingHostTests
+{
+    [Fact]
+    public async Task An_in_process_cluster_survives_a_stopped_node_and_a_restart()
+    {
+        var builder = new InProcessTestClusterBuilder(1);
+        builder.Options.ConfigureFileLogging = false;
+        await using var nodes = await builder.UseCasPaxosClusterAsync();
+        await using var cluster = builder.ConfigureSilo((_, silo) => InProcessCluster.BePatient(silo)).Build();
+        await cluster.DeployAsync();
+        AssertOurs(cluster.GetSiloServiceProvider());
+
+        await nodes.StopNodeAsync(0);
+        await cluster.Client.GetGrain<INoteGrain>("a").WriteAsync("kept");
+        await nodes.RestartClusterAsync(cluster);
+
+        Assert.Equal("kept", await cluster.Client.GetGrain<INoteGrain>("a").ReadAsync());
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => nodes.StopNodeAsync(nodes.Count));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_test_cluster_keeps_state_and_reminders_without_its_primary_and_over_a_restart()
+    {
+        var builder = new TestClusterBuilder(2);
+        builder.Options.ConfigureFileLogging = false;
+        await using var nodes = await builder.UseCasPaxosClusterAsync();
+        await using var cluster = builder.AddSiloBuilderConfigurator<Patient>().Build();
+        await cluster.DeployAsync();
+        AssertOurs(cluster.GetSiloServiceProvider());
+        await cluster.Client.GetGrain<INoteGrain>("a").WriteAsync("kept");
+        await cluster.Client.GetGrain<INoteGrain>("b").RemindAsync("due");
+
+        await nodes.StopNodeAsync(2);
+        await cluster.StopSiloAsync(cluster.Primary!);
+        await nodes.RestartClusterAsync(cluster);
+
+        Assert.Equal("kept", await cluster.Client.GetGrain<INoteGrain>("a").ReadAsync());
+        Assert.Equal(["due"], await cluster.Client.GetGrain<INoteGrain>("b").ListAsync());
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Nothing_is_stored_without_a_majority_of_the_nodes_until_one_returns()
+    {
+        var builder = new InProcessTestClusterBuilder(2);
+        builder.Options.ConfigureFileLogging = false;
+        await using var nodes = await builder.UseCasPaxosClusterAsync();
+        await using var cluster = builder.Build();
+        await cluster.DeployAsync();
+        var registers = cluster.Client.ServiceProvider.GetRequiredService<IRegisterClient>();
+
+        await Task.WhenAll(nodes.StopNodeAsync(0), nodes.StopNodeAsync(1));
+        var without = await registers.IncrementAsync(new RegisterKey("count"));
+        await nodes.StartNodeAsync(1);
+
+        Assert.IsNotType<Outcome.Applied>(without);
+        await Eventually.HoldsAsync(
+            async () => await registers.IncrementAsync(new RegisterKey("count")) is Outcome.Applied);
+    }
+
+    private static void AssertOurs(IServiceProvider silo)
+    {
+        object[] providers = [silo.GetRequiredService<IMembershipTable>(), silo.GetRequiredService<IReminderTable>()];
+        Assert.All(providers, provider => Assert.StartsWith("CasPaxos.", provider.GetType().FullName));
+    }
+
+    private sealed class Patient : ISiloConfigurator
+    {
+        public void Configure(ISiloBuilder siloBuilder) => InProcessCluster.BePatient(siloBuilder)
+            .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
+    }
+}
