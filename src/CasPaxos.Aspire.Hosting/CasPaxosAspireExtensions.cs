@@ -1,0 +1,154 @@
+using System.Globalization;
+using Aspire.Hosting.ApplicationModel;
+
+namespace Aspire.Hosting;
+
+/// <summary>Adds a cluster of nodes to an AppHost.</summary>
+public static class CasPaxosAspireExtensions
+{
+    private const string Section = "CasPaxos__Cluster__";
+    private const string Http = "http";
+
+    /// <summary>
+    /// Starts a project several times, as the nodes <c>NAME-0</c>, <c>NAME-1</c> and so on. The project must call
+    /// <c>UseCasPaxosCluster</c> with the section <c>CasPaxos:Cluster</c>. Each node gets its folder, ports, secrets,
+    /// health check and console link. The first local run initialises the cluster. A published cluster never
+    /// initialises itself: run <c>caspaxos init</c> once.
+    /// </summary>
+    /// <typeparam name="TProject">The project of the silo.</typeparam>
+    /// <param name="builder">The AppHost.</param>
+    /// <param name="name">The name of the cluster.</param>
+    /// <param name="configure">Changes the defaults.</param>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    public static IResourceBuilder<CasPaxosClusterResource> AddCasPaxosCluster<TProject>(
+        this IDistributedApplicationBuilder builder,
+        [ResourceName] string name,
+        Action<CasPaxosAspireOptions>? configure = null)
+        where TProject : IProjectMetadata, new() =>
+        Add(builder, name, node => builder.AddProject<TProject>(node, launchProfileName: null), configure);
+
+    /// <summary>The same with the path of the project file, relative to the AppHost.</summary>
+    public static IResourceBuilder<CasPaxosClusterResource> AddCasPaxosCluster(
+        this IDistributedApplicationBuilder builder,
+        [ResourceName] string name,
+        string projectPath,
+        Action<CasPaxosAspireOptions>? configure = null) =>
+        Add(builder, name, node => builder.AddProject(node, projectPath, launchProfileName: null), configure);
+
+    /// <summary>Gives an Orleans client the nodes and the secret of clients, and starts it after the nodes.</summary>
+    /// <typeparam name="T">The kind of the client.</typeparam>
+    /// <param name="builder">The client. It must call <c>UseCasPaxosCluster</c> in <c>UseOrleansClient</c>.</param>
+    /// <param name="cluster">The cluster.</param>
+    public static IResourceBuilder<T> WithReference<T>(
+        this IResourceBuilder<T> builder, IResourceBuilder<CasPaxosClusterResource> cluster)
+        where T : IResourceWithEnvironment, IResourceWithWaitSupport
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(cluster);
+        foreach (var node in cluster.Resource.Nodes)
+        {
+            builder.WaitFor(node);
+        }
+
+        return builder.WithEnvironment(cluster.Resource.Describe);
+    }
+
+    private static IResourceBuilder<CasPaxosClusterResource> Add(
+        IDistributedApplicationBuilder builder,
+        string name,
+        Func<string, IResourceBuilder<ProjectResource>> addProject,
+        Action<CasPaxosAspireOptions>? configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var options = new CasPaxosAspireOptions();
+        configure?.Invoke(options);
+        options.Validate();
+        var cluster = builder
+            .AddResource(new CasPaxosClusterResource(
+                name, AddSecret(builder, $"{name}-cluster-secret"), AddSecret(builder, $"{name}-client-secret")))
+            .ExcludeFromManifest();
+        var nodes = Enumerable.Range(0, options.Nodes)
+            .Select(number => Configure(addProject($"{name}-{number}"), number, cluster, options)).ToList();
+        if (builder.ExecutionContext.IsRunMode)
+        {
+            RunLocally(cluster, nodes, options);
+        }
+        else
+        {
+            var folder = builder.AddParameter($"{name}-data-directory");
+            foreach (var node in nodes)
+            {
+                var address = ReferenceExpression.Create(
+                    $"http://{node.GetEndpoint("node").Property(EndpointProperty.HostAndPort)}");
+                cluster.Resource.Add(node, address);
+                node.WithEnvironment($"{Section}Node", address).WithEnvironment($"{Section}DataDirectory", folder);
+            }
+        }
+
+        return cluster;
+    }
+
+    /// <remarks>The stores do not depend on the secrets, so each local run may have new ones.</remarks>
+    private static ParameterResource AddSecret(IDistributedApplicationBuilder builder, string name) => builder
+        .AddParameter(name, new GenerateParameterDefault { MinLength = 48, Special = false }, secret: true).Resource;
+
+    private static IResourceBuilder<ProjectResource> Configure(
+        IResourceBuilder<ProjectResource> node,
+        int number,
+        IResourceBuilder<CasPaxosClusterResource> cluster,
+        CasPaxosAspireOptions options)
+    {
+        // The ports are fixed: the stores record the nodes' addresses, and a silo replaces a killed one at once only
+        // if it has the same address.
+        AddPort("node", options.NodePort, variable: null);
+        AddPort("silo", options.SiloPort, "Orleans__Endpoints__SiloPort");
+        AddPort("gateway", options.GatewayPort, "Orleans__Endpoints__GatewayPort");
+        node.WithHttpEndpoint(name: Http)
+            .WithParentRelationship(cluster.Resource)
+            .WithEnvironment(cluster.Resource.Describe)
+            .WithEnvironment(context =>
+                context.EnvironmentVariables[$"{Section}ClusterSecrets__0"] = cluster.Resource.ClusterSecret);
+        if (options.HealthPath is { } health)
+        {
+            node.WithHttpHealthCheck(health, endpointName: Http);
+        }
+
+        if (options.ConsolePath is { } console)
+        {
+            node.WithUrlForEndpoint(Http, _ => new() { Url = $"/{console.TrimStart('/')}", DisplayText = "Console" });
+        }
+
+        return node;
+
+        void AddPort(string name, int first, string? variable) => node.WithEndpoint(
+            port: first + number, targetPort: first + number, name: name, env: variable, isProxied: false);
+    }
+
+    private static void RunLocally(
+        IResourceBuilder<CasPaxosClusterResource> cluster,
+        List<IResourceBuilder<ProjectResource>> nodes,
+        CasPaxosAspireOptions options)
+    {
+        var folder = Path.GetFullPath(
+            options.DataDirectory ?? Path.Combine("data", cluster.Resource.Name),
+            cluster.ApplicationBuilder.AppHostDirectory);
+        var addresses = new List<Uri>();
+        foreach (var (number, node) in nodes.Index())
+        {
+            var address = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{options.NodePort + number}");
+            addresses.Add(new Uri(address));
+            cluster.Resource.Add(node, ReferenceExpression.Create($"{address}"));
+            node.WithEnvironment($"{Section}Node", address)
+                .WithEnvironment($"{Section}DataDirectory", Path.Combine(folder, node.Resource.Name))
+                .WithEnvironment($"{Section}AllowSharedServer", "true")
+                .WithEnvironment($"{Section}AllowAnyFileSystem", "true")
+                .WithEnvironment("Orleans__Endpoints__AdvertisedIPAddress", "127.0.0.1")
+                .WithEnvironment("DOTNET_ENVIRONMENT", "Development"); // The nodes cannot share a launch profile.
+        }
+
+        var starting = KnownResourceStates.Starting;
+        cluster.WithInitialState(new() { ResourceType = "CasPaxos", State = starting, Properties = [] })
+            .OnInitializeResource(new LocalInit(folder, addresses).BeginAsync);
+    }
+}

@@ -1,0 +1,39 @@
+using Aspire.Hosting.ApplicationModel;
+
+namespace Aspire.Hosting;
+
+/// <summary>A cluster whose nodes are copies of one project. Its log shows the init of a local run.</summary>
+public sealed class CasPaxosClusterResource : Resource
+{
+    private readonly List<IResourceBuilder<ProjectResource>> _nodes = [];
+    private readonly List<ReferenceExpression> _addresses = [];
+
+    internal CasPaxosClusterResource(string name, ParameterResource clusterSecret, ParameterResource clientSecret)
+        : base(name) => (ClusterSecret, ClientSecret) = (clusterSecret, clientSecret);
+
+    /// <summary>The nodes, for further settings and references.</summary>
+    public IReadOnlyList<IResourceBuilder<ProjectResource>> Nodes => _nodes;
+
+    /// <summary>The secret of the silos: the parameter <c>NAME-cluster-secret</c>.</summary>
+    public ParameterResource ClusterSecret { get; }
+
+    /// <summary>The secret of the clients: the parameter <c>NAME-client-secret</c>.</summary>
+    public ParameterResource ClientSecret { get; }
+
+    internal void Add(IResourceBuilder<ProjectResource> node, ReferenceExpression address)
+    {
+        _nodes.Add(node);
+        _addresses.Add(address);
+    }
+
+    /// <summary>Adds the settings that silos and clients share.</summary>
+    internal void Describe(EnvironmentCallbackContext context)
+    {
+        foreach (var (number, address) in _addresses.Index())
+        {
+            context.EnvironmentVariables[$"CasPaxos__Cluster__Nodes__{number}"] = address;
+        }
+
+        context.EnvironmentVariables["CasPaxos__Cluster__ClientSecrets__0"] = ClientSecret;
+    }
+}
