@@ -10,7 +10,9 @@ namespace CasPaxos.Console.Tests;
 /// The job of the init under the real controllers of Kubernetes. The test is the kubelet: it runs the container of each
 /// pod as a process, with the command and the variables that the API server has, and reports how it ends.
 /// </summary>
+#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class InitJobTests : IAsyncLifetime
+#pragma warning restore CA1001
 {
     private static readonly string Job = Checkout.PathOf("deploy", "kubernetes-init.yaml");
 

@@ -1,12 +1,10 @@
 using System.Net;
 using CasPaxos.Orleans.Clustering.Tests;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 
 // The tests kill servers and silos, and the machine may have only two cores. So they run one at a time.

@@ -97,7 +97,7 @@ public sealed partial class DocumentedSettingsTests
         ];
     }
 
-    private static IEnumerable<string> Lines(string table)
+    private static List<string> Lines(string table)
     {
         var lines = File.ReadLines(Checkout.PathOf("docs/configuration.md"))
             .SkipWhile(line => !line.StartsWith($"`{table}`.", StringComparison.Ordinal))

@@ -1,6 +1,5 @@
 using System.Globalization;
 using CasPaxos.Orleans.Hosting;
-using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;

@@ -50,6 +50,6 @@ public sealed class ReadOnlyTests(SharedServer shared)
         Assert.IsType<AcceptorReply.Accepted>(Assert.Single(await acceptor.AskAsync(write, default)));
     }
 
-    private Task SetAsync(string database, string value) => shared.Server.ExecuteAsync(
+    private Task<object?> SetAsync(string database, string value) => shared.Server.ExecuteAsync(
         $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(database).Database} SET {Setting} = {value}");
 }
