@@ -6,7 +6,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Bench;
 
-/// <summary>Measures how much memory a silo keeps for each register that it has served once.</summary>
+/// <summary>Measures how much memory a silo keeps for each register that is in use.</summary>
 internal static class MemoryBench
 {
     private const int WarmUp = 2000;
@@ -21,6 +21,7 @@ internal static class MemoryBench
         await ServeAsync(clients.Registers[0], "warm-up", WarmUp);
         var before = Resident(silo);
         await ServeAsync(clients.Registers[0], "served", registers);
+        await ServeAsync(clients.Registers[0], "served", registers); // A register that was only created is forgotten.
         await Task.Delay(TimeSpan.FromSeconds(5));
         var each = Math.Round((double)(Resident(silo) - before) / registers);
         Console.WriteLine($"{registers:N0} registers: {each:N0} bytes of resident memory each.");

@@ -183,7 +183,8 @@ public sealed class GrpcAcceptor : IAcceptor
             ask.Calls.Add(batch[i].ToWire());
         }
 
-        var parts = await _peer.AskAsync(new Request { Ask = ask }, _options.AnswerTimeout, cancellationToken);
+        var parts = await _peer.AskAsync(
+            new Request { Ask = ask }, _options.BatchTimeout ?? _options.AnswerTimeout, cancellationToken);
         var replies = new List<AcceptorReply>(batch.Count);
         try
         {

@@ -43,6 +43,12 @@ public sealed record PeerOptions
     /// </summary>
     public bool AllowSharedServer { get; init; }
 
+    /// <summary>
+    /// The longest wait for the answers to a batch; null for <see cref="AnswerTimeout"/>. It can be long, because
+    /// <see cref="KeepAlive"/> ends the wait for a node that is dead and not only slow.
+    /// </summary>
+    internal TimeSpan? BatchTimeout { get; init; }
+
     /// <summary>Checks all settings.</summary>
     /// <exception cref="ArgumentException">A setting is outside its range. The message names the first one.</exception>
     internal void Validate()

@@ -241,18 +241,15 @@ public sealed partial class RegisterClient : IRegisterClient
     private async Task<Outcome> ExecuteUntilAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        // After a pause of this process, the time may already be over. A timer would refuse a negative time.
-        var longest = timeout ?? _options.Timeout;
-        longest = longest < TimeSpan.Zero ? TimeSpan.Zero : longest;
         var (host, ticket, task) = Submit(key, operation);
         if (task.IsCompleted)
         {
             return await task.ConfigureAwait(false);
         }
 
-        using var deadline = new OperationDeadline(host, ticket, longest, _time);
-        using var registration = cancellationToken.UnsafeRegister(
-            static state => ((OperationDeadline)state!).Cancel(), deadline);
+        var needsWrite = operation.Change is not Change.Read;
+        using var end = new Deadline(host, ticket, needsWrite, timeout ?? _options.Timeout, _time);
+        using var registration = cancellationToken.UnsafeRegister(static state => ((Deadline)state!).Cancel(), end);
         return await task.ConfigureAwait(false);
     }
 

@@ -23,9 +23,9 @@ public sealed record RegisterClientOptions
 
     /// <summary>
     /// Approximate limit for the values that remembered proposers hold, in bytes. Above it, unused proposers are
-    /// removed. Default 256 MiB; 1 or more.
+    /// removed. Default a sixteenth of the process's memory, at most 256 MiB; 1 or more.
     /// </summary>
-    public long ProposerBytesMax { get; init; } = 256L * 1024 * 1024;
+    public long ProposerBytesMax { get; init; } = MemoryBudget.OfProcess.ProposerBytes;
 
     /// <summary>How long an unused proposer is remembered, approximately. Default 10 min; 1 s to 1 day.</summary>
     public TimeSpan ProposerIdleMax { get; init; } = TimeSpan.FromMinutes(10);
@@ -53,9 +53,10 @@ public sealed record RegisterClientOptions
     public int BatchMax { get; init; } = 256;
 
     /// <summary>
-    /// Most bytes of values in one batch. A single request may exceed the limit. Default 4 MiB; 1 or more.
+    /// Most bytes of values in one batch. A single request may exceed the limit. Default 4 MiB, or less in a process
+    /// with less than 1 GiB of memory; 1 or more.
     /// </summary>
-    public int BatchBytesMax { get; init; } = 4 * 1024 * 1024;
+    public int BatchBytesMax { get; init; } = MemoryBudget.OfProcess.BatchBytes;
 
     /// <summary>Most batches of one lane in flight at one acceptor. Default 1; 1 to 16.</summary>
     public int BatchesUnderWay { get; init; } = 1;
@@ -76,6 +77,15 @@ public sealed record RegisterClientOptions
     /// The kind of acceptors in telemetry: <c>store</c> for a database, <c>grain</c> for a grain in front of one.
     /// </summary>
     internal string Hop { get; init; } = "store";
+
+    /// <summary>The limits in bytes that have no option of their own.</summary>
+    internal MemoryBudget Memory { get; init; } = MemoryBudget.OfProcess;
+
+    /// <summary>
+    /// If a slot has been silent for so long, no further attempt counts on it. Its answers are still awaited. Null to
+    /// count on it until it fails.
+    /// </summary>
+    internal TimeSpan? OverdueAfter { get; init; }
 
     /// <summary>Limits and timeouts of every proposer.</summary>
     public ProposerSettings Proposer { get; init; } = new(); // Not the shared default, which binding would change.

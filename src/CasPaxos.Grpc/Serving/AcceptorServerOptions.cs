@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Grpc.Serving;
 
@@ -48,6 +49,9 @@ internal sealed record AcceptorServerOptions
     /// The longest time that <see cref="AcceptorServer.StopAsync"/> waits for requests in flight. Default 2 s.
     /// </summary>
     public TimeSpan StopGrace { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>Limits the size of the requests in flight. Further ones are refused.</summary>
+    public MemoryBudget Memory { get; init; } = MemoryBudget.OfProcess;
 
     /// <summary>Checks all settings.</summary>
     /// <exception cref="ArgumentException">

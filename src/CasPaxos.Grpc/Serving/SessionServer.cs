@@ -43,6 +43,8 @@ internal sealed class SessionServer(
     /// </summary>
     private const int RequestsMax = 32;
 
+    private readonly ByteLimit _memory = new(options.Memory.ServedBytes);
+
     /// <summary>Serves one session until it ends.</summary>
     /// <exception cref="RpcException">
     /// The client cannot be authenticated, it has sent an invalid message, or the time of the session is over.
@@ -168,7 +170,7 @@ internal sealed class SessionServer(
             {
                 var request = Parse(Request.Parser, body);
                 await room.WaitAsync(end.Token);
-                _ = CarryOutAsync(request);
+                _ = CarryOutAsync(request, body.Length);
             }
         }
         catch (Exception) when (wrong is not null)
@@ -186,12 +188,12 @@ internal sealed class SessionServer(
             }
         }
 
-        async Task CarryOutAsync(Request request)
+        async Task CarryOutAsync(Request request, int bytes)
         {
             try
             {
                 var reply = new ReplyStream(request.Id, conversation, options.FrameBytesMax, connection);
-                await AnswerOneAsync(requests, request, reply, connection);
+                await AnswerOneAsync(requests, request, bytes, reply, connection);
             }
             catch (MalformedException malformed)
             {
@@ -213,8 +215,15 @@ internal sealed class SessionServer(
 
     /// <summary>Answers one request. If it fails, the answer is a failure.</summary>
     private async Task AnswerOneAsync(
-        IRequests requests, Request request, ReplyStream reply, CancellationToken connection)
+        IRequests requests, Request request, int bytes, ReplyStream reply, CancellationToken connection)
     {
+        if (!_memory.TryTake(bytes))
+        {
+            var why = options.Memory.Explain("the requests to a node", _memory.Most);
+            await reply.EndAsync(new Reply { Failure = new Failure { Message = why, MayHaveTakenEffect = false } });
+            return;
+        }
+
         Failure failed;
         try
         {
@@ -234,6 +243,10 @@ internal sealed class SessionServer(
             // Catch all exceptions of the store. Otherwise the client would wait until its timeout.
             log.Failed(request.KindCase.ToString(), failure);
             failed = new Failure { Message = $"the node failed: {failure.Message}", MayHaveTakenEffect = true };
+        }
+        finally
+        {
+            _memory.Release(bytes);
         }
 
         await reply.EndAsync(new Reply { Failure = failed });

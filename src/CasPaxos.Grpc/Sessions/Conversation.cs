@@ -1,3 +1,4 @@
+using System.Buffers;
 using CasPaxos.Grpc.Wire;
 using Google.Protobuf;
 using Grpc.Core;
@@ -15,6 +16,9 @@ namespace CasPaxos.Grpc.Sessions;
 internal sealed class Conversation(
     IAsyncStreamReader<Frame> input, IAsyncStreamWriter<Frame> output, FrameSeals? ours, FrameSeals? theirs)
 {
+    /// <summary>The pool would keep longer buffers for minutes, although they are rarely needed.</summary>
+    private const int PooledBytesMax = 1024 * 1024;
+
     /// <summary>
     /// The lock for writing. Acquire it before <see cref="WriteAsync"/>, which releases it. If the other side hangs,
     /// writes block after some time. A caller that still waits for the lock then knows that its request was not sent.
@@ -27,13 +31,16 @@ internal sealed class Conversation(
         try
         {
             var frame = new Frame();
-            if (message is not null)
-            {
-                frame.Body = UnsafeByteOperations.UnsafeWrap(message.ToByteArray());
-            }
-
+            var length = message?.CalculateSize() ?? 0;
+            var buffer = length > PooledBytesMax ? new byte[length] : ArrayPool<byte>.Shared.Rent(length);
+            message?.WriteTo(buffer.AsSpan(0, length));
+            frame.Body = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, length));
             ours?.Seal(frame);
             await output.WriteAsync(frame);
+            if (length <= PooledBytesMax)
+            {
+                ArrayPool<byte>.Shared.Return(buffer); // Not after a failure, when the transport may still read it.
+            }
         }
         finally
         {

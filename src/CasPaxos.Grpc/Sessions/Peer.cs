@@ -35,6 +35,7 @@ internal sealed class Peer : IDisposable
         var key = new Key(address, service, options with
         {
             AnswerTimeout = common.AnswerTimeout,
+            BatchTimeout = common.BatchTimeout,
             PageTimeout = common.PageTimeout,
             AllowSharedServer = common.AllowSharedServer,
         });

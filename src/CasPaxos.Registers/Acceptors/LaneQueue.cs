@@ -76,6 +76,7 @@ internal sealed class LaneQueue(
             var calls = Array.ConvertAll(batch, entry => entry.Call);
             IReadOnlyList<AcceptorReply>? replies = null;
             AcceptorReply? failure = null;
+            health.Sending();
             try
             {
                 replies = await acceptor.AskAsync(calls, CancellationToken.None);
@@ -100,6 +101,7 @@ internal sealed class LaneQueue(
                 health.Failed(exception.Message);
             }
 
+            health.Ended(failure is null ? replies! : []);
             Telemetry.Answered(_tags, began, failure is null);
             using var together = BatchScope.Begin(); // Replies cause the next requests.
             for (var i = 0; i < batch.Length; i++)
@@ -120,21 +122,29 @@ internal sealed class LaneQueue(
             }
 
             var epoch = _waiting.Peek().Call.Request.Epoch;
-            var batch = new List<Entry>(Math.Min(_waiting.Count, options.BatchMax));
-            var bytes = 0L;
-            while (_waiting.TryPeek(out var next)
-                && batch.Count < options.BatchMax
-                && next.Call.Request.Epoch == epoch
-                && (batch.Count == 0 || bytes + next.Bytes <= options.BatchBytesMax))
+            var (count, bytes) = (0, 0L);
+            foreach (var next in _waiting)
             {
-                batch.Add(_waiting.Dequeue());
-                bytes += next.Bytes;
+                if (count == options.BatchMax
+                    || next.Call.Request.Epoch != epoch
+                    || (count > 0 && bytes + next.Bytes > options.BatchBytesMax))
+                {
+                    break;
+                }
+
+                (count, bytes) = (count + 1, bytes + next.Bytes);
+            }
+
+            var batch = new Entry[count];
+            for (var i = 0; i < count; i++)
+            {
+                batch[i] = _waiting.Dequeue();
             }
 
             _waitingBytes -= bytes;
-            Telemetry.Queued(_tags, -batch.Count);
-            Telemetry.Sent(_tags, batch.Count);
-            return [.. batch];
+            Telemetry.Queued(_tags, -count);
+            Telemetry.Sent(_tags, count);
+            return batch;
         }
     }
 }

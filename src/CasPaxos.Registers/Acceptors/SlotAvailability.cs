@@ -1,3 +1,5 @@
+using CasPaxos.Acceptors;
+
 namespace CasPaxos.Registers.Acceptors;
 
 /// <summary>
@@ -10,12 +12,19 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
     private int _failuresInARow;
     private long _retryAt;
     private string _reason = "";
+    private int _underWay;
+    private long _silentSince;
+    private long _readAt;
+    private long _wroteAt;
 
     /// <summary>Called when a slot answers again after a failure. Must not throw.</summary>
     public Action? CameBack { get; set; }
 
     /// <summary>True if the slot answered its last request, or was never asked.</summary>
     public bool IsWell => Volatile.Read(ref _failuresInARow) == 0;
+
+    /// <summary>True if a batch has waited for unusually long. The slot may be slow or dead.</summary>
+    public bool IsOverdue => options.OverdueAfter is { } limit && Volatile.Read(ref _underWay) > 0 && Silence > limit;
 
     /// <summary>Why the slot did not answer; null if it answers.</summary>
     public string? Problem
@@ -24,7 +33,9 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
         {
             lock (_gate)
             {
-                return _failuresInARow == 0 ? null : $"slot {slot}: {_reason}";
+                return _failuresInARow > 0 ? $"slot {slot}: {_reason}"
+                    : IsOverdue ? $"slot {slot}: no answer for {Silence.TotalSeconds:0.#} s"
+                    : null;
             }
         }
     }
@@ -38,6 +49,46 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
             {
                 return _failuresInARow == 0 || time.GetTimestamp() >= _retryAt;
             }
+        }
+    }
+
+    private TimeSpan Silence => time.GetElapsedTime(Volatile.Read(ref _silentSince));
+
+    /// <summary>True for a reply that counts towards a quorum.</summary>
+    public static bool IsVote(AcceptorReply reply) =>
+        reply is AcceptorReply.Accepted or AcceptorReply.Promised or AcceptorReply.Report;
+
+    /// <summary>Returns the timestamp of the latest vote of the slot; 0 if there was none.</summary>
+    /// <param name="forWrites">True to ignore reads, which a slot with a full disk still answers.</param>
+    public long VotedAt(bool forWrites) =>
+        Math.Max(Volatile.Read(ref _wroteAt), forWrites ? 0 : Volatile.Read(ref _readAt));
+
+    /// <summary>Call it before a batch is sent.</summary>
+    public void Sending()
+    {
+        if (Volatile.Read(ref _underWay) == 0)
+        {
+            Volatile.Write(ref _silentSince, time.GetTimestamp());
+        }
+
+        Interlocked.Increment(ref _underWay);
+    }
+
+    /// <summary>Call it when a batch has ended.</summary>
+    /// <param name="replies">Its replies; empty if it has failed.</param>
+    public void Ended(IReadOnlyList<AcceptorReply> replies)
+    {
+        var now = time.GetTimestamp();
+        Volatile.Write(ref _silentSince, now);
+        Interlocked.Decrement(ref _underWay);
+        switch (replies.FirstOrDefault(IsVote))
+        {
+            case AcceptorReply.Report:
+                Volatile.Write(ref _readAt, now);
+                break;
+            case not null:
+                Volatile.Write(ref _wroteAt, now);
+                break;
         }
     }
 

@@ -4,9 +4,9 @@ using CasPaxos.Registers.Acceptors;
 namespace CasPaxos.Registers.Proposers;
 
 /// <summary>
-/// Admits attempts, once for all slots (rule 24). It admits as many at a time as can end soon. The others wait in
-/// order; those whose operations may be in doubt go first. While too few slots answer to form a quorum, no attempt
-/// begins, except for an occasional one that tests the slots.
+/// Admits attempts, once for all slots (rule 24). It admits as many at a time as can end soon, and as fit into the
+/// memory. The others wait in order; those whose operations may be in doubt go first. While too few slots answer to
+/// form a quorum, no attempt begins, except for an occasional one that tests the slots.
 /// </summary>
 internal sealed class Admission
 {
@@ -19,6 +19,8 @@ internal sealed class Admission
     private readonly AttemptLimit _limit;
     private volatile Members _members;
     private int _inside;
+    private long _insideBytes;
+    private long _unknownBytes; // The expected size of a record that no proposer here remembers.
     private long _probedAt;
     private bool _ticking;
 
@@ -35,6 +37,7 @@ internal sealed class Admission
     {
         (_options, _time) = (options, time);
         _limit = new AttemptLimit(options.AttemptsMax, time);
+        _unknownBytes = 4 * options.Memory.UnknownRecordBytes;
         _timer = time.CreateTimer(
             static admission => ((Admission)admission!).Tick(),
             this,
@@ -67,11 +70,16 @@ internal sealed class Admission
     }
 
     /// <summary>Asks for the admission of a proposer's attempt.</summary>
+    /// <param name="place">The proposer.</param>
+    /// <param name="again">True if an attempt for the same operations has failed.</param>
+    /// <param name="recordBytes">The size of the register's value; null if it is not known.</param>
+    /// <param name="changeBytes">The size of the value that the attempt brings.</param>
     /// <returns>True if it is admitted now. Otherwise <see cref="ProposerHost.Admitted"/> is called later.</returns>
-    public bool Enter(Place place, bool again)
+    public bool Enter(Place place, bool again, int? recordBytes, int changeBytes)
     {
         lock (_gate)
         {
+            (place.IsUnknown, place.Bytes) = (recordBytes is null, Math.Max(recordBytes ?? 0, changeBytes));
             if (LetsIn())
             {
                 LetIn(place);
@@ -95,7 +103,9 @@ internal sealed class Admission
     }
 
     /// <summary>Ends an admission, or the wait for one.</summary>
-    public void Leave(Place place)
+    /// <param name="place">The proposer.</param>
+    /// <param name="recordBytes">The size of the register's value; null if it is still not known.</param>
+    public void Leave(Place place, int? recordBytes)
     {
         lock (_gate)
         {
@@ -108,6 +118,14 @@ internal sealed class Admission
             else if (place.IsInside)
             {
                 place.IsInside = false;
+                _insideBytes -= place.Bytes;
+                if (place.IsUnknown && recordBytes is { } found)
+                {
+                    // Rises at once, and falls slowly.
+                    _unknownBytes = Math.Max(
+                        Math.Max(found, _options.Memory.UnknownRecordBytes), _unknownBytes - (_unknownBytes / 8));
+                }
+
                 _limit.Ended(place.Since, _inside--);
                 LetInWaiting();
             }
@@ -145,13 +163,37 @@ internal sealed class Admission
     /// <summary>The problems of the slots; empty if there are none.</summary>
     public string Problems() => string.Join("; ", _members.Slots.Select(slot => slot?.Problem).OfType<string>());
 
+    /// <summary>True if one of these slots answers.</summary>
+    public bool AnyIsWell(SlotSet slots) =>
+        _members.Slots.Where((_, slot) => slots.Contains(slot)).Any(static slot => slot?.IsWell != false);
+
+    /// <summary>Returns for how long no quorum has voted for any attempt.</summary>
+    /// <param name="forWrites">True to count only the votes for prepares and accepts.</param>
+    /// <param name="since">The timestamp from which the time counts at most.</param>
+    public TimeSpan Silence(bool forWrites, long since)
+    {
+        var (configuration, slots) = _members;
+        var voters = default(SlotSet);
+        foreach (var (slot, votedAt) in slots.Select(slot => slot?.VotedAt(forWrites) ?? 0).Index()
+            .Where(vote => vote.Item > since).OrderByDescending(static vote => vote.Item))
+        {
+            voters = voters.With(slot);
+            if (configuration.IsReadQuorum(voters))
+            {
+                return _time.GetElapsedTime(votedAt);
+            }
+        }
+
+        return _time.GetElapsedTime(since);
+    }
+
     private bool IsInReach()
     {
         var (configuration, slots) = _members;
         var well = default(SlotSet);
         for (var i = 0; i < slots.Count; i++)
         {
-            well = slots[i]?.IsWell == true ? well.With(i) : well;
+            well = slots[i] is { IsWell: true, IsOverdue: false } ? well.With(i) : well;
         }
 
         return configuration.IsReadQuorum(well);
@@ -159,7 +201,7 @@ internal sealed class Admission
 
     private bool LetsIn()
     {
-        if (_inside >= _limit.Current)
+        if (_inside >= _limit.Current || _insideBytes >= _options.Memory.AttemptBytes)
         {
             return false;
         }
@@ -185,6 +227,8 @@ internal sealed class Admission
     {
         place.IsInside = true;
         place.Since = _time.GetTimestamp();
+        place.Bytes = place.IsUnknown ? Math.Max(place.Bytes, _unknownBytes) : place.Bytes;
+        _insideBytes += place.Bytes;
         _inside++;
     }
 
@@ -245,5 +289,9 @@ internal sealed class Admission
         public bool IsInside { get; set; }
 
         public long Since { get; set; }
+
+        public bool IsUnknown { get; set; }
+
+        public long Bytes { get; set; }
     }
 }

@@ -27,7 +27,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
     private readonly Admission.Place _place;
-    private readonly Dictionary<long, TaskCompletionSource<Outcome>> _calls = [];
+    private readonly OpenCalls _calls;
     private readonly ProposerTimer _timer;
     private readonly TimeProvider _time;
     private Configuration _configuration; // That of the proposer.
@@ -67,7 +67,8 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         _hosts = hosts;
         _time = time;
         _place = new Admission.Place(this);
-        _timer = new ProposerTimer(time, static host => ((ProposerHost)host!).Post(new Mail.TimerFired()), this);
+        _timer = new ProposerTimer(shard.Admission, hosts.Options, time, this);
+        _calls = new OpenCalls(hosts.CallMemory);
     }
 
     /// <summary>The timestamp of its last use.</summary>
@@ -75,6 +76,9 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
     /// <summary>True if nothing is in flight. Another thread may see an old value.</summary>
     public bool IsIdle => _proposer.IsIdle;
+
+    /// <summary>True if the register is probably used again. Another thread may see an old value.</summary>
+    public bool IsInUse => _calls.HasReplaced || _lastTicket > 2;
 
     public ProposerStatistics Statistics => _proposer.Statistics;
 
@@ -90,9 +94,17 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     /// <summary>The position of the register at that time, tombstones included.</summary>
     public Position? Position => Volatile.Read(ref _seen)?.Position;
 
+    private int? RecordBytes => _seen?.Payload.Length;
+
     /// <summary>Submits a valid operation. Returns null if the host was retired: use another one then.</summary>
     public (long Ticket, Task<Outcome> Outcome)? Submit(Operation operation)
     {
+        var bytes = OpenCalls.BytesOf(operation);
+        if (!_hosts.CallMemory.TryTake(bytes))
+        {
+            return (0, Task.FromResult(_hosts.RefuseForMemory(operation)));
+        }
+
         if (operation.Change is Change.Custom)
         {
             _isCustom = true;
@@ -101,7 +113,13 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         var call = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         var ticket = Interlocked.Increment(ref _lastTicket);
         var mail = new Mail.Submitted(ticket, operation, call, RequestTraces.OfCurrentOperation(_traces));
-        return Post(mail, here: true) ? (ticket, call.Task) : null;
+        if (Post(mail, here: true))
+        {
+            return (ticket, call.Task);
+        }
+
+        _hosts.CallMemory.Release(bytes);
+        return null;
     }
 
     public void Abandon(long ticket, string reason) => Post(new Mail.Abandoned(ticket, reason));
@@ -111,6 +129,8 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
     /// <summary>Admits the attempt of the proposer.</summary>
     public void Admitted() => Post(new Mail.Admitted());
+
+    public void TimerFired() => Post(new Mail.TimerFired());
 
     public void Receive(int slot, long attempt, AcceptorReply reply)
     {
@@ -252,10 +272,11 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         {
             case Mail.Submitted submitted:
                 _traces = submitted.Traces;
-                _calls.Add(submitted.Ticket, submitted.Call);
+                _calls.Add(submitted);
                 return _proposer.Submit(submitted.Ticket, submitted.Operation);
             case Mail.Replied replied:
                 _traces?.Ended(replied.Slot, replied.Attempt, replied.Reply);
+                _timer.Received(replied.Slot, replied.Attempt, replied.Reply);
                 return _proposer.Receive(replied.Slot, replied.Attempt, replied.Reply);
             case Mail.Abandoned abandoned:
                 return _proposer.Abandon(abandoned.Ticket, abandoned.Reason);
@@ -297,21 +318,22 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             {
                 case Effect.Send send:
                     _traces?.Began(send);
-                    Send(send);
+                    _timer.Sent(send);
+                    _shard.Send(_key, send, this);
                     break;
                 case Effect.SetTimer set:
                     _timer.Set(set);
                     break;
                 case Effect.RequestAdmission requestAdmission:
-                    _isAdmitted = Admission.Enter(_place, requestAdmission.Again);
+                    _isAdmitted = Admission.Enter(_place, requestAdmission.Again, RecordBytes, _calls.LatestBytes);
                     break;
                 case Effect.ReleaseAdmission:
                     _isAdmitted = false;
-                    _timer.Stop(); // The attempt has ended. Its timeout would only wake a thread.
-                    Admission.Leave(_place);
+                    _timer.Stop();
+                    Admission.Leave(_place, RecordBytes);
                     break;
                 case Effect.Answer answer:
-                    Answer(answer);
+                    _calls.Answer(answer);
                     break;
                 case Effect.Damaged damaged:
                     Volatile.Write(ref _lastFailure, Alarms.DamageAt(damaged.Slot));
@@ -330,19 +352,6 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         }
     }
 
-    private void Send(Effect.Send send)
-    {
-        if (_shard.Find(send.Configuration, send.Slot) is { } queue)
-        {
-            queue.Enqueue(_key, send.Request, send.Attempt, this);
-        }
-        else
-        {
-            Post(new Mail.Replied(send.Slot, send.Attempt, new AcceptorReply.Failed(
-                MayHaveTakenEffect: false, $"the acceptor of slot {send.Slot} has left the cluster")));
-        }
-    }
-
     /// <summary>Waits for the newer configuration, and wakes the proposer.</summary>
     private async Task LearnAsync(long epoch)
     {
@@ -356,14 +365,6 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         var counts = ProposerCounts.Of(_proposer.Statistics);
         Telemetry.Proposed(_counted, counts);
         _counted = counts;
-    }
-
-    private void Answer(Effect.Answer answer)
-    {
-        if (_calls.Remove(answer.Ticket, out var call))
-        {
-            call.SetResult(answer.Outcome);
-        }
     }
 
     private void Remember(long bytes)
@@ -384,10 +385,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
         _timer.Close();
         Remember(bytes: 0);
-        Admission.Leave(_place);
-        foreach (var call in _calls.Values.Concat(left.OfType<Mail.Submitted>().Select(mail => mail.Call)))
-        {
-            call.TrySetException(exception);
-        }
+        Admission.Leave(_place, recordBytes: null);
+        _calls.Fail(exception, left);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Records;
+using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Proposers;
 
@@ -9,7 +10,14 @@ namespace CasPaxos.Registers.Proposers;
 /// </summary>
 internal sealed class ProposerHosts
 {
+    /// <summary>
+    /// A new host is removed after so many further ones, unless its register is in use by then. Grains that are created
+    /// or woken once would otherwise fill the memory.
+    /// </summary>
+    internal const int NewcomersMax = 2048;
+
     private readonly ConcurrentDictionary<RegisterKey, ProposerHost> _hosts = new();
+    private readonly ConcurrentQueue<RegisterKey> _newcomers = new();
     private readonly Func<RegisterKey, ProposerHost> _make;
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
@@ -28,9 +36,15 @@ internal sealed class ProposerHosts
     {
         (_make, _options, _time) = (make, options, time);
         Alarms = new Alarms(options.Hop, time);
+        CallMemory = new ByteLimit(options.Memory.OperationBytes);
         _timer = time.CreateTimer(
             static hosts => ((ProposerHosts)hosts!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    public RegisterClientOptions Options => _options;
+
+    /// <summary>Limits the memory of the operations that have no answer yet.</summary>
+    public ByteLimit CallMemory { get; }
 
     /// <summary>Reports damaged values.</summary>
     public Alarms Alarms { get; }
@@ -56,6 +70,15 @@ internal sealed class ProposerHosts
         return host;
     }
 
+    /// <summary>Answers an operation that does not fit into <see cref="CallMemory"/>.</summary>
+    public Outcome RefuseForMemory(Operation operation)
+    {
+        var reason = _options.Memory.Explain("waiting operations", CallMemory.Most);
+        return operation.RetryPosition is { } since // An earlier request may still take effect (rule 11).
+            ? new Outcome.Unknown(operation.Id, since, reason)
+            : new Outcome.Unavailable(reason);
+    }
+
     /// <summary>Removes a retired host.</summary>
     public void Forget(RegisterKey key, ProposerHost host) => _hosts.TryRemove(KeyValuePair.Create(key, host));
 
@@ -77,7 +100,26 @@ internal sealed class ProposerHosts
             SweepSoon();
         }
 
+        _newcomers.Enqueue(key);
+        RemoveNewcomer();
+        RemoveNewcomer(); // Twice, so that the queue shrinks again after a burst.
         return _make(key);
+    }
+
+    private void RemoveNewcomer()
+    {
+        if (_newcomers.Count > NewcomersMax && _newcomers.TryDequeue(out var key)
+            && Find(key) is { IsInUse: false } host)
+        {
+            if (host.TryRetire())
+            {
+                Forget(key, host);
+            }
+            else
+            {
+                _newcomers.Enqueue(key);
+            }
+        }
     }
 
     private void SweepSoon()

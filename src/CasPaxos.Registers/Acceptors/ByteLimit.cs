@@ -1,0 +1,32 @@
+namespace CasPaxos.Registers.Acceptors;
+
+/// <summary>Admits requests by their size. Safe for concurrent use.</summary>
+/// <param name="most">The limit for all admitted requests together, in bytes.</param>
+internal sealed class ByteLimit(long most)
+{
+    /// <summary>
+    /// Requests up to this size may exceed the limit by half. Heartbeats and locks then go on while large values are
+    /// refused.
+    /// </summary>
+    private const int SmallBytes = 4096;
+
+    private long _held;
+
+    public long Most => most;
+
+    /// <summary>Admits a request if it fits. A single one always fits.</summary>
+    public bool TryTake(long bytes)
+    {
+        var held = Interlocked.Add(ref _held, bytes);
+        if (held == bytes || held <= most || (bytes <= SmallBytes && held - most <= most / 2))
+        {
+            return true;
+        }
+
+        Release(bytes);
+        return false;
+    }
+
+    /// <summary>Call it once for each admitted request.</summary>
+    public void Release(long bytes) => Interlocked.Add(ref _held, -bytes);
+}

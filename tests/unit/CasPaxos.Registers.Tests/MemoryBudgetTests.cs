@@ -1,0 +1,101 @@
+using CasPaxos.Changes;
+using CasPaxos.Registers.Proposers;
+
+namespace CasPaxos.Registers.Tests;
+
+/// <summary>Caches and queues fit into the memory of the process, however large the values are.</summary>
+public sealed class MemoryBudgetTests
+{
+    private const int Mebibyte = 1024 * 1024;
+
+    private static readonly RegisterClientOptions Small = new()
+    {
+        Memory = new MemoryBudget(256 * Mebibyte),
+        Timeout = TimeSpan.FromMinutes(3),
+    };
+
+    private readonly Cluster _cluster = new();
+
+    [Theory]
+    [InlineData(64)]
+    [InlineData(256)]
+    [InlineData(4096)]
+    [InlineData(1_000_000)]
+    public void All_parts_together_leave_most_of_the_memory_to_the_application(long mebibytes)
+    {
+        var budget = new MemoryBudget(mebibytes * Mebibyte);
+
+        var parts = budget.ProposerBytes + budget.OperationBytes + budget.AttemptBytes + budget.ServedBytes;
+
+        Assert.InRange(parts, budget.TotalBytes / 8, budget.TotalBytes / 3);
+    }
+
+    [Fact]
+    public async Task Values_that_do_not_fit_are_refused_at_once_and_small_ones_go_on()
+    {
+        var client = _cluster.Client(Small);
+        var releases = Array.ConvertAll(_cluster.Acceptors, acceptor => acceptor.Hold());
+        var admitted = Enumerable.Range(0, 16).Select(i => PutAsync(client, i, Mebibyte - 1024)).ToList();
+
+        var refused = await PutAsync(client, 16, Mebibyte);
+        var retry = new Operation(new OperationId(Guid.NewGuid()), new Change.Put(new byte[Mebibyte])).Retry(default);
+        var retried = await client.ExecuteAsync(Register(16), retry, timeout: null);
+        admitted.Add(PutAsync(client, 17, bytes: 100));
+        Array.ForEach(releases, release => release());
+
+        Assert.Contains(
+            "may hold 16 MiB in a process with 256 MiB",
+            Assert.IsType<Outcome.Unavailable>(refused).Reason,
+            StringComparison.Ordinal);
+        Assert.IsType<Outcome.Unknown>(retried); // Its first request may still be applied.
+        Assert.All(await Task.WhenAll(admitted), outcome => Assert.IsType<Outcome.Applied>(outcome));
+        Assert.All(
+            await Task.WhenAll(Enumerable.Range(20, 15).Select(i => PutAsync(client, i, Mebibyte))),
+            outcome => Assert.IsType<Outcome.Applied>(outcome));
+    }
+
+    [Fact]
+    public async Task Only_few_reads_are_in_flight_while_they_find_large_values()
+    {
+        var writer = _cluster.Client(Small);
+        for (var i = 0; i < 40; i++)
+        {
+            Assert.IsType<Outcome.Applied>(await PutAsync(writer, i, Mebibyte));
+        }
+
+        var reader = _cluster.Client(Small);
+        Assert.IsType<Outcome.Applied>(await reader.GetAsync(Register(0)));
+        var releases = Array.ConvertAll(_cluster.Acceptors, acceptor => acceptor.Hold());
+        var reads = Enumerable.Range(1, 39).Select(i => reader.GetAsync(Register(i))).ToArray();
+        var begun = Enumerable.Range(1, 39).Count(i => reader.Statistics(Register(i))!.ReadRounds > 0);
+        Array.ForEach(releases, release => release());
+
+        Assert.Equal(8, begun);
+        Assert.All(await Task.WhenAll(reads), outcome => Assert.IsType<Outcome.Applied>(outcome));
+    }
+
+    [Fact]
+    public async Task Registers_that_were_used_only_once_are_forgotten_first()
+    {
+        const int count = 2 * ProposerHosts.NewcomersMax;
+        var client = _cluster.Client(Small);
+        await PutAsync(client, 0, bytes: 1);
+        await PutAsync(client, 0, bytes: 1);
+
+        foreach (var chunk in Enumerable.Range(1, count).Chunk(256))
+        {
+            await Task.WhenAll(chunk.Select(i => PutAsync(client, i, bytes: 1)));
+        }
+
+        Assert.NotNull(client.Statistics(Register(0)));
+        Assert.InRange(
+            Enumerable.Range(1, count).Count(i => client.Statistics(Register(i)) is not null),
+            ProposerHosts.NewcomersMax / 2,
+            ProposerHosts.NewcomersMax + 1);
+    }
+
+    private static RegisterKey Register(int number) => new($"register {number}");
+
+    private static Task<Outcome> PutAsync(RegisterClient client, int register, int bytes) =>
+        client.PutAsync(Register(register), new byte[bytes]);
+}
