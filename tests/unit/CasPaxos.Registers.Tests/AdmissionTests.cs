@@ -73,16 +73,14 @@ public sealed class AdmissionTests
         {
             // For the client, each attempt takes a second.
             var releases = Hold();
-            var calls = _cluster.Acceptors.Sum(acceptor => acceptor.Calls);
-            var put = client.PutAsync(Register(0), Bytes("x"));
-            await Wait.UntilAsync(() => _cluster.Acceptors.Sum(acceptor => acceptor.Calls) >= calls + 3);
+            var put = await AdmitAsync();
             time.Advance(TimeSpan.FromSeconds(1));
             Array.ForEach(releases, release => release());
             Assert.IsType<Outcome.Applied>(await put);
         }
 
         var held = Hold();
-        var inside = client.PutAsync(Register(0), Bytes("y"));
+        var inside = await AdmitAsync();
         var waiting = Enumerable.Range(1, 20).Select(i => client.PutAsync(Register(i), Bytes("x"))).ToArray();
         time.Advance(TimeSpan.FromSeconds(5));
         time.Advance(TimeSpan.FromSeconds(4));
@@ -97,6 +95,17 @@ public sealed class AdmissionTests
         Array.ForEach(held, release => release());
         Assert.IsType<Outcome.Applied>(await inside);
         Assert.All(_cluster.Acceptors, acceptor => Assert.Equal(1, acceptor.Inner.Count));
+
+        // While a late reply is handled, a put only waits in the mailbox, and another register could take its place.
+        async Task<Task<Outcome>> AdmitAsync()
+        {
+            var before = Rounds();
+            var put = client.PutAsync(Register(0), Bytes("x"));
+            await Wait.UntilAsync(() => Rounds() > before);
+            return put;
+        }
+
+        long Rounds() => client.Statistics(Register(0)) is { } done ? done.PrepareRounds + done.AcceptRounds : 0;
     }
 
     [Fact]
