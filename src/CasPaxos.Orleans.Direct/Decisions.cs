@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Orleans.Direct;
 
@@ -9,13 +10,22 @@ internal static class Decisions
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
+    /// Returns what a provider passes as the timeout of an operation. The default counts only the silence of the
+    /// quorum, so that a burst fails no call. Only proposers in this process can tell silence from a queue.
+    /// </summary>
+    /// <param name="client">The client that gets the operation.</param>
+    /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.Timeout"/>.</param>
+    public static TimeSpan Patience(this IRegisterClient client, TimeSpan timeout) =>
+        timeout == Deadline.SilenceMax && client is HostedRegisters ? Deadline.WhileQuorumAnswers : timeout;
+
+    /// <summary>
     /// Applies a change. If the outcome is unknown, retries the operation with the same id, so that the change is never
     /// applied twice (rule 12).
     /// </summary>
     /// <param name="client">The client that sends the operation.</param>
     /// <param name="key">The register.</param>
     /// <param name="change">The change.</param>
-    /// <param name="timeout">The longest time, including all retries.</param>
+    /// <param name="timeout">The longest time, including all retries; but see <see cref="Patience"/>.</param>
     /// <param name="cancellationToken">Stops waiting. The change may still be applied, now or later.</param>
     /// <returns>Applied or refused.</returns>
     /// <exception cref="InvalidDataException">
@@ -34,11 +44,13 @@ internal static class Decisions
     {
         var began = client.Time.GetTimestamp();
         var operation = new Operation(new OperationId(Guid.NewGuid()), change);
+        var isPatient = client.Patience(timeout) == Deadline.WhileQuorumAnswers;
         for (var pause = FirstPause; ; pause *= 2)
         {
             // Use half of the remaining time. If the outcome is unknown, a retry needs time to find it out.
             var left = timeout - client.Time.GetElapsedTime(began);
-            var outcome = await client.ExecuteAsync(key, operation, left / 2, cancellationToken);
+            var outcome = await client.ExecuteAsync(
+                key, operation, isPatient ? Deadline.WhileQuorumAnswers : left / 2, cancellationToken);
             left = timeout - client.Time.GetElapsedTime(began);
             switch (outcome)
             {

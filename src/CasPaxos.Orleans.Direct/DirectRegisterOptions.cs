@@ -45,8 +45,8 @@ public abstract partial class DirectRegisterOptions
     public Action<int, NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
 
     /// <summary>
-    /// Longest time for an operation, including its retries. After it, the operation fails. Default 5 s; 0.1 s to 10
-    /// min.
+    /// Longest time for an operation, including its retries. After it, the operation fails. With the default value, an
+    /// operation waits up to 30 s while a quorum is only busy with others. Default 5 s; 0.1 s to 10 min.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 

@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -74,10 +75,13 @@ internal abstract class HostedRegisters : IRegisterClient
     }
 
     private async Task<Outcome> OpenAndExecuteAsync(
-        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        await TryOpenAsync(timeout ?? Timeout, cancellationToken) is { } problem
+        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        var patience = timeout == Deadline.WhileQuorumAnswers ? Deadline.SilenceMax : timeout ?? Timeout;
+        return await TryOpenAsync(patience, cancellationToken) is { } problem
             ? new Outcome.Unavailable(problem)
             : await ExecuteAsync(key, operation, timeout, cancellationToken);
+    }
 
     private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int shard) =>
     [

@@ -45,8 +45,8 @@ public sealed class CasPaxosOptions
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Longest wait for the answer of an acceptor grain. After it, the slot gets no requests for a moment. While a
-    /// quorum answers, this delays no operation. Default 1 s; above 0, at most 1 min.
+    /// Longest wait for the answer of an acceptor grain. After it, no new attempt counts on the slot until it answers
+    /// again. While a quorum answers, this delays no operation. Default 1 s; above 0, at most 1 min.
     /// </summary>
     public TimeSpan AcceptorTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
@@ -73,9 +73,9 @@ public sealed class CasPaxosOptions
 
     /// <summary>
     /// Approximate limit of the values that these proposers keep in memory, in bytes. Above it, unused proposers are
-    /// removed. Default 256 MiB; 1 MiB or more.
+    /// removed. Default a sixteenth of the process's memory, at most 256 MiB; 1 MiB or more.
     /// </summary>
-    public long ProposerBytesMax { get; set; } = 256L * 1024 * 1024;
+    public long ProposerBytesMax { get; set; } = MemoryBudget.OfProcess.ProposerBytes;
 
     /// <summary>
     /// The age at which deleted registers are erased; see <see cref="RegisterClient.TombstoneAgeDefault"/>. Default 1

@@ -12,7 +12,7 @@ namespace CasPaxos.Orleans.Acceptors;
 /// <param name="slot">The slot.</param>
 /// <param name="incarnation">The incarnation of its store.</param>
 /// <param name="grain">The acceptor grain.</param>
-/// <param name="timeout">The longest wait for an answer.</param>
+/// <param name="timeout">The longest wait for an answer of the grain.</param>
 /// <param name="findLocal">Returns the store if the grain is on this silo. A batch then needs no message.</param>
 /// <param name="bypass">Decides when the store is asked directly; null for never.</param>
 internal sealed class AcceptorGrainProxy(
@@ -26,13 +26,16 @@ internal sealed class AcceptorGrainProxy(
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), TimeProvider.System);
 
+    /// <summary>A store that is only slow would get the same requests again if they were given up early.</summary>
+    private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
+
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
         RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
         if (bypass?.IsPlaced != false && findLocal?.Invoke() is { } local)
         {
-            return await CallAsync(local.AskAsync(batch), timeout, cancellationToken);
+            return await CallAsync(local.AskAsync(batch), _storeTimeout, cancellationToken);
         }
 
         if (bypass?.Choose(ProbeAsync) is { } store)
@@ -41,7 +44,7 @@ internal sealed class AcceptorGrainProxy(
             return await store.Acceptor.AskAsync(batch, cancellationToken);
         }
 
-        var replies = await CallAsync(AskTwiceAsync(batch, cancellationToken), timeout, cancellationToken);
+        var replies = await CallAsync(AskTwiceAsync(batch, cancellationToken), _storeTimeout, cancellationToken);
         return replies.Length == batch.Count
             ? Array.ConvertAll(replies, reply => reply.ToReply())
             : throw new AcceptorUnavailableException(
@@ -107,7 +110,8 @@ internal sealed class AcceptorGrainProxy(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
         var message = AcceptorBatch.From(incarnation, batch);
-        var first = _times.MeasureAsync(AnswerAsync(nonce => grain.AskAsync(nonce, message)));
+        var first = _times.MeasureAsync(AnswerAsync(nonce => grain.AskAsync(nonce, message)))
+            .WaitAsync(timeout, cancellationToken);
         var store = await FindBypassAsync(first, _times.ResendAfter(silent: 0));
         if ((store is null && first.IsCompleted) || message.Calls.Any(call => call.Kind == RequestKind.Erase))
         {

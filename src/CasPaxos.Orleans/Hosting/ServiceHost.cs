@@ -60,6 +60,7 @@ internal static class ServiceHost
                 ProposerBytesMax = options.ProposerBytesMax,
                 Proposer = new() { CombineMax = RequestMessage.BatchMax }, // One round for all that a message brings.
                 Hop = "grain",
+                OverdueAfter = options.AcceptorTimeout,
             },
             Catalog = () => new ChangeCatalog(options.ValueBytesMax, options.Changes.AsReadOnly()),
             TombstoneAge = options.TombstoneAge,

@@ -86,6 +86,17 @@ public sealed class GrainBypassTests
         Assert.Equal(Grain.Reply, await AskAsync());
     }
 
+    [Fact]
+    public async Task The_timeout_of_the_grain_does_not_end_the_wait_for_a_slow_store()
+    {
+        var slot = new OpenedSlot(_store, Guid.NewGuid(), CanList: true, _ => Task.FromResult(new SlotStatus(null)));
+        var bypass = new GrainBypass(() => slot, () => true, TimeProvider.System);
+        var proxy = new AcceptorGrainProxy(0, slot.Incarnation, _grain, TimeSpan.FromMilliseconds(20), null, bypass);
+        (_grain.Way, _store.Delay) = (new TaskCompletionSource().Task, TimeSpan.FromMilliseconds(200));
+
+        Assert.Equal(_store.Reply, Assert.Single(await proxy.AskAsync(Accept, CancellationToken.None)));
+    }
+
     private async Task<AcceptorReply> AskAsync() =>
         Assert.Single(await _proxy.AskAsync(Accept, CancellationToken.None));
 
@@ -96,12 +107,14 @@ public sealed class GrainBypassTests
 
         public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task<IReadOnlyList<AcceptorReply>> AskAsync(
+        public TimeSpan Delay { get; set; }
+
+        public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
             IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
         {
             Asked.TrySetResult();
-            return Task.FromResult<IReadOnlyList<AcceptorReply>>(
-                [Reply ?? throw new AcceptorUnavailableException("not sent", mayHaveTakenEffect: false)]);
+            await Task.Delay(Delay, cancellationToken);
+            return [Reply ?? throw new AcceptorUnavailableException("not sent", mayHaveTakenEffect: false)];
         }
 
         public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
