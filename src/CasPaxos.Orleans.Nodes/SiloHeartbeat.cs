@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -5,17 +6,19 @@ using Orleans.Configuration;
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// Writes the heartbeat of an active silo more often than Orleans does, and without its long pauses after a failure.
-/// Until the silo is active, it reads the heartbeats of the others instead: see <see cref="KilledCluster"/>. The
-/// options of Orleans' membership stay as they are, because they also decide how many votes evict a silo.
+/// Writes the heartbeat of an active silo more often than Orleans does, and without its long pauses after a failure,
+/// but only while there is a <see cref="HeartbeatDemand"/>. Until the silo is active, it reads the heartbeats of the
+/// others instead: see <see cref="KilledCluster"/>. The options of Orleans' membership stay as they are, because they
+/// also decide how many votes evict a silo.
 /// </summary>
 internal sealed partial class SiloHeartbeat(
     IMembershipTable table,
     ISiloStatusOracle status,
+    SiloVersions versions,
     IOptions<ClusterMembershipOptions> options,
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    /// <summary>Silos of protocol 3 regard a silo as stale after three such periods without a heartbeat.</summary>
+    /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
@@ -43,18 +46,21 @@ internal sealed partial class SiloHeartbeat(
     {
         var self = status.SiloAddress;
         var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, logger);
+        var own = table as CasPaxosMembershipTable;
+        var demand = own is null ? null : new HeartbeatDemand(own, versions.CallsRoll);
         while (!_end.IsCancellationRequested && !status.CurrentStatus.IsTerminating())
         {
             var isActive = status.CurrentStatus == SiloStatus.Active;
             try
             {
-                if (isActive)
+                if (isActive && (demand is null || await demand.IsNeededAsync(_end.Token)))
                 {
                     var alive = new MembershipEntry { SiloAddress = self, IAmAliveTime = DateTime.UtcNow };
                     await table.UpdateIAmAliveAsync(alive, _end.Token);
                 }
-                else if (options.Value.LivenessEnabled)
+                else if (!isActive && options.Value.LivenessEnabled)
                 {
+                    await (own?.CallRollAsync(_end.Token) ?? Task.CompletedTask);
                     await killed.LookAsync(_end.Token);
                 }
             }

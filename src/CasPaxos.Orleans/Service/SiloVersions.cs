@@ -12,6 +12,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     internal const string ProtocolProperty = "caspaxos.protocol";
 
     private const string SoftwareProperty = "caspaxos.version";
+    private const string RollCallProperty = "caspaxos.roll-call";
 
     /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
     public int CommonProtocol => membership.CurrentSnapshot.Members.Values
@@ -41,6 +42,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     /// <summary>False if a silo has no register service, or has not joined yet.</summary>
     public bool HasService(SiloAddress silo) => FindProperties(silo) is not null;
 
+    /// <summary>False if a silo may need frequent heartbeats without asking for them, as those of 5e1264c do.</summary>
+    public bool CallsRoll(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(RollCallProperty) == true;
+
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.
         : FindProperties(silo) is not { } grain ? Versions.Protocol // It has no register service.
@@ -57,6 +61,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
             if (grainType == SlotLabel.AcceptorType)
             {
                 properties[SoftwareProperty] = Versions.Software;
+                properties[RollCallProperty] = "true";
                 properties[ProtocolProperty] = Versions.Protocol.ToString(CultureInfo.InvariantCulture);
             }
         }

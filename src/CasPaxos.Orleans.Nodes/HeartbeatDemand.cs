@@ -1,0 +1,34 @@
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// Tells an active silo whether anybody watches its heartbeat. Each heartbeat is a write on every node, and a look
+/// costs only reads. It asks the registers and not Orleans, because gossip does not reach a silo from which the watcher
+/// is cut off, and that silo must not look dead. Not safe for concurrent use.
+/// </summary>
+/// <param name="table">The membership.</param>
+/// <param name="callsRoll">True for a silo that is known to call the roll when it needs frequent heartbeats.</param>
+internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAddress, bool> callsRoll)
+{
+    /// <summary>A slow read must not delay a heartbeat.</summary>
+    private static readonly TimeSpan LookMax = SiloHeartbeat.Period / 3;
+
+    private ETag? _answered;
+
+    /// <summary>True if a heartbeat is needed now, or if that cannot be found out.</summary>
+    public async Task<bool> IsNeededAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(LookMax);
+        var (record, call) = (table.ReadRecordAsync(limit.Token), table.ReadRollCallAsync(limit.Token));
+        await Task.WhenAll(record, (Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!record.IsCompletedSuccessfully || !call.IsCompletedSuccessfully)
+        {
+            return true;
+        }
+
+        var before = _answered;
+        _answered = await call;
+        return _answered != before
+            || (await record)?.Living.Any(row => row.Status == SiloStatus.Joining || !callsRoll(row.Address)) != false;
+    }
+}

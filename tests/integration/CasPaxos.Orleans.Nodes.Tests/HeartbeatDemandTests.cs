@@ -1,0 +1,90 @@
+using System.Net;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>A live silo never looks silent to one that watches it, and writes little while none does.</summary>
+public sealed class HeartbeatDemandTests
+{
+    private readonly CasPaxosMembershipTable _table;
+    private readonly HeartbeatDemand _demand;
+
+    public HeartbeatDemandTests()
+    {
+        var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]);
+        var registers = new RegisterClient(configuration, [new MemoryAcceptor()]);
+        _table = new(registers, new ClusterOptions(), TimeSpan.FromMinutes(1), NullLogger.Instance);
+        _demand = new(_table, silo => silo.Endpoint.Port != 2);
+    }
+
+    [Fact]
+    public async Task Each_roll_call_is_answered_also_if_the_caller_is_not_in_the_table()
+    {
+        await AddAsync(port: 1, SiloStatus.Active);
+        for (var call = 0; call < 3; call++)
+        {
+            await Eventually.HoldsAsync(async () => !await IsNeededAsync());
+
+            await _table.CallRollAsync(CancellationToken.None);
+
+            Assert.True(await IsNeededAsync());
+        }
+    }
+
+    [Theory]
+    [InlineData(2, SiloStatus.Active)]
+    [InlineData(3, SiloStatus.Joining)]
+    public async Task An_old_silo_and_a_joining_one_need_not_ask(int port, SiloStatus status)
+    {
+        await AddAsync(port: 1, SiloStatus.Active);
+        await Eventually.HoldsAsync(async () => !await IsNeededAsync());
+
+        await AddAsync(port, status);
+
+        Assert.Equal((true, true), (await IsNeededAsync(), await IsNeededAsync()));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_running_silo_falls_quiet_and_then_answers_the_roll_call()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1);
+        await cluster.StartAsync(0);
+        var table = (CasPaxosMembershipTable)cluster[0].GetRequiredService<IMembershipTable>();
+        await Eventually.HoldsAsync(async () => !await BeatsAsync());
+
+        // Orleans' own heartbeat, every 30 s, cannot explain two in a row.
+        await Eventually.HoldsAsync(async () => await AnswersAsync() && await AnswersAsync());
+
+        async Task<bool> AnswersAsync() => await BeatsAsync(() => table.CallRollAsync(CancellationToken.None));
+
+        async Task<bool> BeatsAsync(Func<Task>? first = null)
+        {
+            var before = await ReadAsync();
+            await (first?.Invoke() ?? Task.CompletedTask);
+            await Task.Delay(1.5 * SiloHeartbeat.Period);
+            return await ReadAsync() != before;
+        }
+
+        async Task<DateTime> ReadAsync() => (await table.ReadAllAsync()).Members.Single().Item1.IAmAliveTime;
+    }
+
+    private Task<bool> IsNeededAsync() => _demand.IsNeededAsync(CancellationToken.None);
+
+    private async Task AddAsync(int port, SiloStatus status)
+    {
+        var silo = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, port, 1),
+            Status = status,
+            HostName = "host",
+            SiloName = $"silo {port}",
+        };
+        Assert.True(await _table.InsertRowAsync(silo, (await _table.ReadAllAsync()).Version.Next()));
+    }
+}
