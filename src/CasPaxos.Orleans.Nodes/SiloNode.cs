@@ -54,6 +54,7 @@ internal sealed partial class SiloNode
             },
             FrameBytesMax = FrameBytesMax(Registers),
             AllowSharedServer = _cluster.AllowSharedServer,
+            BatchTimeout = TimeSpan.FromSeconds(10), // A node that has just started is slow under a burst.
         });
     }
 

@@ -68,9 +68,9 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
 
     /// <summary>
     /// With databases: the approximate limit of the values that these proposers keep in memory, in bytes. Above it,
-    /// unused proposers are removed. Default 256 MiB; 1 MiB or more.
+    /// unused proposers are removed. Default a sixteenth of the process's memory, at most 256 MiB; 1 MiB or more.
     /// </summary>
-    public long ProposerBytesMax { get; set; } = 256L * 1024 * 1024;
+    public long ProposerBytesMax { get; set; } = MemoryBudget.OfProcess.ProposerBytes;
 
     /// <summary>
     /// With databases: the age at which deleted registers are erased; see

@@ -35,7 +35,7 @@ internal sealed class StorageParts
             options,
             Registers,
             Activators,
-            services.GetRequiredService<ILogger<CasPaxosGrainStorage>>(),
+            new SummarizingLogger<CasPaxosGrainStorage>(services.GetRequiredService<ILogger<CasPaxosGrainStorage>>()),
             contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
         Storage = options.MovePhase is MovePhase.Prepare or MovePhase.Move
             ? new MovingGrainStorage(

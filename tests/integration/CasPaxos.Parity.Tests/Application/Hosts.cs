@@ -33,7 +33,6 @@ internal static class Hosts
             else
             {
                 silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"));
-                WaitAsLongAsAdoNet(silo.Services);
             }
 
             silo.ConfigureEndpoints(
@@ -82,15 +81,6 @@ internal static class Hosts
             .SetMinimumLevel(LogLevel.Warning)
             .AddFilter("Microsoft.Hosting.Lifetime", LogLevel.Information);
         return builder;
-    }
-
-    /// <summary>With the default of 5 s, a burst of activations can fail on a busy machine.</summary>
-    private static void WaitAsLongAsAdoNet(IServiceCollection services)
-    {
-        var commandTimeout = TimeSpan.FromSeconds(30);
-        services.ConfigureAll<Orleans.Storage.CasPaxosGrainStorageOptions>(options => options.Timeout = commandTimeout)
-            .ConfigureAll<Orleans.CasPaxosGrainDirectoryOptions>(options => options.Timeout = commandTimeout)
-            .ConfigureAll<Orleans.CasPaxosReminderOptions>(options => options.Timeout = commandTimeout);
     }
 
     private static void UseAdoNet(ISiloBuilder silo, string database) => silo
