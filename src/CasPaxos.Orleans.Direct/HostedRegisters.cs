@@ -67,7 +67,7 @@ internal abstract class HostedRegisters : IRegisterClient
     /// <summary>Returns the way to a slot for a shard of the registers.</summary>
     protected abstract IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store);
 
-    /// <summary>Called by an operation that finds the host closed. Returns why it still is; null if it is open.</summary>
+    /// <summary>Called when an operation finds the host closed. Returns why it still is; null if open.</summary>
     protected abstract Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken);
 
     protected virtual void Created(RegisterClient client)

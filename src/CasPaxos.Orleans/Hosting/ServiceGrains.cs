@@ -34,7 +34,8 @@ internal static class ServiceGrains
     }
 
     [GrainType("caspaxos.acceptor")]
-    private sealed class AcceptorGrain(RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
+    private sealed class AcceptorGrain(
+        RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
         : Acceptors.AcceptorGrain(stores, local, map, silo);
 
     [GrainType(ServiceType)]
