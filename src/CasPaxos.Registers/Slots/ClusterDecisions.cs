@@ -104,7 +104,8 @@ internal static class ClusterDecisions
 
             // A slot that could not be asked may well belong to a cluster.
             var advice = stores.Any(store => store.Problem is null) && !stores.Any(store => store.IsRefusing)
-                ? " If the cluster is new, initialise it once with 'caspaxos init'."
+                ? " If the cluster is new, initialise it once with 'caspaxos init'. Slots in grain storage need " +
+                    "InitializeCasPaxosAsync on a silo's host."
                 : "";
             throw new ClusterException(
                 $"No slot says which cluster it belongs to. {Reasons(stores)}{advice}", mayPass: true);
