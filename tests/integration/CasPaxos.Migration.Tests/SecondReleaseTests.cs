@@ -86,6 +86,20 @@ public sealed class SecondReleaseTests(SampleServer samples)
         Assert.Equal("good morning", (await sample.RunAsync("get", "greeting")).Ends(0).Line);
     }
 
+    [SkippableTheory]
+    [InlineData(Sample.Second, """{"format":1,"version":4,"rows":[]}""")]
+    [InlineData("membership-format-2", """{"format":2,"version":2,"rows":[]}""")]
+    public async Task A_restore_keeps_the_choice_of_the_grain_directory(string folder, string table)
+    {
+        var sample = await samples.CreateAsync(Sample.Second, "postgres");
+        await PostgresCluster.InitializeAsync(
+            [.. Sample.Slots.Select(sample.ConnectionString)], new PostgresInitOptions { AllowSharedServer = true });
+
+        (await sample.RunAsync("restore", Sample.PathOf(folder, "export"))).Ends(0);
+
+        Assert.Equal(table, (await sample.RunAsync("get", "membership/shop/shop")).Ends(0).Line);
+    }
+
     /// <summary>Reads without a silo, which would end the dead session and verify again.</summary>
     private static async Task HasCoordinationAsync(Sample sample)
     {

@@ -1,5 +1,5 @@
-using System.Text;
 using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Testing;
 using static CasPaxos.Orleans.MovePhase;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
@@ -7,15 +7,6 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// <summary>A silo in a wrong phase is refused before it can lose anything.</summary>
 public sealed class MovePhaseTests : IDisposable
 {
-    /// <summary>Format 1, as it is stored. Never change this text.</summary>
-    private const string Sample =
-        """
-        {"format":1,"subject":{"service":"shop","storage":"Default","keyPrefix":"grains"},"stage":"Moving",
-        "since":"2026-12-01T10:00:00+00:00","silos":{"S10.0.0.1:11111:1":"Move"},"strangers":["S10.0.0.2:11111:1"],
-        "copies":{"Carts":{"copied":4,"present":3,"absent":2,"failed":1,"finished":true,
-        "at":"2026-12-01T11:00:00+00:00"}}}
-        """;
-
     private readonly MoveCluster _cluster = new();
 
     public void Dispose() => _cluster.Dispose();
@@ -139,7 +130,8 @@ public sealed class MovePhaseTests : IDisposable
     [Fact]
     public void The_stored_record_keeps_its_key_and_format()
     {
-        var stored = Encoding.UTF8.GetBytes(Sample.ReplaceLineEndings(""));
+        var stored = File.ReadAllBytes(Checkout.PathOf(
+            "tests", "integration", "CasPaxos.Migration.Tests", "Samples", "move-format-1", "record.json"));
         var key = new RegisterKey("grains/#move/shop/Default");
 
         var record = MoveRecord.Decode(key, stored);
