@@ -60,6 +60,7 @@ internal static class AcceptorCalls
         AcceptorReply.Accepted accepted => $"accepted {Full(accepted.Promise)}",
         AcceptorReply.Refused refused => $"refused {Full(refused.Winner)}, accepted {Full(refused.AcceptedBallot)}",
         AcceptorReply.Kept kept => $"kept {Full(kept.AcceptedBallot)}",
+        AcceptorReply.Denied => reply.ToString().Split("clock (")[0], // The time of day may have moved on.
         _ => reply.ToString(),
     };
 
