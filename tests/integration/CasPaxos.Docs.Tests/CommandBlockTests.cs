@@ -44,11 +44,13 @@ public sealed class CommandBlockTests
     {
         var missing =
             from page in CommandBlock.Pages.Append("CONTRIBUTING.md")
+            let text = File.ReadAllText(Checkout.PathOf(page))
             from Match named in Regex.Matches(
-                File.ReadAllText(Checkout.PathOf(page)),
+                text,
                 @"(?:--project|dotnet (?:build|test)) ([^\s`]+)|[ `](\./[\w/]+\.sh|scripts/[\w-]+\.sh)")
             let path = named.Groups[1].Success ? named.Groups[1].Value : named.Groups[2].Value
             where !Directory.Exists(Checkout.PathOf(path)) && !File.Exists(Checkout.PathOf(path))
+            where !Regex.IsMatch(text, $@"dotnet new .* {Regex.Escape(path)}\b") // The reader makes this project.
             select $"{page}: {path}";
 
         Assert.Equal([], missing);

@@ -115,6 +115,7 @@ public sealed class MixedSlotsTests
         {
             silo.UseCasPaxosCluster(options =>
             {
+                options.GrainDirectory = GrainDirectoryKind.Registers;
                 Array.ForEach(slots, options.Nodes.Add);
                 if (slot < slots.Length)
                 {
