@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Proposers;
 
@@ -16,7 +17,9 @@ internal static class Decisions
     /// <param name="client">The client that gets the operation.</param>
     /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.Timeout"/>.</param>
     public static TimeSpan Patience(this IRegisterClient client, TimeSpan timeout) =>
-        timeout == Deadline.SilenceMax && client is HostedRegisters ? Deadline.WhileQuorumAnswers : timeout;
+        timeout == Deadline.SilenceMax && client is HostedRegisters or AdmittedRegisters { Inner: HostedRegisters }
+            ? Deadline.WhileQuorumAnswers
+            : timeout;
 
     /// <summary>
     /// Applies a change. If the outcome is unknown, retries the operation with the same id, so that the change is never

@@ -10,6 +10,8 @@ internal sealed class AdmittedRegisters(IRegisterClient registers, MoveGate gate
 {
     public TimeProvider Time => registers.Time;
 
+    public IRegisterClient Inner => registers;
+
     public Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
         gate.IsAdmitted

@@ -55,8 +55,8 @@ public static class CasPaxosReminderExtensions
         configure(services.AddProviderOptions<CasPaxosReminderOptions, CasPaxosReminderOptions.Validator>());
         ProviderHosts.AddTo(services, static provider => provider.GetService<IReminderTable>());
         services.TryAddSingleton(Make);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ReminderMove>(
-            static provider => provider.GetRequiredService<ReminderMove>()));
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, MoveUnlessReplaced>());
         return services.AddSingleton(static provider => provider.GetRequiredService<ReminderMove>().Table);
     }
 
@@ -71,6 +71,20 @@ public static class CasPaxosReminderExtensions
         };
         var registers = services.GetRequiredService<ProviderHosts>().Connect(own);
         return new ReminderMove(serviceId, options, registers, new MoveMembers(services), services);
+    }
+
+    /// <summary>A replaced table must not be made, or the silo would wait for its databases.</summary>
+    private sealed class MoveUnlessReplaced(IServiceProvider services, IOptions<CasPaxosReminderOptions> options)
+        : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public void Participate(ISiloLifecycle lifecycle)
+        {
+            if (options.Value.MovePhase != MovePhase.None
+                || services.GetService<IReminderTable>() is CasPaxosReminderTable)
+            {
+                services.GetRequiredService<ReminderMove>().Participate(lifecycle);
+            }
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Storage;
@@ -48,16 +49,18 @@ internal static class StorageServices
     private sealed class Move(IServiceProvider services, string name)
         : ILifecycleParticipant<ISiloLifecycle>, IDisposable
     {
-        // Made before any participant is called, so that databases of its own take part in the lifecycle too.
-        private readonly StorageParts _parts = services.GetRequiredKeyedService<StorageParts>(name);
+        private MoveWatch? _watch;
 
         public void Participate(ISiloLifecycle lifecycle)
         {
-            if (_parts.Storage == services.GetKeyedService<IGrainStorage>(name))
+            // The parts of a replaced storage must not be made, or the silo would wait for its databases.
+            if (services.GetKeyedService<IGrainStorage>(name) is CasPaxosGrainStorage or MovingGrainStorage)
             {
-                _parts.Watch.Participate(lifecycle);
+                _watch = services.GetRequiredKeyedService<StorageParts>(name).Watch;
+                _watch.Participate(lifecycle);
             }
-            else if (_parts.Options.MovePhase != MovePhase.None)
+            else if (services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).MovePhase
+                != MovePhase.None)
             {
                 throw new OrleansConfigurationException(
                     $"The grain storage '{name}' has a MovePhase, but another storage was added under its name " +
@@ -65,6 +68,6 @@ internal static class StorageServices
             }
         }
 
-        public void Dispose() => _parts.Watch.Dispose();
+        public void Dispose() => _watch?.Dispose();
     }
 }

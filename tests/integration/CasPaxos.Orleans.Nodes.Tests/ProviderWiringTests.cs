@@ -1,0 +1,51 @@
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+public sealed class ProviderWiringTests
+{
+    private const string Database = "Host=127.0.0.1;Port=1;Database=unused";
+
+    [Fact]
+    public async Task A_grain_storage_waits_for_a_busy_quorum_by_default()
+    {
+        var host = Build(silo => silo.AddCasPaxosGrainStorage(
+            "own", (CasPaxosGrainStorageOptions options) => options.ConnectionStrings.Add(Database)));
+        await using var disposal = (IAsyncDisposable)host;
+
+        var parts = host.Services.GetRequiredKeyedService<StorageParts>("own");
+
+        Assert.Equal(Deadline.WhileQuorumAnswers, parts.Registers.Patience(parts.Options.Timeout));
+    }
+
+    [Fact]
+    public async Task A_silo_starts_without_the_databases_of_providers_that_others_have_replaced()
+    {
+        var host = Build(silo => silo
+            .AddCasPaxosGrainStorage(
+                "own", (CasPaxosGrainStorageOptions options) => options.ConnectionStrings.Add(Database))
+            .UseCasPaxosReminders((CasPaxosReminderOptions options) => options.ConnectionStrings.Add(Database))
+            .AddMemoryGrainStorage("own")
+            .UseInMemoryReminderService());
+        await using var disposal = (IAsyncDisposable)host;
+
+        await host.StartAsync();
+
+        Assert.Equal(SiloStatus.Active, host.Services.GetRequiredService<ISiloStatusOracle>().CurrentStatus);
+        await host.StopAsync();
+    }
+
+    private static IHost Build(Action<ISiloBuilder> configure)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Logging.ClearProviders();
+        builder.UseOrleans(silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())));
+        return builder.Build();
+    }
+}
