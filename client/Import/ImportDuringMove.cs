@@ -29,7 +29,7 @@ internal sealed class ImportDuringMove(
             _ when settings.DryRun => null,
             _ when all.Find(static move => move.Stage == MoveStage.Prepared) is { } early =>
                 $"Silos still write to the source of {early.Subject}, so the import would copy outdated states. " +
-                "Roll out phase Move first, or run 'caspaxos move-in cancel'.",
+                "Roll out phase Move first.",
             _ when all.Find(static move => move.Stage == MoveStage.Ended) is { } ended =>
                 $"The move of {ended.Subject} has ended. The import would bring back states that were deleted since.",
             _ => null,
