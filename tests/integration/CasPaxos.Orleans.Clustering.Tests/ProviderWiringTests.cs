@@ -1,12 +1,12 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace CasPaxos.Orleans.Nodes.Tests;
+namespace CasPaxos.Orleans.Clustering.Tests;
 
 public sealed class ProviderWiringTests
 {
