@@ -75,7 +75,7 @@ public sealed class CasPaxosClusterOptions
     /// <summary>
     /// The directory of the grains that name none: <c>Orleans</c> or <c>Registers</c>. Default null: the one that the
     /// cluster has recorded, and <c>Orleans</c> for a new cluster. To change it, stop all silos first.
-    /// <c>UseCasPaxosGrainDirectoryAsDefault</c> always means <c>Registers</c>.
+    /// <c>UseCasPaxosGrainDirectoryAsDefault</c> always means <c>Registers</c>. Only for <c>UseCasPaxosCluster</c>.
     /// </summary>
     public GrainDirectoryKind? GrainDirectory { get; set; }
 

@@ -32,6 +32,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
         services.AddSingleton(provider => new DefaultDirectory(provider, FindDefault(services) != earlier));
         services.AddSingleton<IGrainDirectoryResolver>(
             static provider => provider.GetRequiredService<DefaultDirectory>());
+        services.AddSingleton<IGrainPropertiesProvider, DefaultByName>();
 
         static ServiceDescriptor? FindDefault(IServiceCollection all) =>
             all.LastOrDefault(static one => one.ServiceType == typeof(IGrainDirectory) && Name.Equals(one.ServiceKey));
@@ -157,4 +158,19 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
 
     [LoggerMessage(3022, LogLevel.Warning, "This silo waits for the membership table: {Reason}")]
     private partial void LogWaits(string reason);
+
+    /// <summary>
+    /// Treats a grain that names the default directory like one that names none. Orleans' own directory has no name, so
+    /// Orleans would not find it.
+    /// </summary>
+    private sealed class DefaultByName : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+        {
+            if (properties.GetValueOrDefault(WellKnownGrainTypeProperties.GrainDirectory) == Name)
+            {
+                properties.Remove(WellKnownGrainTypeProperties.GrainDirectory);
+            }
+        }
+    }
 }

@@ -139,7 +139,7 @@ internal sealed partial class SiloNode
 
         await (_membership ?? Service).StartAsync(cancellationToken);
         IsWaiting = false;
-        await _services.GetRequiredService<DefaultDirectory>().ChooseAsync(cancellationToken);
+        await (_services.GetService<DefaultDirectory>()?.ChooseAsync(cancellationToken) ?? Task.CompletedTask);
         if (_hosted is { } hosted)
         {
             _watch = new StoreWatch(

@@ -87,7 +87,6 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<SiloNode>();
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
-        DefaultDirectory.AddTo(services);
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
@@ -112,6 +111,7 @@ public static class CasPaxosClusterExtensions
         }
 
         AddNode(builder);
+        DefaultDirectory.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
         return builder

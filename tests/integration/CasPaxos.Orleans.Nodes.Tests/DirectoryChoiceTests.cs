@@ -2,8 +2,21 @@ using System.Net;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.GrainDirectory;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
+
+public interface IDefaultDirectoryGrain : IGrainWithStringKey
+{
+    Task<string> NameAsync();
+}
+
+[GrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY)]
+public sealed class DefaultDirectoryGrain : Grain, IDefaultDirectoryGrain
+{
+    public Task<string> NameAsync() => Task.FromResult(this.GetPrimaryKeyString());
+}
 
 public sealed class DirectoryChoiceTests
 {
@@ -20,6 +33,17 @@ public sealed class DirectoryChoiceTests
 
         Assert.Contains("stop all silos first", refusal, StringComparison.Ordinal);
         Assert.Equal(GrainDirectoryKind.Orleans, await FindDirectoryAsync(cluster, 0));
+        Assert.Equal("a", await cluster.GrainsOf(0).GetGrain<IDefaultDirectoryGrain>("a").NameAsync());
+    }
+
+    [Fact]
+    public void Nodes_beside_another_membership_leave_the_directory_alone()
+    {
+        var builder = Host.CreateApplicationBuilder();
+
+        builder.UseOrleans(silo => silo.UseCasPaxosNodes(builder.Configuration.GetSection("CasPaxos:Cluster")));
+
+        Assert.DoesNotContain(builder.Services, service => service.ServiceType == typeof(DefaultDirectory));
     }
 
     [Fact]
