@@ -48,15 +48,19 @@ internal sealed partial class SiloHeartbeat(
         var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, logger);
         var own = table as CasPaxosMembershipTable;
         var demand = own is null ? null : new HeartbeatDemand(own, versions.CallsRoll);
-        while (!_end.IsCancellationRequested && !status.CurrentStatus.IsTerminating())
+        var isOwed = false; // After a failure. Orleans evicts a stale silo with fewer votes, and retries only slowly.
+        while (!_end.IsCancellationRequested && status.CurrentStatus != SiloStatus.Dead)
         {
-            var isActive = status.CurrentStatus == SiloStatus.Active;
+            // A silo that is leaving still has activations, so it must not look dead.
+            var isActive = status.CurrentStatus is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping;
             try
             {
-                if (isActive && (demand is null || await demand.IsNeededAsync(_end.Token)))
+                if (isActive && (isOwed || demand is null || await demand.IsNeededAsync(_end.Token)))
                 {
                     var alive = new MembershipEntry { SiloAddress = self, IAmAliveTime = DateTime.UtcNow };
+                    isOwed = true;
                     await table.UpdateIAmAliveAsync(alive, _end.Token);
+                    isOwed = false;
                 }
                 else if (!isActive && options.Value.LivenessEnabled)
                 {
