@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct.Moving;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
