@@ -107,7 +107,9 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
     {
         try
         {
-            using var answer = await _http.PostAsync(new Uri($"http://127.0.0.1:{port}/{path}"), null);
+            // The handler repeats a request without a body if its connection breaks. It would then look unsent.
+            using var body = new StringContent("once");
+            using var answer = await _http.PostAsync(new Uri($"http://127.0.0.1:{port}/{path}"), body);
             return (answer.StatusCode, await answer.Content.ReadAsStringAsync());
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
