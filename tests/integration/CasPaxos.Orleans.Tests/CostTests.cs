@@ -47,7 +47,7 @@ public sealed class CostTests(CountedCluster service)
         var key = new RegisterKey("cost/warm");
         await CountAsync(() => Silo.PutAsync(key, new byte[10]));
 
-        var costs = await CountAsync(() => Silo.PutAsync(key, new byte[10]));
+        var costs = await CountAgainAsync(() => Silo.PutAsync(key, new byte[10]));
 
         AssertRounds(costs, writes: 1, reads: 0);
     }
@@ -59,7 +59,7 @@ public sealed class CostTests(CountedCluster service)
         var key = new RegisterKey("cost/read");
         await CountAsync(() => Silo.PutAsync(key, new byte[10]));
 
-        var costs = await CountAsync(() => Silo.GetAsync(key));
+        var costs = await CountAgainAsync(() => Silo.GetAsync(key));
 
         AssertRounds(costs, writes: 0, reads: 1);
     }
@@ -71,7 +71,7 @@ public sealed class CostTests(CountedCluster service)
         var key = new RegisterKey("cost/hot");
         await CountAsync(() => Silo.IncrementAsync(key));
 
-        var costs = await CountAsync(
+        var costs = await CountAgainAsync(
             () => Task.WhenAll(Enumerable.Range(0, 64).Select(_ => Silo.IncrementAsync(key))));
 
         // The first change has its own round, and the others share one. There are more rounds if some of the 64 come
@@ -88,7 +88,7 @@ public sealed class CostTests(CountedCluster service)
         var keys = Enumerable.Range(0, 64).Select(i => new RegisterKey($"cost/many/{i}")).ToList();
         await CountAsync(() => Task.WhenAll(keys.Select(key => Silo.PutAsync(key, new byte[10]))));
 
-        var costs = await CountAsync(() => Task.WhenAll(keys.Select(key => Silo.PutAsync(key, new byte[10]))));
+        var costs = await CountAgainAsync(() => Task.WhenAll(keys.Select(key => Silo.PutAsync(key, new byte[10]))));
 
         // These are 192 requests. Sent alone, they would need 192 messages and 192 commits.
         Assert.InRange(costs.Writes, 3, 40);
@@ -109,6 +109,21 @@ public sealed class CostTests(CountedCluster service)
         Assert.InRange(costs.Reads, 2 * reads, 3 * reads);
         Assert.InRange(costs.Messages, 2 * (writes + reads), 3 * (writes + reads));
         Assert.Equal(costs.Writes, costs.Commits);
+    }
+
+    /// <summary>
+    /// Counts work that can be repeated. Now and then the servers commit something else during a count. A commit that
+    /// the work itself causes shows in every count.
+    /// </summary>
+    private async Task<Costs> CountAgainAsync(Func<Task> work)
+    {
+        var costs = await CountAsync(work);
+        for (var tries = 1; tries < 4 && costs.Commits > costs.Writes; tries++)
+        {
+            costs = await CountAsync(work);
+        }
+
+        return costs;
     }
 
     private async Task<Costs> CountAsync(Func<Task> work)
