@@ -11,13 +11,16 @@ internal static class Versions
     public const int ProtocolMin = 1;
 
     /// <summary>The newest protocol version that this process can use.</summary>
-    public const int Protocol = ProtocolWithFences;
+    public const int Protocol = ProtocolWithParts;
 
     /// <summary>From this version on, processes hide the <see cref="SystemKeys"/> from applications.</summary>
     public const int ProtocolWithSystemKeys = 2;
 
     /// <summary>From this version on, processes can read records with a fence, and silos serve watches.</summary>
     public const int ProtocolWithFences = 3;
+
+    /// <summary>From this version on, stores hold for a backup, and silos read values and logs in parts.</summary>
+    public const int ProtocolWithParts = 4;
 
     private const int CommitDigits = 7;
 
