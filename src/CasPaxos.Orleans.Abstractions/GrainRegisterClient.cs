@@ -5,6 +5,7 @@ using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Orleans;
 
@@ -18,7 +19,7 @@ namespace CasPaxos.Orleans;
 /// applied twice (rule 12). The first certain answer counts.
 /// </remarks>
 #pragma warning disable CA1001 // The semaphore needs no disposal: nobody uses its wait handle.
-public sealed class GrainRegisterClient : IRegisterClient, IWatchable
+public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
 #pragma warning restore CA1001
 {
     private const int PositionsMax = 100_000;
@@ -36,6 +37,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable
     private readonly ResponseTimes _times;
     private readonly ResponseTimes _pageTimes;
     private readonly ResponseTimes _outcomeTimes; // Of operations, with all their requests.
+    private readonly PartStore _parts;
     private long _positionsAdded;
 
     /// <summary>Creates a client.</summary>
@@ -53,7 +55,10 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable
         _times = new ResponseTimes(_options.ResendAfter, Time);
         _outcomeTimes = new ResponseTimes(_options.ResendAfter, Time);
         _pageTimes = new ResponseTimes(5 * _options.ResendAfter, Time); // Each request lists the whole page.
+        _parts = ServicePartRegisters.StoreOf(this, _options.Timeout);
     }
+
+    PartStore IHasParts.Parts => _parts;
 
     /// <inheritdoc/>
     public TimeProvider Time { get; }
@@ -194,6 +199,14 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable
             _options.Timeout,
             OfAnySilo(static (silo, stop) => silo.OverviewAsync(stop), hash: 0),
             cancellationToken));
+
+    /// <summary>Sends a request that may be repeated, first to the silo of a key.</summary>
+    internal Task<T> AskSiloAsync<T>(
+        string key,
+        TimeSpan timeout,
+        Func<IRegisterServiceGrain, CancellationToken, Task<T>> ask,
+        CancellationToken cancellationToken) =>
+        AskAsync(_pageTimes, timeout, OfAnySilo(ask, StableHash.ComputeHash(key)), cancellationToken);
 
     WatchSource IWatchable.CreateSource(ProcessContext process) => new ServiceWatchSource(process, _routes, _options);
 

@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans;
 /// The proposers of the silo that receives the call. The grain key can be any number, since every silo answers for
 /// itself. A client sends all calls of one grain through one gateway, so another key can take another gateway.
 /// </summary>
-[Alias("caspaxos.IRegisterServiceGrain")]
+[Alias("caspaxos.IRegisterServiceGrain"), ProtocolLabel]
 internal interface IRegisterServiceGrain : IGrainWithIntegerKey
 {
     /// <summary>
@@ -31,6 +31,18 @@ internal interface IRegisterServiceGrain : IGrainWithIntegerKey
     /// <summary>Lists a page of registers.</summary>
     [Alias("List")]
     Task<PageMessage> ListAsync(ListQueryMessage query, CancellationToken cancellationToken);
+
+    /// <summary>Applies an operation to a part. Needs the same right as for its root.</summary>
+    [Alias("Part")]
+    Task<OutcomeMessage> PartAsync(string key, OperationMessage operation, CancellationToken cancellationToken);
+
+    /// <summary>Lists a page of the parts of one root.</summary>
+    [Alias("ListParts")]
+    Task<PageMessage> ListPartsAsync(ListQueryMessage query, CancellationToken cancellationToken);
+
+    /// <summary>Says why no root and no part may be created now; null if they may.</summary>
+    [Alias("FindPartRefusal")]
+    Task<string?> FindPartRefusalAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the silos, slots and acceptors, as this silo sees them.</summary>
     [Alias("Status")]

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Direct;
 
@@ -36,6 +37,9 @@ internal sealed record RegisterHostOptions(string Name, Func<IServiceProvider, I
     public RegisterClientOptions Limits { get; init; } = new();
 
     public Func<ChangeCatalog> Catalog { get; init; } = static () => new();
+
+    /// <summary>The largest value in parts, in bytes.</summary>
+    public int LargeBytesMax { get; init; } = LargeValue.BytesMax;
 
     /// <summary>The beginning of the keys that the host sweeps; empty for all.</summary>
     public string ErasePrefix { get; init; } = "";

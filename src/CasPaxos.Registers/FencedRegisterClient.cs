@@ -1,8 +1,12 @@
+using CasPaxos.Registers.Roots;
+
 namespace CasPaxos.Registers;
 
 /// <summary>Adds a fencing token to every change.</summary>
-internal sealed class FencedRegisterClient(IRegisterClient client, FencingToken token) : IRegisterClient
+internal sealed class FencedRegisterClient(IRegisterClient client, FencingToken token) : IRegisterClient, IHasParts
 {
+    public PartStore? Parts => PartStore.Find(client);
+
     public TimeProvider Time => client.Time;
 
     public Task<Outcome> ExecuteAsync(

@@ -24,6 +24,9 @@ public sealed record ListQuery(string Prefix)
     /// <summary>True to list deleted registers too, if they have a fence. Needs the values.</summary>
     internal bool WithFences { get; init; }
 
+    /// <summary>True to list the parts of roots, and no other registers.</summary>
+    internal bool OfParts { get; init; }
+
     /// <summary>Returns the time limit of a page: the timeout of an operation, plus some time for each row.</summary>
     /// <param name="timeout">The timeout of an operation.</param>
     internal TimeSpan PageTime(TimeSpan timeout) => timeout + (Limit * TimePerRow);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers;
 
@@ -20,7 +21,8 @@ internal sealed class Lister(RegisterClient client)
         query.Validate();
         var scan = await ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
         var page = new PageBuilder(query, scan.Configuration);
-        foreach (var group in scan.Rows.Where(static group => !SystemKeys.Contains(group.Key)))
+        foreach (var group in scan.Rows.Where(
+            group => query.OfParts ? PartKeys.Contains(group.Key.Text) : !SystemKeys.Contains(group.Key)))
         {
             var intact = Intact(group, query.WithValues);
             page.Add(group.Key, intact, isDamaged: intact.Length < group.Count());
@@ -29,7 +31,8 @@ internal sealed class Lister(RegisterClient client)
         var time = query.PageTime(client.Options.Timeout);
         var longest = RegisterClientOptions.TimeoutMax;
         await ReadAgainAsync(page, time < longest ? time : longest, cancellationToken);
-        return page.ToPage(scan.Next);
+        var isAmongParts = !query.OfParts && scan.Next is { } next && PartKeys.Contains(next.Text);
+        return page.ToPage(isAmongParts ? PartKeys.End : scan.Next);
     }
 
     /// <summary>

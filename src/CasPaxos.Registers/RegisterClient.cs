@@ -4,6 +4,7 @@ using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Proposers;
+using CasPaxos.Registers.Roots;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers;
@@ -17,7 +18,7 @@ namespace CasPaxos.Registers;
 /// <see cref="ArgumentException"/> before anything is sent. Cancelling throws <see cref="RegisterCanceledException"/>.
 /// It does not undo an accept in flight.
 /// </remarks>
-public sealed partial class RegisterClient : IRegisterClient
+public sealed partial class RegisterClient : IRegisterClient, IHasParts
 {
     /// <summary>
     /// The default time for which a tombstone is kept: 1 hour after the erasing process has first seen it (rule 12). If
@@ -25,6 +26,8 @@ public sealed partial class RegisterClient : IRegisterClient
     /// applied twice.
     /// </summary>
     public static readonly TimeSpan TombstoneAgeDefault = TimeSpan.FromHours(1);
+
+    private static readonly ChangeCatalog SystemCatalog = new();
 
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
@@ -89,6 +92,7 @@ public sealed partial class RegisterClient : IRegisterClient
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
         _configurations = new ConfigurationSource(configuration, shards, connect, _options, _time);
+        Parts = new PartStore(this, new PartRegisters(this)) { InlineBytesMax = () => _catalog.PayloadBytesMax };
     }
 
     /// <inheritdoc/>
@@ -136,7 +140,7 @@ public sealed partial class RegisterClient : IRegisterClient
 
     internal static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
 
-    private async Task<Outcome> ExecuteAnyAsync(
+    internal async Task<Outcome> ExecuteAnyAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         CatalogOf(key).Validate(operation.Change);
@@ -264,6 +268,12 @@ public sealed partial class RegisterClient : IRegisterClient
 
     internal SlotAccess Slots { get; }
 
+    internal Sweeper Sweeper => _sweeper;
+
+    internal PartStore Parts { get; }
+
+    PartStore IHasParts.Parts => Parts;
+
     internal OperationCounter Counter { get; }
 
     /// <summary>The limits of changes.</summary>
@@ -330,7 +340,7 @@ public sealed partial class RegisterClient : IRegisterClient
         Random.Shared);
 
     /// <summary>An application's limit for its values must not stop the cluster from describing itself.</summary>
-    private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? new ChangeCatalog() : _catalog;
+    private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? SystemCatalog : _catalog;
 
     internal Shard ShardOf(RegisterKey key) => _configurations.Shards[_shardOf(key)];
 

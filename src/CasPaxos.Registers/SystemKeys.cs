@@ -1,4 +1,5 @@
 using CasPaxos.Reconfiguration;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers;
 
@@ -13,6 +14,14 @@ internal static class SystemKeys
 
     /// <summary>The results of the verification in the background.</summary>
     public static RegisterKey Verification { get; } = new($"{ConfigurationRecord.Key.Text}/verification");
+
+    /// <summary>The reasons why the collector of parts rests.</summary>
+    public static RegisterKey Rests { get; } = new($"{ConfigurationRecord.Key.Text}/collector");
+
+    /// <summary>True if a register describes this cluster. Parts do not: they hold the data of applications.</summary>
+    public static bool IsOwn(RegisterKey key) => IsOwn(key.Text);
+
+    public static bool IsOwn(string key) => Contains(key) && !PartKeys.Contains(key);
 
     public static bool Contains(RegisterKey key) => Contains(key.Text);
 

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Roots;
 using Orleans.Concurrency;
 
 namespace CasPaxos.Orleans.Service;
@@ -36,6 +37,16 @@ internal abstract class RegisterServiceGrain(
         var page = await registers.ListAsync(query.ToQuery(), cancellationToken);
         return PageMessage.From(keys.Admitted(page), query.WithValues);
     }
+
+    public Task<OutcomeMessage> PartAsync(
+        string key, OperationMessage operation, CancellationToken cancellationToken) =>
+        new ClientParts(registers, clients).ExecuteAsync(AccessFilter.Caller, key, operation, cancellationToken);
+
+    public Task<PageMessage> ListPartsAsync(ListQueryMessage query, CancellationToken cancellationToken) =>
+        new ClientParts(registers, clients).ListAsync(AccessFilter.Caller, query, cancellationToken);
+
+    public Task<string?> FindPartRefusalAsync(CancellationToken cancellationToken) =>
+        PartStore.Of(registers).FindRefusalAsync(cancellationToken).AsTask();
 
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) =>
         reporter.StatusAsync(cancellationToken);

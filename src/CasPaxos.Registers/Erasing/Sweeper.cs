@@ -4,6 +4,7 @@ using CasPaxos.Proposers;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Erasing;
 
@@ -64,7 +65,7 @@ internal sealed class Sweeper(RegisterClient client)
                 {
                     laggards.Add(group.Key, intact, page.Answered.Count);
                 }
-                else if (!tombstones.IsOld(group.Key, tombstone))
+                else if (!PartKeys.Contains(group.Key.Text) && !tombstones.IsOld(group.Key, tombstone))
                 {
                     counts = counts with { TooYoung = counts.TooYoung + 1 };
                 }

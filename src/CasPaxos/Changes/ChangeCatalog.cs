@@ -82,7 +82,10 @@ public sealed class ChangeCatalog
                 ?? throw new InvalidOperationException($"The change '{custom.Name}' returned null.")),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
+
+        // A fence keeps the value, which a higher limit may have admitted.
         return result is ChangeResult.Write write && write.Payload.Length > PayloadBytesMax
+            && change is not (Change.Fence or Change.Unfence)
             ? Refuse(RefusalReason.TooLarge)
             : result;
     }

@@ -73,7 +73,7 @@ public readonly struct ValueChecksum
     private static uint OfRest(uint head, ReadOnlySpan<byte> value) =>
         value.Length > RecordHead.BytesMax ? Add(head, value[RecordHead.BytesMax..]) : head;
 
-    private static uint Add(uint checksum, ReadOnlySpan<byte> bytes)
+    internal static uint Add(uint checksum, ReadOnlySpan<byte> bytes)
     {
         for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
         {

@@ -30,6 +30,14 @@ internal sealed class ScriptedSilo(long silo, int silos) : IRegisterServiceGrain
     public Task<PageMessage> ListAsync(ListQueryMessage query, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    public Task<OutcomeMessage> PartAsync(string key, OperationMessage operation, CancellationToken stop) =>
+        throw new NotSupportedException();
+
+    public Task<PageMessage> ListPartsAsync(ListQueryMessage query, CancellationToken stop) =>
+        throw new NotSupportedException();
+
+    public Task<string?> FindPartRefusalAsync(CancellationToken stop) => throw new NotSupportedException();
+
     public Task<WatchAnswer> WatchAsync(WatchRequest request) => throw new NotSupportedException();
 
     public Task<byte[]> OverviewAsync(CancellationToken cancellationToken) => throw new NotSupportedException();

@@ -1,0 +1,205 @@
+using CasPaxos.Changes;
+using CasPaxos.Roots;
+
+namespace CasPaxos.Registers.Roots;
+
+/// <summary>What a pass of the collector has done.</summary>
+/// <param name="Deleted">Parts that it has deleted.</param>
+/// <param name="Cancelled">Uploads that it has ended, because they stood still.</param>
+/// <param name="Waiting">Uploads that can still be committed.</param>
+/// <param name="Skipped">Parts that it could not judge or delete.</param>
+internal readonly record struct CollectionCounts(long Deleted, long Cancelled, long Waiting, long Skipped)
+{
+    /// <summary>Why the pass has stopped; null if it is complete.</summary>
+    public string? Rest { get; init; }
+
+    public CollectionCounts Add(CollectionCounts other) =>
+        new(Deleted + other.Deleted, Cancelled + other.Cancelled, Waiting + other.Waiting, Skipped + other.Skipped);
+}
+
+/// <summary>
+/// Deletes the parts that their roots do not claim (rule 36), whatever the kind of root. It lists parts, then looks for
+/// a reason to rest, then reads their roots, and deletes a part only if it is unchanged since the listing. Several
+/// collectors at a time are harmless.
+/// </summary>
+internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
+{
+    /// <summary>How long an upload must stand still before a sweep ends it. A wrong clock costs a retry.</summary>
+    public static readonly TimeSpan UploadAgeDefault = TimeSpan.FromMinutes(10);
+
+    private const int RootsAtOnce = 8;
+    private const int DeletionsAtOnce = 32;
+
+    /// <summary>When each pending upload was first seen, by its last part in a page.</summary>
+    private Dictionary<RegisterKey, long> _seen = [];
+
+    /// <summary>Collects for a writer that has changed one root. It ends no upload of others.</summary>
+    /// <param name="root">The root.</param>
+    /// <param name="abandoned">Uploads whose writer has sent no commit, and never will.</param>
+    /// <param name="cancellationToken">Stops the pass.</param>
+    public async Task<CollectionCounts> CollectAsync(
+        RegisterKey root, IReadOnlyCollection<Guid> abandoned, CancellationToken cancellationToken) =>
+        await RunAsync(new Pass(PartKeys.StemOf(root), abandoned, IsOld: null), cancellationToken);
+
+    /// <summary>Collects the parts of all roots with a prefix, and ends uploads that stand still.</summary>
+    /// <param name="rootPrefix">Empty for all.</param>
+    /// <param name="uploadAge">How long earlier sweeps of this collector must have seen an upload unchanged.</param>
+    /// <param name="cancellationToken">Stops the pass.</param>
+    public async Task<CollectionCounts> SweepAsync(
+        string rootPrefix, TimeSpan uploadAge, CancellationToken cancellationToken)
+    {
+        var (before, seen) = (_seen, new Dictionary<RegisterKey, long>());
+        var counts = await RunAsync(new Pass(PartKeys.PrefixOf(rootPrefix), [], IsOld), cancellationToken);
+        _seen = seen;
+        return counts;
+
+        bool IsOld(RegisterKey lastPart)
+        {
+            lock (seen)
+            {
+                var since = seen[lastPart] = before.GetValueOrDefault(lastPart, roots.Time.GetTimestamp());
+                return roots.Time.GetElapsedTime(since) >= uploadAge;
+            }
+        }
+    }
+
+    private async Task<CollectionCounts> RunAsync(Pass pass, CancellationToken cancellationToken)
+    {
+        var counts = default(CollectionCounts);
+        var query = new ListQuery(pass.Prefix);
+        do
+        {
+            var page = await parts.Registers.ListAsync(query, cancellationToken);
+            var rests = page.Registers.Count == 0 ? [] : await parts.RestsAsync(cancellationToken);
+
+            // A writer has just decided what its root is, whatever a loss has done to it.
+            if (rests.FirstOrDefault(reason => pass.IsOld is not null || reason != PartStore.Loss) is { } rest)
+            {
+                return counts with { Rest = rest };
+            }
+
+            var (next, groups) = (page.Next, Parse(page).GroupBy(static found => PartKeys.StemOfPart(found.Key)));
+            counts = counts.Add(new(0, 0, 0, Skipped: page.Unreadable.Count));
+            foreach (var some in groups.Chunk(RootsAtOnce))
+            {
+                var results = await Task.WhenAll(some.Select(one => JudgeAsync(pass, [.. one], cancellationToken)));
+                foreach (var (done, namedThrough) in results)
+                {
+                    counts = counts.Add(done);
+                    next = namedThrough > next ? namedThrough : next; // A long log costs one page.
+                }
+            }
+
+            query = query with { After = next };
+        }
+        while (query.After is not null);
+
+        return counts;
+    }
+
+    /// <summary>Handles listed parts of one root. Also returns how far the root names those that follow.</summary>
+    private async Task<(CollectionCounts Counts, RegisterKey? NamedThrough)> JudgeAsync(
+        Pass pass, Found[] listed, CancellationToken cancellationToken)
+    {
+        if (await ReadRootAsync(listed[^1], cancellationToken) is not var (root, read, claims))
+        {
+            return (new(0, 0, 0, Skipped: listed.Length), null);
+        }
+
+        var byClaim = listed.ToLookup(found => claims.Of(found.Part) switch
+        {
+            Claim.Pending when pass.Abandoned.Contains(found.Part.Id) => Claim.None,
+            var claim => claim,
+        });
+        var counts = await DeleteAsync(byClaim[Claim.None], cancellationToken);
+        var uploads = byClaim[Claim.Pending].GroupBy(static found => found.Part.Id).ToList();
+        Guid[] old = [.. uploads.Where(one => pass.IsOld?.Invoke(one.Last().Key) == true).Select(one => one.Key)];
+        if (old.Length > 0 && await CancelAsync(root, read, claims, old, cancellationToken))
+        {
+            // The parts are judged again, by the root as it is now.
+            Found[] pending = [.. byClaim[Claim.Pending]];
+            var (again, _) = await JudgeAsync(pass with { IsOld = null }, pending, cancellationToken);
+            return (counts.Add(again with { Cancelled = old.Length }), null);
+        }
+
+        return (
+            counts with { Waiting = uploads.Count },
+            claims.FindRange(listed[^1].Part) is { } range ? PartKeys.Of(root, new(range.Id, range.Last)) : null);
+    }
+
+    /// <summary>Reads the root of a part; null if that fails. An unreadable root permits nothing.</summary>
+    private async Task<(RegisterKey Root, Outcome.Applied Read, Claims Claims)?> ReadRootAsync(
+        Found part, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var key = part.Root;
+            if (key is null && await parts.Registers.GetAsync(part.Key, cancellationToken) is Outcome.Applied named)
+            {
+                key = PartKeys.RootOf(part.Key, named.Current.Payload.Span);
+            }
+
+            return key is { } root && !SystemKeys.Contains(root)
+                && await roots.GetAsync(root, cancellationToken) is Outcome.Applied read
+                ? (root, read, new Claims(read.Current))
+                : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<CollectionCounts> DeleteAsync(IEnumerable<Found> garbage, CancellationToken cancellationToken)
+    {
+        var counts = default(CollectionCounts);
+        foreach (var some in garbage.Chunk(DeletionsAtOnce))
+        {
+            // Conditional, because a restore may have written the part again since, for a root that names it.
+            var outcomes = await Task.WhenAll(some.Select(found => parts.Registers.ExecuteAsync(
+                found.Key, NewOperation(new Change.Delete(found.ETag)), timeout: null, cancellationToken)));
+            counts = counts.Add(new(
+                Deleted: outcomes.Count(static outcome => outcome is Outcome.Applied),
+                Cancelled: 0,
+                Waiting: 0,
+                Skipped: outcomes.Count(static outcome => outcome is not (Outcome.Applied or Outcome.Refused))));
+        }
+
+        return counts;
+    }
+
+    /// <summary>Ends uploads by a change of their root, which its readers and writers do not notice.</summary>
+    private async Task<bool> CancelAsync(
+        RegisterKey root, Outcome.Applied read, Claims claims, Guid[] uploads, CancellationToken cancellationToken)
+    {
+        var change = claims.Root is { Kind: not RootKind.Value } header
+            ? new Change.CompareAndSwap(
+                read.Current.ETag, (header with { Pending = header.Pending.RemoveRange(uploads) }).Encode())
+            : await LargeValues.RenewAsync(parts, root, read.Current, cancellationToken);
+
+        // The fence's own token neither raises it nor admits a former holder.
+        return change is not null && await roots.ExecuteAsync(
+            root, NewOperation(change) with { Token = read.Fence }, timeout: null, cancellationToken)
+            is Outcome.Applied;
+    }
+
+    private static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
+
+    private static IEnumerable<Found> Parse(RegisterPage page)
+    {
+        foreach (var register in page.Registers)
+        {
+            if (PartKeys.TryParse(register.Key, out var part, out var root))
+            {
+                yield return new Found(register.Key, register.ETag, part, root);
+            }
+        }
+    }
+
+    /// <param name="Prefix">The beginning of the parts' keys.</param>
+    /// <param name="Abandoned">Pending uploads that are garbage.</param>
+    /// <param name="IsOld">Tells by its last part whether an upload is to be ended; null in a writer's pass.</param>
+    private sealed record Pass(string Prefix, IReadOnlyCollection<Guid> Abandoned, Func<RegisterKey, bool>? IsOld);
+
+    private readonly record struct Found(RegisterKey Key, ETag ETag, PartId Part, RegisterKey? Root);
+}
