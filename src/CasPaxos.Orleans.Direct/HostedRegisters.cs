@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
+using CasPaxos.Registers.Roots;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -11,7 +12,7 @@ namespace CasPaxos.Orleans.Direct;
 /// Proposers for the slots of a host, with queues and an admission of their own. A derived class is the transport to
 /// the slots. Outcomes and exceptions can be sent between silos, and to clients.
 /// </summary>
-internal abstract class HostedRegisters : IRegisterClient
+internal abstract class HostedRegisters : IRegisterClient, IHasParts
 {
     private readonly Lazy<RegisterClient> _client;
 
@@ -26,6 +27,7 @@ internal abstract class HostedRegisters : IRegisterClient
             Created(client);
             return client;
         });
+        Parts = HostedParts.StoreOf(this, host, options, TryOpenAsync);
     }
 
     public TimeProvider Time => TimeProvider.System;
@@ -34,6 +36,8 @@ internal abstract class HostedRegisters : IRegisterClient
     public RegisterClient Client => Host.IsOpen ? _client.Value : throw new InvalidOperationException(Host.Problem);
 
     public int Shards { get; }
+
+    public PartStore Parts { get; }
 
     protected RegisterHost Host { get; }
 

@@ -32,9 +32,13 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     {
         (Options, Services, _logger) = (options, services, logger);
         _registers = new(options.Connect ?? (() => new DirectRegisters(this, options)));
-        var erasure = new LoggedErasure(logger);
-        _erasing = new PeriodicSweep(options.EraseInterval, IsSweeper, stop => erasure.RunAsync(
-            () => Registers.Client.EraseDeletedAsync(options.ErasePrefix, options.TombstoneAge, stop), stop));
+        var (collection, erasure) = (new LoggedCollection(options, logger), new LoggedErasure(logger));
+        _erasing = new PeriodicSweep(options.EraseInterval, IsSweeper, async stop =>
+        {
+            await collection.RunAsync(Registers, stop);
+            await erasure.RunAsync(
+                () => Registers.Client.EraseDeletedAsync(options.ErasePrefix, options.TombstoneAge, stop), stop);
+        });
     }
 
     public RegisterHostOptions Options { get; }

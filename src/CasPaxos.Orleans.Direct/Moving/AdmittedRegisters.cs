@@ -1,4 +1,5 @@
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Orleans.Direct.Moving;
 
@@ -6,11 +7,13 @@ namespace CasPaxos.Orleans.Direct.Moving;
 /// Lets no operation through before the silo is admitted. Grains can be placed on a silo before its start is complete,
 /// and in a wrong phase they would take states that are still in the source for absent.
 /// </summary>
-internal sealed class AdmittedRegisters(IRegisterClient registers, MoveGate gate) : IRegisterClient
+internal sealed class AdmittedRegisters(IRegisterClient registers, MoveGate gate) : IRegisterClient, IHasParts
 {
     public TimeProvider Time => registers.Time;
 
     public IRegisterClient Inner => registers;
+
+    public PartStore? Parts => PartStore.Find(registers);
 
     public Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
