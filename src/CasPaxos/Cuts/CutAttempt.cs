@@ -1,0 +1,33 @@
+namespace CasPaxos.Cuts;
+
+/// <summary>
+/// Decides which snapshots of one attempt show the same moment (rule 31): the moment before the first release is sent.
+/// Clocks decide only whether there are enough of them. Not safe for concurrent use.
+/// </summary>
+/// <param name="configuration">The configuration whose epoch the holds name.</param>
+public sealed class CutAttempt(Configuration configuration)
+{
+    private SlotSet _held;
+    private bool _isReleasing;
+
+    /// <summary>The slots whose snapshots show the common moment.</summary>
+    public SlotSet Counted { get; private set; }
+
+    /// <summary>True if enough slots have stood still, so that the releases may follow.</summary>
+    public bool IsHeld => configuration.IsPrepareQuorum(_held);
+
+    /// <summary>True if the counted slots have every value that was chosen before the moment.</summary>
+    public bool IsComplete => configuration.IsPrepareQuorum(Counted);
+
+    /// <summary>Records that a slot stands still. After the first release, others may have gone on already.</summary>
+    public void OnHeld(int slot) => _held = _isReleasing ? _held : _held.With(slot);
+
+    /// <summary>Call it before the first release is sent.</summary>
+    public void BeginRelease() => _isReleasing = true;
+
+    /// <summary>Records the answer to a release.</summary>
+    /// <param name="slot">The slot.</param>
+    /// <param name="isKept">The result of <see cref="Hold.Release"/>.</param>
+    public void OnReleased(int slot, bool isKept) =>
+        Counted = isKept && _held.Contains(slot) ? Counted.With(slot) : Counted;
+}

@@ -1,0 +1,87 @@
+using CasPaxos.Records;
+
+namespace CasPaxos.Cuts;
+
+/// <summary>The rows of a snapshot after some key, and the rules that combine such pages (rules 32 and 33).</summary>
+/// <param name="Rows">In the byte order of keys. Not empty, unless the page is complete.</param>
+/// <param name="Complete">True if no row follows.</param>
+public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
+{
+    /// <summary>Returns a page of a snapshot that consists of saved old rows.</summary>
+    /// <param name="live">The current rows of the store.</param>
+    /// <param name="saved">
+    /// The saved rows after the same key. They must be read afterwards, so that they cover each change in the live
+    /// rows. A register that had no row is saved with the ballot zero.
+    /// </param>
+    public static CutPage Overlay(CutPage live, CutPage saved)
+    {
+        ArgumentNullException.ThrowIfNull(live);
+        ArgumentNullException.ThrowIfNull(saved);
+        var end = FindEnd([live, saved]);
+        var rows = saved.Rows.Concat(live.Rows).DistinctBy(static row => row.Key);
+        return new CutPage([.. rows.Where(row => !(row.Key > end)).OrderBy(static row => row.Key)], end is null);
+    }
+
+    /// <summary>Chooses the state of each register, as a proposer would after a power failure.</summary>
+    /// <param name="configuration">The configuration of the cut.</param>
+    /// <param name="pages">The pages of counted slots after the same key, by slot.</param>
+    /// <returns>
+    /// The rows with the highest ballots, tombstones included; the registers with too few intact answers; and the key
+    /// after which the next page begins, or null.
+    /// </returns>
+    public static (IReadOnlyList<CutRow> Rows, IReadOnlyList<RegisterKey> Damaged, RegisterKey? Next) Combine(
+        Configuration configuration, IReadOnlyDictionary<int, CutPage> pages)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        ArgumentNullException.ThrowIfNull(pages);
+        var answered = pages.Keys.Aggregate(default(SlotSet), static (slots, slot) => slots.With(slot));
+        var next = FindEnd(pages.Values);
+        var (rows, damaged) = (new List<CutRow>(), new List<RegisterKey>());
+        var registers = pages.SelectMany(static page => page.Value.Rows.Select(row => (Slot: page.Key, Row: row)))
+            .Where(found => !(found.Row.Key > next))
+            .GroupBy(static found => found.Row.Key)
+            .OrderBy(static register => register.Key);
+        foreach (var register in registers)
+        {
+            if (Choose(configuration, answered, register) is not { } newest)
+            {
+                damaged.Add(register.Key);
+            }
+            else if (!newest.Accepted.IsZero)
+            {
+                rows.Add(newest);
+            }
+        }
+
+        return (rows, damaged, next);
+    }
+
+    /// <summary>A slot without a row has answered too. A damaged row is no answer (rule 21).</summary>
+    private static CutRow? Choose(
+        Configuration configuration, SlotSet answered, IGrouping<RegisterKey, (int Slot, CutRow Row)> register)
+    {
+        var checksum = new ValueChecksum(register.Key);
+        var (newest, isAmbiguous) = (new CutRow(register.Key, Ballot.Zero, default), false);
+        foreach (var (slot, row) in register)
+        {
+            if (!checksum.IsIntact(row.Value.Span, row.Accepted))
+            {
+                answered = answered.Except(default(SlotSet).With(slot));
+            }
+            else if (row.Accepted > newest.Accepted)
+            {
+                (newest, isAmbiguous) = (row, false);
+            }
+            else if (row.Accepted == newest.Accepted)
+            {
+                isAmbiguous |= !row.Value.Span.SequenceEqual(newest.Value.Span);
+            }
+        }
+
+        return configuration.IsPrepareQuorum(answered) && !isAmbiguous ? newest : null;
+    }
+
+    /// <summary>A page that is not complete says nothing about the keys after its last row.</summary>
+    private static RegisterKey? FindEnd(IEnumerable<CutPage> pages) =>
+        pages.Where(static page => !page.Complete).Min(static page => (RegisterKey?)page.Rows[^1].Key);
+}
