@@ -1,8 +1,8 @@
--- The roles and their rights. No role has rights on the tables. So even a stolen password of an application can change
+-- The roles and their rights. No role may write to the tables. So even a stolen password of an application can change
 -- a register only through the functions, which follow the rules. Grant these roles to the logins of applications:
 --     GRANT caspaxos_acceptor TO <login>;                    reads and changes registers
 --     GRANT caspaxos_acceptor, caspaxos_eraser TO <login>;   also erases deleted registers, and gives the database
---                                                            newer configurations of the cluster: silos
+--                                                            newer configurations; takes snapshots: silos, backups
 -- Roles belong to the server and not to the database, so they may already exist.
 
 DO $$
@@ -47,6 +47,9 @@ GRANT EXECUTE ON FUNCTION
     caspaxos.erase(uuid, bigint, bytea[], bigint[], uuid[], bigint[]),
     caspaxos.adopt(uuid, bigint, jsonb, boolean) -- A false configuration could stop the cluster.
 TO caspaxos_eraser;
+
+-- A backup reads all pages in one repeatable-read transaction, which the functions refuse.
+GRANT SELECT (key, accepted_counter, accepted_proposer, value) ON caspaxos.register TO caspaxos_eraser;
 
 -- Other logins of the server may no longer connect to this database. The login that runs this script still may.
 DO $$

@@ -3,6 +3,7 @@ using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Grpc;
@@ -11,7 +12,7 @@ namespace CasPaxos.Grpc;
 /// An acceptor on another node. If the node is slow, hangs or cannot be reached, only its own answers are missing,
 /// because no call lasts longer than the timeouts of <see cref="PeerOptions"/>. Safe for concurrent use.
 /// </summary>
-public sealed class GrpcAcceptor : IAcceptor
+public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource
 {
     private readonly Peer _peer;
     private readonly PeerOptions _options;
@@ -32,6 +33,8 @@ public sealed class GrpcAcceptor : IAcceptor
     /// The incarnation that the node's store must have. With another one, the node refuses to answer.
     /// </summary>
     public Guid Incarnation { get; }
+
+    ISnapshotStore ISnapshotSource.Snapshots => new GrpcSnapshots(_peer, _slot, Incarnation, _options.PageTimeout);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
@@ -66,6 +69,7 @@ public sealed class GrpcAcceptor : IAcceptor
             Prefix = Google.Protobuf.ByteString.CopyFromUtf8(request.Prefix),
             Limit = request.Limit,
             WithValues = request.WithValues,
+            InPieces = true,
         };
         scan.After = request.After?.ToWire() ?? scan.After;
         scan.Through = request.Through?.ToWire() ?? scan.Through;
@@ -73,9 +77,7 @@ public sealed class GrpcAcceptor : IAcceptor
         {
             await AdmitAsync(cancellationToken);
             var parts = await _peer.AskAsync(new Request { Scan = scan }, _options.PageTimeout, cancellationToken);
-            return new ScanPage(
-                [.. parts.SelectMany(part => part.Rows?.Rows_ ?? []).Select(WireCalls.ToRow)],
-                parts[^1].Rows?.Complete ?? false)
+            return new ScanPage(WireRows.Join(parts), parts[^1].Rows?.Complete ?? false)
             {
                 Floors = new Floors(parts[0].Rows?.Floor.ToBallot() ?? default, parts[0].Rows?.VersionFloor ?? 0),
             };

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Direct;
@@ -10,7 +11,7 @@ namespace CasPaxos.Orleans.Direct;
 /// gets <see cref="PublicProblems.NotServing"/>. All requests of a silo to acceptors pass through this class.
 /// </summary>
 internal sealed partial class RedactingAcceptor(int slot, IAcceptor acceptor, ILogger logger, TimeProvider time)
-    : IAcceptor
+    : IAcceptor, ISnapshotSource
 {
     /// <summary>
     /// The shortest time between two log entries, because a slot that is down fails at every request.
@@ -19,6 +20,9 @@ internal sealed partial class RedactingAcceptor(int slot, IAcceptor acceptor, IL
 
     private long _loggedAt; // 0 before the first entry.
     private long _scanLoggedAt; // Separate, because a slot in grain storage answers no scan, and everything else.
+
+    /// <summary>Those of the store itself. Only operators see their failures, so these keep their details.</summary>
+    public ISnapshotStore? Snapshots { get; init; }
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
@@ -9,13 +10,14 @@ namespace CasPaxos.Postgres;
 /// An acceptor that stores its registers as rows of one PostgreSQL database. The acceptor rule is a function in the
 /// database. A batch is one call of it, one round trip and one commit (rules 2 and 3). Safe for concurrent use.
 /// </summary>
-public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
+public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, IAsyncDisposable
 {
     private readonly PostgresAcceptorOptions _options;
     private readonly string _place;
     private readonly SlotServers _servers;
     private readonly SharedConnections _connections;
-    private Lane _lane;
+    private readonly SnapshotSet _snapshots;
+    private ConnectionLane _lane;
     private int _disposed;
 
     /// <summary>Creates an acceptor for a slot. It connects when the first request arrives.</summary>
@@ -47,11 +49,14 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         _servers = servers;
         _place = Connections.Place(database.Parse(identity.Slot), identity.Slot);
         _connections = SharedConnections.Rent(database, identity, options, servers);
-        _lane = new Lane(_connections.Pool, options.ConnectionsMax);
+        _lane = new ConnectionLane(_connections.Pool, options.ConnectionsMax);
+        _snapshots = DatabaseSnapshot.NewSet(_connections, _place, identity.Incarnation, options);
     }
 
     /// <summary>The identity of this acceptor.</summary>
     public SlotIdentity Identity { get; }
+
+    ISnapshotStore ISnapshotSource.Snapshots => _snapshots;
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
@@ -242,6 +247,7 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
+            _snapshots.Dispose();
             _connections.Release(_servers);
         }
     }
@@ -302,7 +308,7 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     /// </param>
     /// <param name="cancellationToken">Stops waiting.</param>
     private async Task<NpgsqlConnection> ConnectAsync(
-        Lane lane, SemaphoreSlim room, bool waitsLong, CancellationToken cancellationToken)
+        ConnectionLane lane, SemaphoreSlim room, bool waitsLong, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -331,7 +337,7 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     /// <summary>
     /// Creates new room for a new pool: statements that hang on the old connections occupy the old room.
     /// </summary>
-    private Lane CurrentLane()
+    private ConnectionLane CurrentLane()
     {
         var lane = Volatile.Read(ref _lane);
         var pool = _connections.Pool;
@@ -340,7 +346,7 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
             return lane;
         }
 
-        var fresh = new Lane(pool, _options.ConnectionsMax);
+        var fresh = new ConnectionLane(pool, _options.ConnectionsMax);
         var found = Interlocked.CompareExchange(ref _lane, fresh, lane);
         return found == lane ? fresh : found;
     }
@@ -351,7 +357,7 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     /// timeout ends the statement, and the caller simply stops waiting.
     /// </remarks>
     private static async Task<T> ExecuteAsync<T>(
-        Lane lane,
+        ConnectionLane lane,
         SemaphoreSlim room,
         NpgsqlConnection connection,
         Func<NpgsqlConnection, NpgsqlCommand> toCommand,
@@ -380,16 +386,4 @@ public sealed class PostgresAcceptor : IAcceptor, IDisposable, IAsyncDisposable
         CancellationToken.None,
         TaskContinuationOptions.OnlyOnFaulted,
         TaskScheduler.Default);
-
-    /// <summary>A pool, and how many of its connections this acceptor may use; scans have their own limit.</summary>
-#pragma warning disable CA1001 // The semaphore needs no disposal: nobody uses its wait handle.
-    private sealed class Lane(ConnectionPool pool, int connectionsMax)
-#pragma warning restore CA1001
-    {
-        public ConnectionPool Pool => pool;
-
-        public SemaphoreSlim Room { get; } = new(connectionsMax);
-
-        public SemaphoreSlim ScanRoom { get; } = new(PostgresAcceptorOptions.ScanConnectionsMax);
-    }
 }

@@ -1,7 +1,9 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Snapshots;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite;
@@ -11,7 +13,7 @@ namespace CasPaxos.Sqlite;
 /// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
 /// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
-public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
+public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IAsyncDisposable
 {
     private readonly SqliteAcceptorOptions _options;
     private readonly StoreIdentity _who;
@@ -47,6 +49,8 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
 
     /// <summary>The random id that the initialisation wrote into the store.</summary>
     public Guid Incarnation => _who.Incarnation;
+
+    ISnapshotStore ISnapshotSource.Snapshots => new AdmittedSnapshots(this);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
@@ -278,7 +282,7 @@ public sealed class SqliteAcceptor : IAcceptor, IDisposable, IAsyncDisposable
     };
 
     /// <summary>Runs an action on the store as soon as the store serves.</summary>
-    private async Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken)
+    internal async Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         var asked = false;

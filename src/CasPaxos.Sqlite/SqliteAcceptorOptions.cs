@@ -63,6 +63,9 @@ public sealed record SqliteAcceptorOptions
     /// <summary>The limits for promises and for values that wait. Other values are only for tests.</summary>
     internal StoreMemory Memory { get; init; } = StoreMemory.OfProcess;
 
+    /// <summary>The most bytes of old rows that a snapshot saves, whatever space is free. Only for tests.</summary>
+    internal long SavedBytesMax { get; init; } = long.MaxValue;
+
     /// <summary>True to write all promises into rows, like those far ahead of the clock. Only for tests.</summary>
     internal bool WritesPromises { get; init; }
 

@@ -31,6 +31,8 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
             Request.KindOneofCase.Complete => CompleteAsync(request.Complete, reply, cancellationToken),
             Request.KindOneofCase.Hear => HearAsync(request.Hear, reply, cancellationToken),
             Request.KindOneofCase.Configure => ConfigureAsync(request.Configure, reply, cancellationToken),
+            Request.KindOneofCase.Snapshot =>
+                SnapshotRequests.AnswerAsync(slot, request.Snapshot, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };
 
@@ -59,20 +61,7 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
         };
         var acceptor = await slot.FindAcceptorAsync(scan.Incarnation, cancellationToken);
         var page = await acceptor.ScanAsync(request, cancellationToken);
-        await reply.EndAsync(
-            page.Rows,
-            row => row.ToWire(),
-            row => row.Key.Length + row.Value.Length,
-            part => new Reply
-            {
-                Rows = new Rows
-                {
-                    Rows_ = { part },
-                    Complete = page.Complete,
-                    Floor = page.Floors.Ballot.ToWire(),
-                    VersionFloor = page.Floors.Version,
-                },
-            });
+        await reply.EndAsync(page, scan.InPieces);
     }
 
     private async Task DescribeAsync(Describe describe, ReplyStream reply, CancellationToken cancellationToken)

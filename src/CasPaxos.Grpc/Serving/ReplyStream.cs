@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
+using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Grpc.Serving;
 
@@ -10,7 +11,7 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
     /// <summary>
     /// The approximate maximum size of one reply. It is limited so that a long answer does not block other answers.
     /// </summary>
-    private const int PartBytes = 1024 * 1024;
+    private int PartBytes => Math.Min(1024 * 1024, frameBytesMax / 2);
 
     /// <summary>Writes one reply.</summary>
     public async Task EndAsync(Reply reply)
@@ -26,6 +27,24 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
         reply => OrTooLong(reply.ToWire()),
         answer => answer.Value.Length,
         static part => new Reply { Answers = new Answers { Answers_ = { part } } });
+
+    /// <summary>Writes a page of rows.</summary>
+    /// <param name="page">The page.</param>
+    /// <param name="inPieces">True if the client can join the pieces of a long value.</param>
+    public Task EndAsync(ScanPage page, bool inPieces) => EndAsync(
+        [.. page.Rows.SelectMany(row => WireRows.Split(row, inPieces ? PartBytes : int.MaxValue))],
+        static (Row row) => row,
+        static row => row.Key.Length + row.Value.Length,
+        part => new Reply
+        {
+            Rows = new Rows
+            {
+                Rows_ = { part },
+                Complete = page.Complete,
+                Floor = page.Floors.Ballot.ToWire(),
+                VersionFloor = page.Floors.Version,
+            },
+        });
 
     /// <summary>Writes a list of items, in as many replies as necessary.</summary>
     /// <param name="items">All items of the answer.</param>

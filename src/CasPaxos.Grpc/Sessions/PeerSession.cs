@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -26,6 +27,7 @@ internal sealed class PeerSession : IDisposable
     private readonly long _began = TimeProvider.System.GetTimestamp();
     private Conversation _conversation = null!; // Set by OpenAsync.
     private TimeSpan _length;
+    private int _protocol;
     private ulong _lastId;
     private volatile Exception? _broken;
     private int _users; // Guarded by _gate.
@@ -132,6 +134,15 @@ internal sealed class PeerSession : IDisposable
     public async Task<IReadOnlyList<Reply>> AskAsync(
         Request request, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        if (request.KindCase == Request.KindOneofCase.Snapshot && _protocol < Versions.ProtocolWithParts)
+        {
+            // The node would end the session, and with it the other requests in flight.
+            var why = $"it has protocol version {_protocol}, but snapshots need {Versions.ProtocolWithParts}. " +
+                "Upgrade the node.";
+            throw new AcceptorUnavailableException(
+                why, mayHaveTakenEffect: false, new CutException(CutProblem.OlderProtocol, why));
+        }
+
         var sent = false;
         var began = TimeProvider.System.GetTimestamp();
         request.Id = Interlocked.Increment(ref _lastId);
@@ -216,7 +227,7 @@ internal sealed class PeerSession : IDisposable
                 "session");
         }
 
-        FrameBytesMax = welcome.FrameBytesMax;
+        (FrameBytesMax, _protocol) = (welcome.FrameBytesMax, Math.Max(1, welcome.ProtocolMax));
         _length = TimeSpan.FromSeconds(welcome.SessionSeconds);
         _conversation = new Conversation(_call.ResponseStream, _call.RequestStream, ours, theirs);
         await _conversation.Turn.WaitAsync(_end.Token);

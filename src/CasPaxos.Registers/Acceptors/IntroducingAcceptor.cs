@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Registers.Cuts;
 
 namespace CasPaxos.Registers.Acceptors;
 
@@ -8,8 +9,10 @@ namespace CasPaxos.Registers.Acceptors;
 /// </summary>
 /// <param name="acceptor">The acceptor.</param>
 /// <param name="current">Returns the newest configuration that the client knows.</param>
-internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration> current) : IAcceptor
+internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration> current) : IAcceptor, ISnapshotSource
 {
+    public ISnapshotStore? Snapshots => (acceptor as ISnapshotSource)?.Snapshots;
+
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {

@@ -1,7 +1,9 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Snapshots;
 using SQLitePCL;
 
 namespace CasPaxos.Sqlite.Storage;
@@ -65,6 +67,10 @@ internal sealed class Store : IDisposable
 
         _readers = new StoreReaders(Open, ReadersMax);
         _scanners = new StoreReaders(Open, most: 1);
+        Snapshots = new SnapshotSet(
+            epoch => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax)),
+            static reason => new StoreException(reason),
+            TimeProvider.System);
     }
 
     /// <summary>The path of the file.</summary>
@@ -86,6 +92,9 @@ internal sealed class Store : IDisposable
 
     /// <summary>The rows that are not in the table of the registers yet.</summary>
     public RecentRows Recent { get; }
+
+    /// <summary>The snapshots for backups. They end with this opening.</summary>
+    public SnapshotSet Snapshots { get; }
 
     /// <summary>Writes the marks of other slots.</summary>
     public HeardMarks Heard { get; }
@@ -123,6 +132,7 @@ internal sealed class Store : IDisposable
         var held = StoreLock.Take(path);
         try
         {
+            SavedRows.DeleteAll(path);
             return new Store(path, options, held);
         }
         catch
@@ -180,6 +190,9 @@ internal sealed class Store : IDisposable
 
     /// <summary>Decides a batch; see <see cref="StoreWriter.RunAsync"/>.</summary>
     public Task<AcceptorReply[]> DecideAsync(BatchJob batch) => _writer.RunAsync(batch);
+
+    /// <summary>Gives the writer a job that reports its own result.</summary>
+    public void Add(StoreJob job) => _writer.Add(job);
 
     /// <summary>Reads from a snapshot that contains all earlier commits.</summary>
     /// <exception cref="StoreException">The store cannot be read.</exception>
@@ -242,6 +255,7 @@ internal sealed class Store : IDisposable
     /// <summary>Finishes all waiting jobs, moves the log into the database, and releases the file.</summary>
     public void Dispose()
     {
+        Snapshots.Dispose();
         _readers.Dispose();
         _scanners.Dispose();
         _writer.Dispose();

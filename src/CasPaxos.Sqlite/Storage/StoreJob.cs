@@ -20,6 +20,11 @@ internal abstract class StoreJob
     /// <summary>Gives the result to the caller. All that the job has written or seen must be durable.</summary>
     public abstract void Complete();
 
+    /// <summary>Runs after the commit, and before the next transaction. All changes wait while it blocks.</summary>
+    public virtual void Follow(StoreTransaction transaction)
+    {
+    }
+
     /// <summary>Has no effect if the job is complete.</summary>
     public abstract void Fail(StoreException reason);
 }

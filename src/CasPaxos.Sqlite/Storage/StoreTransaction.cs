@@ -1,6 +1,8 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Cuts;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Snapshots;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -31,6 +33,7 @@ internal sealed class StoreTransaction : IDisposable
     private readonly int _generationBytes;
     private readonly Dictionary<RegisterKey, AcceptorRow?> _changes = [];
     private readonly List<(RegisterKey Key, AcceptorRow Row)> _direct = [];
+    private readonly List<FileSnapshot> _snapshots = [];
     private StoredIdentity _identity;
     private AcceptorState _state;
     private bool _raisesFloors;
@@ -122,12 +125,27 @@ internal sealed class StoreTransaction : IDisposable
         var (reply, persist) = _promises.Decide(key, _state with { Row = row }, request, now);
         if (persist is { } next)
         {
+            for (var i = _snapshots.Count - 1; i >= 0 && Hold.MustSave(row, next.Row); i--)
+            {
+                if (!_snapshots[i].Save(key, this))
+                {
+                    _snapshots.RemoveAt(i);
+                }
+            }
+
             _changes[key] = next.Row is { Value.Length: < DirectBytes } small ? Copy(small) : next.Row;
             Write(new Floors(next.Floor, next.VersionFloor));
         }
 
         return reply;
     }
+
+    /// <summary>Gives a snapshot the old rows of all later changes, until it ends (rule 33).</summary>
+    public void SaveRowsFor(FileSnapshot snapshot) => _snapshots.Add(snapshot);
+
+    /// <summary>Reads a whole row as it was before this transaction; null if there is none.</summary>
+    public AcceptorRow? ReadCommitted(RegisterKey key) =>
+        Recent.TryFind(key, out var row) ? row : _session.Registers.Read(key);
 
     /// <summary>Makes the decisions so far final. The transaction must be <see cref="IsClean"/>.</summary>
     public void KeepPromises() => _promises.Commit();

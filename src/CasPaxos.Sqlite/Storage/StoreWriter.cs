@@ -44,6 +44,9 @@ internal sealed class StoreWriter : IDisposable
         return job.Task;
     }
 
+    /// <summary>Runs a job that reports its own result.</summary>
+    public void Add(StoreJob job) => _jobs.Add(job);
+
     /// <summary>Finishes all waiting jobs, and closes the connection.</summary>
     public void Dispose()
     {
@@ -65,6 +68,11 @@ internal sealed class StoreWriter : IDisposable
             else
             {
                 group.ForEach(static job => job.Complete());
+                foreach (var job in group)
+                {
+                    job.Follow(_transaction);
+                }
+
                 _log.Shorten();
             }
 

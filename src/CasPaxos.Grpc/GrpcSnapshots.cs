@@ -1,0 +1,68 @@
+using CasPaxos.Cuts;
+using CasPaxos.Grpc.Sessions;
+using CasPaxos.Grpc.Wire;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
+using Kind = CasPaxos.Grpc.Wire.SnapshotStep.Types.Kind;
+
+namespace CasPaxos.Grpc;
+
+/// <summary>The snapshots of the store on another node.</summary>
+/// <param name="peer">The node.</param>
+/// <param name="slot">The slot, for messages.</param>
+/// <param name="incarnation">The incarnation that its store must have.</param>
+/// <param name="timeout">The longest wait for an answer.</param>
+internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeSpan timeout) : ISnapshotStore
+{
+    public Task<Guid> OpenAsync(long epoch, CancellationToken cancellationToken) => AskAsync(
+        new SnapshotStep { Kind = Kind.Open, Epoch = epoch },
+        static replies => StateOf(replies).Id.ToGuid("The id of a snapshot"),
+        cancellationToken);
+
+    public Task HoldAsync(Guid snapshot, TimeSpan limit, CancellationToken cancellationToken) => AskAsync(
+        new SnapshotStep { Kind = Kind.Hold, Id = snapshot.ToWire(), HoldMilliseconds = (int)limit.TotalMilliseconds },
+        StateOf,
+        cancellationToken);
+
+    public Task<bool> ReleaseAsync(Guid snapshot, CancellationToken cancellationToken) => AskAsync(
+        new SnapshotStep { Kind = Kind.Release, Id = snapshot.ToWire() },
+        static replies => StateOf(replies).Kept,
+        cancellationToken);
+
+    public Task<CutPage> ReadAsync(Guid snapshot, RegisterKey? after, int limit, CancellationToken cancellationToken)
+    {
+        var step = new SnapshotStep { Kind = Kind.Read, Id = snapshot.ToWire(), Limit = limit };
+        step.After = after?.ToWire() ?? step.After;
+        return AskAsync(
+            step,
+            static replies => new CutPage(
+                [.. WireRows.Join(replies).Select(static row => new CutRow(row.Key, row.AcceptedBallot, row.Value))],
+                replies[^1].Rows?.Complete ?? throw new MalformedException("The node did not return rows.")),
+            cancellationToken);
+    }
+
+    public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) =>
+        AskAsync(new SnapshotStep { Kind = Kind.Drop, Id = snapshot.ToWire() }, StateOf, cancellationToken);
+
+    private static SnapshotState StateOf(IReadOnlyList<Reply> replies) =>
+        replies[0].Snapshot ?? throw new MalformedException("The node did not return the state of its snapshot.");
+
+    private async Task<T> AskAsync<T>(
+        SnapshotStep step, Func<IReadOnlyList<Reply>, T> read, CancellationToken cancellationToken)
+    {
+        step.Incarnation = incarnation.ToWire();
+        try
+        {
+            return read(await peer.AskAsync(new Request { Snapshot = step }, timeout, cancellationToken));
+        }
+        catch (AcceptorUnavailableException failure) when (failure.InnerException is CutException older)
+        {
+            throw new CutException(older.Problem, $"Slot {slot}, {failure.Message}", failure);
+        }
+        catch (Exception failure) when (failure is AcceptorUnavailableException or MalformedException)
+        {
+            throw new AcceptorUnavailableException(
+                $"Slot {slot}, {failure.Message}", mayHaveTakenEffect: true, failure);
+        }
+    }
+}

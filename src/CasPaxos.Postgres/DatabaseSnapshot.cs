@@ -1,0 +1,266 @@
+using System.Data;
+using System.Globalization;
+using CasPaxos.Cuts;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
+using Npgsql;
+
+namespace CasPaxos.Postgres;
+
+/// <summary>
+/// A snapshot of a database (rules 31 and 33). One session holds the guard alone, by an erasure of nothing. Meanwhile a
+/// second one begins a repeatable-read transaction. It reads the table itself, because the functions refuse this
+/// isolation. The server ends both sessions if this process is silent. Safe for concurrent use.
+/// </summary>
+/// <remarks>Like <see cref="PostgresAcceptor"/>, it never cancels a statement.</remarks>
+#pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
+internal sealed class DatabaseSnapshot : IStoreSnapshot
+{
+    private const string Columns = "key, accepted_counter, accepted_proposer, value";
+
+    private const string Rights = $"""
+        SELECT has_function_privilege('caspaxos.erase(uuid, bigint, bytea[], bigint[], uuid[], bigint[])', 'EXECUTE'),
+               bool_and(has_column_privilege('caspaxos.register', name, 'SELECT'))
+          FROM string_to_table('{Columns}', ', ') AS name
+        """;
+
+    private const string Page = $"""
+        SELECT {Columns}
+          FROM (SELECT {Columns}, sum(octet_length(value)) OVER (ORDER BY key ROWS UNBOUNDED PRECEDING)
+                                  - octet_length(value) AS bytes_before
+                  FROM caspaxos.register WHERE key > $1 ORDER BY key LIMIT $2) AS page
+         WHERE bytes_before < $3
+         ORDER BY key
+        """;
+
+    private readonly SemaphoreSlim _turn = new(1);
+#pragma warning restore CA2213
+    private readonly ConnectionPool _pool;
+    private readonly string _place;
+    private readonly Guid _incarnation;
+    private readonly long _epoch;
+    private readonly TimeSpan _limitMax;
+    private readonly Hold _hold;
+    private NpgsqlConnection? _guard;
+    private NpgsqlConnection? _reader;
+    private NpgsqlTransaction? _holding;
+    private NpgsqlTransaction? _reading;
+    private string _end = "its snapshot has ended.";
+
+    private DatabaseSnapshot(
+        ConnectionPool pool, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
+    {
+        (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
+
+        // A writer may wait while the guard is requested, and while it is held. Its lock timeout must cover both.
+        _limitMax = options.StatementTimeout * 0.3;
+    }
+
+    /// <summary>Makes the set for the snapshots that this process takes of a database.</summary>
+    public static SnapshotSet NewSet(
+        SharedConnections connections, string place, Guid incarnation, PostgresAcceptorOptions options) => new(
+        epoch => OpenAsync(connections, place, incarnation, epoch, options),
+        _ => new AcceptorUnavailableException(
+            $"{place}: its snapshot has ended. In a database, it ends with the process that took it.",
+            mayHaveTakenEffect: false),
+        TimeProvider.System);
+
+    private static async Task<IStoreSnapshot> OpenAsync(
+        SharedConnections connections, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
+    {
+        var pool = connections.Pool;
+        var snapshot = new DatabaseSnapshot(pool, place, incarnation, epoch, options);
+        try
+        {
+            await snapshot.RunAsync(() => snapshot.ConnectAsync(options.ConnectTimeout));
+            return snapshot;
+        }
+        catch (AcceptorUnavailableException failure)
+            when (failure.InnerException is { } cause && PostgresFailures.SpoilsConnections(cause))
+        {
+            connections.Renew(pool); // The other idle connections may be broken too.
+            throw;
+        }
+    }
+
+    public Task HoldAsync(TimeSpan limit) => RunAsync(async () =>
+    {
+        if (_guard is null || _holding is not null)
+        {
+            throw Refuse("it has had this hold before.");
+        }
+
+        var most = Milliseconds(limit < _limitMax ? limit : _limitMax);
+        _holding = await _guard.BeginTransactionAsync(IsolationLevel.ReadCommitted);
+        await ExecuteAsync(_guard, string.Create(CultureInfo.InvariantCulture, $$"""
+            SET LOCAL lock_timeout = {{most}};
+            SET LOCAL idle_in_transaction_session_timeout = {{most}};
+            SELECT FROM caspaxos.erase('{{_incarnation}}', {{_epoch}}, '{}', '{}', '{}', '{}')
+            """));
+
+        // The last statement locks the table. If it were replaced, this snapshot would see the new one as empty.
+        _reading = await _reader!.BeginTransactionAsync(IsolationLevel.RepeatableRead);
+        await using var command = new NpgsqlCommand(
+            $"""
+            SET LOCAL idle_in_transaction_session_timeout = {Milliseconds(SnapshotSet.IdleMax)};
+            SET LOCAL statement_timeout = '1min';
+            SET LOCAL enable_seqscan = off;
+            SET LOCAL jit = off;
+            {DatabaseFacts.Query};
+            SELECT key FROM caspaxos.register LIMIT 0
+            """,
+            _reader);
+        await using var rows = await command.ExecuteReaderAsync();
+        var facts = await DatabaseFacts.ReadAsync(rows, CancellationToken.None);
+        await rows.NextResultAsync();
+        return (facts is null ? "it has no identity." : _hold.Begin(facts.State)) is { } refusal
+            ? throw Refuse(refusal)
+            : true;
+    });
+
+    public async Task<bool> ReleaseAsync()
+    {
+        try
+        {
+            return await RunAsync(async () =>
+            {
+                if (_hold.StopsChanges)
+                {
+                    await _holding!.CommitAsync(); // Fails if the server has ended the session, and so the hold.
+                    await GiveBackAsync(_guard, _holding);
+                    (_guard, _holding) = (null, null);
+                }
+                else if (_hold.IsKept)
+                {
+                    await ExecuteAsync(_reader!, "SELECT");
+                }
+
+                return _hold.Release();
+            });
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return false; // A statement that fails ends its transaction.
+        }
+    }
+
+    public Task<CutPage> ReadAsync(RegisterKey? after, int limit) => RunAsync(async () =>
+    {
+        var rows = new List<CutRow>();
+        for (var last = after?.ToUtf8() ?? []; _hold.IsKept;)
+        {
+            await using var command = new NpgsqlCommand(Page, _reader);
+            command.Parameters.Add(new NpgsqlParameter<byte[]> { TypedValue = last });
+            command.Parameters.Add(new NpgsqlParameter<int> { TypedValue = limit });
+            command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = ScanRequest.ValueBytesMax });
+            await using var reader = await command.ExecuteReaderAsync();
+            var (count, bytes) = (0, 0L);
+            while (await reader.ReadAsync())
+            {
+                last = reader.GetFieldValue<byte[]>(0);
+                var value = reader.GetFieldValue<byte[]>(3);
+                (count, bytes) = (count + 1, bytes + value.Length);
+                if (RegisterKey.TryFromUtf8(last, out var key)) // No client has written an invalid key.
+                {
+                    rows.Add(new CutRow(key, new Ballot(reader.GetInt64(1), new(reader.GetGuid(2))), value));
+                }
+            }
+
+            var isComplete = count < limit && bytes < ScanRequest.ValueBytesMax;
+            if (isComplete || rows.Count > 0)
+            {
+                return new CutPage(rows, isComplete);
+            }
+        }
+
+        throw Refuse(_end);
+    });
+
+    public void Dispose() => _ = RunAsync(() =>
+    {
+        _hold.End();
+        return Task.FromResult(true);
+    });
+
+    private static string Milliseconds(TimeSpan time) =>
+        Math.Max(1, (long)time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+
+    private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
+    {
+        await using var command = new NpgsqlCommand(sql, connection);
+        await command.ExecuteNonQueryAsync();
+    }
+
+    private async Task<bool> ConnectAsync(TimeSpan timeout)
+    {
+        using var deadline = new CancellationTokenSource(timeout * 2);
+        _guard = await _pool.TakeAsync(deadline.Token);
+        _reader = await _pool.TakeAsync(deadline.Token);
+        var facts = await DatabaseFacts.ReadAsync(_reader, CancellationToken.None);
+        if ((facts is null ? "it has no identity." : _hold.FindRefusal(facts.State)) is { } refusal)
+        {
+            throw Refuse(refusal);
+        }
+
+        await using var command = new NpgsqlCommand(Rights, _guard);
+        await using var reader = await command.ExecuteReaderAsync();
+        await reader.ReadAsync();
+        var remedy = !reader.GetBoolean(0) ? "GRANT caspaxos_eraser TO the login; " : "";
+        return reader.GetBoolean(0) && reader.GetBoolean(1) ? true : throw new CutException(
+            CutProblem.MissingRight,
+            $"{_place}: the login may not take a snapshot. Use the login of the database's owner, or let the owner " +
+            $"run: {remedy}GRANT SELECT ({Columns}) ON caspaxos.register TO caspaxos_eraser.");
+    }
+
+    /// <summary>Runs one step at a time. A failure ends the snapshot, which then frees its connections.</summary>
+    private async Task<T> RunAsync<T>(Func<Task<T>> step)
+    {
+        await _turn.WaitAsync();
+        try
+        {
+            return await step();
+        }
+        catch (Exception failure)
+        {
+            _hold.End();
+            if (!PostgresFailures.IsStorageTrouble(failure))
+            {
+                throw;
+            }
+
+            _end = $"its snapshot has ended: {PostgresFailures.Reason(failure, sent: true)}";
+            throw PostgresFailures.Describe(_place, failure, sent: _reader is not null);
+        }
+        finally
+        {
+            if (_hold.IsEnded)
+            {
+                await GiveBackAsync(_guard, _holding);
+                await GiveBackAsync(_reader, _reading);
+                (_guard, _holding, _reader, _reading) = (null, null, null, null);
+            }
+
+            _turn.Release();
+        }
+    }
+
+    private async Task GiveBackAsync(NpgsqlConnection? connection, NpgsqlTransaction? transaction)
+    {
+        if (connection is null)
+        {
+            return;
+        }
+
+        try
+        {
+            await (transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await _pool.GiveBackAsync(connection);
+        }
+        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
+        {
+            await connection.DisposeAsync(); // It is broken, so the server has ended its transaction.
+        }
+    }
+
+    private AcceptorUnavailableException Refuse(string reason) => new($"{_place}: {reason}", mayHaveTakenEffect: false);
+}

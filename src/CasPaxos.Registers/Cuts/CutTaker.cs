@@ -1,0 +1,180 @@
+using CasPaxos.Cuts;
+
+namespace CasPaxos.Registers.Cuts;
+
+/// <summary>Carries the messages of <see cref="CutAttempt"/>, and repeats attempts until one succeeds.</summary>
+internal sealed class CutTaker(RegisterClient registers, CancellationToken cancellationToken)
+{
+    /// <summary>Attempts that may fail because too few stores answer, or because the epoch has changed.</summary>
+    private const int OutagesMax = 3;
+
+    /// <summary>
+    /// The limits of the holds, by attempt, in milliseconds. Writes pause for long only where short holds fail.
+    /// </summary>
+    private static readonly int[] Limits = [75, 75, 75, 75, 150, 150, 300, 300, 300, 300, 300, 300];
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    /// <summary>The pause between attempts, and the wait for further stores while nothing stands still.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
+
+    /// <exception cref="CutException">No cut is possible now.</exception>
+    public async Task<Cut> TakeAsync()
+    {
+        for (var (attempt, outages) = (0, 0); ; attempt++)
+        {
+            var configuration = registers.Configuration;
+            try
+            {
+                return await TryAsync(configuration, TimeSpan.FromMilliseconds(Limits[attempt]));
+            }
+            catch (CutException failure) when (attempt < Limits.Length - 1)
+            {
+                if (failure.Problem != CutProblem.TooSlow)
+                {
+                    // Stores of another epoch refuse. After the exchange, they and this process have the same one.
+                    var (_, differed) = await registers.Configurations.ExchangeAsync(cancellationToken);
+                    var isSame = differed == default && ReferenceEquals(configuration, registers.Configuration);
+                    if (isSame && (failure.Problem != CutProblem.TooFewStores || ++outages == OutagesMax))
+                    {
+                        throw;
+                    }
+                }
+            }
+
+            await Task.Delay(Pause, registers.Time, cancellationToken);
+        }
+    }
+
+    private static CutException Refuse(Configuration configuration, List<CutSlot> slots)
+    {
+        // An operator must act if the others are too few even when all of them answer.
+        var unable = slots.FindAll(
+            static slot => slot.Failure is CutException { Problem: not CutProblem.TooFewStores });
+        var problem = unable.Count == 0 || configuration.IsPrepareQuorum(CutSlot.SetOf(slots.Except(unable)))
+            ? CutProblem.TooFewStores
+            : unable.Max(static slot => ((CutException)slot.Failure!).Problem);
+        return new CutException(
+            problem,
+            $"One moment needs snapshots of {configuration.PrepareQuorum} of the {configuration.Slots} slots. " +
+            CutSlot.Explain(slots));
+    }
+
+    private async Task<Cut> TryAsync(Configuration configuration, TimeSpan limit)
+    {
+        if (configuration.IsJoint)
+        {
+            throw new CutException(
+                CutProblem.MembersChanging,
+                "The members of the cluster are being changed. Wait until the change has ended, or abort it.");
+        }
+
+        var slots = new List<CutSlot>();
+        foreach (var number in configuration.All)
+        {
+            slots.Add(new CutSlot(registers, configuration, number));
+        }
+
+        var (ready, counted) = (new List<CutSlot>(), new List<CutSlot>());
+        var openings = slots.ToDictionary(static slot => slot, slot => slot.TryAsync(
+            async (store, token) => slot.Snapshot = await store.OpenAsync(configuration.Epoch, token),
+            Patience,
+            CancellationToken.None));
+        try
+        {
+            bool IsReady() => configuration.IsPrepareQuorum(CutSlot.SetOf(ready));
+            await GatherAsync(slots, slot => openings[slot], ready.Add, IsReady, Pause);
+            if (!IsReady())
+            {
+                throw Refuse(configuration, slots);
+            }
+
+            var moment = await HoldAsync(configuration, ready, limit, counted);
+            return new Cut(registers, configuration, moment, counted);
+        }
+        finally
+        {
+            foreach (var unused in slots.Except(counted))
+            {
+                _ = DropAsync(unused, openings[unused]);
+            }
+        }
+
+        static async Task DropAsync(CutSlot slot, Task<bool> opening)
+        {
+            if (await opening)
+            {
+                await slot.DropAsync();
+            }
+        }
+    }
+
+    /// <summary>Makes the stores stand still together, and adds those that did to the counted ones.</summary>
+    /// <returns>The moment.</returns>
+    private async Task<DateTimeOffset> HoldAsync(
+        Configuration configuration, List<CutSlot> ready, TimeSpan limit, List<CutSlot> counted)
+    {
+        var attempt = new CutAttempt(configuration);
+
+        // A store beyond the quorum is worth a short wait: it stands in if another one fails during the backup.
+        await GatherAsync(
+            ready,
+            slot => slot.TryAsync(
+                (store, token) => store.HoldAsync(slot.Snapshot, limit, token), Patience, CancellationToken.None),
+            slot => attempt.OnHeld(slot.Slot),
+            () => attempt.IsHeld,
+            grace: limit / 5);
+        var moment = registers.Time.GetUtcNow();
+        attempt.BeginRelease();
+        await GatherAsync(
+            ready,
+            static slot => slot.ReleaseAsync(Patience, CancellationToken.None),
+            slot => attempt.OnReleased(slot.Slot, isKept: true),
+            () => attempt.IsComplete,
+            Pause);
+        if (!attempt.IsComplete)
+        {
+            throw new CutException(
+                CutProblem.TooSlow,
+                $"No {configuration.PrepareQuorum} slots stood still together within {limit.TotalMilliseconds} ms. " +
+                $"Run the backup nearer to the slots, or when they have less load. {CutSlot.Explain(ready)}".Trim());
+        }
+
+        counted.AddRange(ready.Where(slot => attempt.Counted.Contains(slot.Slot)));
+        return moment;
+    }
+
+    /// <summary>Calls all slots, and waits for them, but only for a grace after enough have succeeded.</summary>
+    private async Task GatherAsync(
+        List<CutSlot> slots,
+        Func<CutSlot, Task<bool>> call,
+        Action<CutSlot> succeeded,
+        Func<bool> isEnough,
+        TimeSpan grace)
+    {
+        var calls = slots.ConvertAll(slot => (Slot: slot, Task: call(slot)));
+        using var end = new CancellationTokenSource(Timeout.InfiniteTimeSpan, registers.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(end.Token, cancellationToken);
+        for (var isHurried = false; calls.Count > 0 && !either.IsCancellationRequested;)
+        {
+            await ((Task)Task.WhenAny(calls.Select(static one => one.Task))).WaitAsync(either.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var done in calls.FindAll(static one => one.Task.IsCompleted))
+            {
+                calls.Remove(done);
+                if (await done.Task)
+                {
+                    succeeded(done.Slot);
+                }
+            }
+
+            if (!isHurried && isEnough())
+            {
+                isHurried = true;
+                end.CancelAfter(grace);
+            }
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+}

@@ -1,0 +1,145 @@
+using System.Diagnostics;
+using CasPaxos.Acceptors;
+using CasPaxos.Cuts;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
+using CasPaxos.Sqlite.Storage;
+
+namespace CasPaxos.Sqlite.Snapshots;
+
+/// <summary>
+/// A snapshot of a node's store: its live rows, overlaid with saved old ones (rule 33). A long read of SQLite would
+/// keep the log from being emptied, and the store would refuse writes. Safe for concurrent use.
+/// </summary>
+internal sealed class FileSnapshot : IStoreSnapshot
+{
+    private readonly object _gate = new(); // The writer waits on it during the hold.
+    private readonly Store _store;
+    private readonly Hold _hold;
+    private readonly SavedRows _saved;
+    private string _end = "its snapshot has ended.";
+    private int _isDisposed;
+
+    /// <exception cref="StoreException">The store cannot take part in the cut.</exception>
+    public FileSnapshot(Store store, long epoch, long bytesMax)
+    {
+        (_store, _hold) = (store, new Hold(epoch));
+        _saved = _hold.FindRefusal(new StoreState(store.Identity.Incarnation, store.Identity.Configuration)) is { } no
+            ? throw new StoreException(no)
+            : new SavedRows(store.Path, bytesMax);
+    }
+
+    public Task HoldAsync(TimeSpan limit)
+    {
+        var job = new HoldJob(this, limit);
+        _store.Add(job);
+        return job.Answer.Task;
+    }
+
+    public Task<bool> ReleaseAsync()
+    {
+        lock (_gate)
+        {
+            Monitor.Pulse(_gate);
+            return Task.FromResult(_hold.Release());
+        }
+    }
+
+    public async Task<CutPage> ReadAsync(RegisterKey? after, int limit)
+    {
+        var request = new ScanRequest(_store.Recent.State.Epoch, "", after, limit) { WithValues = true };
+        var page = await _store.ScanAsync(request);
+        var live = new CutPage(
+            [.. page.Rows.Select(static row => new CutRow(row.Key, row.AcceptedBallot, row.Value))], page.Complete);
+        CutPage saved;
+        lock (_gate)
+        {
+            saved = _hold.IsKept
+                ? _saved.Read(after, live.Complete ? null : live.Rows[^1].Key, limit)
+                : throw new StoreException(_end);
+        }
+
+        return CutPage.Overlay(live, saved);
+    }
+
+    /// <summary>Saves the row of a key before its first change. A failure ends the snapshot, not the write.</summary>
+    /// <param name="key">The register.</param>
+    /// <param name="transaction">The transaction that is about to change it.</param>
+    /// <returns>False if the snapshot has ended.</returns>
+    public bool Save(RegisterKey key, StoreTransaction transaction)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                if (!_hold.IsEnded && key.ToUtf8() is var utf8 && !_saved.Contains(utf8))
+                {
+                    _saved.Add(utf8, transaction.ReadCommitted(key));
+                }
+            }
+            catch (Exception failure) when (failure is StoreException or OutOfMemoryException)
+            {
+                _hold.End();
+                _end = $"its snapshot has ended: {failure.Message}";
+                _ = Task.Run(Dispose); // To delete a large file takes time.
+            }
+
+            return !_hold.IsEnded;
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _hold.End();
+            Monitor.Pulse(_gate);
+        }
+
+        if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        {
+            _saved.Dispose();
+        }
+    }
+
+    /// <summary>Blocks the only writer of the store until the release, or until the limit (rule 31).</summary>
+    private void StandStill(StoreTransaction transaction, TimeSpan limit, TaskCompletionSource answer)
+    {
+        lock (_gate)
+        {
+            var identity = transaction.Identity;
+            if (_hold.Begin(new StoreState(identity.Incarnation, identity.Configuration)) is { } refusal)
+            {
+                answer.SetException(new StoreException(refusal));
+                return;
+            }
+
+            transaction.SaveRowsFor(this);
+            answer.SetResult();
+            var began = Stopwatch.GetTimestamp();
+            while (_hold.StopsChanges && limit - Stopwatch.GetElapsedTime(began) is { TotalMilliseconds: >= 1 } left)
+            {
+                Monitor.Wait(_gate, left);
+            }
+
+            _hold.Expire();
+        }
+    }
+
+    private sealed class HoldJob(FileSnapshot snapshot, TimeSpan limit) : StoreJob
+    {
+        public TaskCompletionSource Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override void Run(StoreTransaction transaction)
+        {
+        }
+
+        public override void Complete()
+        {
+        }
+
+        public override void Follow(StoreTransaction transaction) => snapshot.StandStill(transaction, limit, Answer);
+
+        public override void Fail(StoreException reason) => Answer.TrySetException(reason);
+    }
+}

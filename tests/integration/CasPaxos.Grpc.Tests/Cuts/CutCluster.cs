@@ -1,0 +1,206 @@
+using System.Net;
+using System.Text;
+using CasPaxos.Changes;
+using CasPaxos.Grpc.Serving;
+using CasPaxos.Postgres;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite;
+using CasPaxos.Sqlite.Storage;
+using CasPaxos.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
+using Npgsql;
+
+namespace CasPaxos.Grpc.Tests.Cuts;
+
+/// <summary>
+/// Real stores: a node with its file for each letter n, and a database for each letter p. The databases share a server,
+/// and each is behind a proxy of its own.
+/// </summary>
+internal sealed class CutCluster : IAsyncDisposable
+{
+    private static readonly PeerOptions Peers = TestCluster.Patient with { AllowSharedServer = true };
+
+    private static readonly PostgresAcceptorOptions Databases = new()
+    {
+        AllowSharedServer = true,
+        StatementTimeout = TimeSpan.FromSeconds(30),
+        ConnectTimeout = TimeSpan.FromSeconds(30),
+    };
+
+    private readonly TemporaryFolder _folder = new("caspaxos-cut-");
+    private readonly Dictionary<int, TcpProxy> _proxies = [];
+    private readonly Dictionary<int, (SharedStore Store, HostedSlot Slot, AcceptorServer Server)> _nodes = [];
+    private readonly List<OpenedCluster> _opened = [];
+    private readonly int[] _ports = [FreePorts.Next(), FreePorts.Next(), FreePorts.Next()];
+    private readonly string _kinds;
+    private readonly long _savedBytesMax;
+
+    private CutCluster(string kinds, long savedBytesMax) => (_kinds, _savedBytesMax) = (kinds, savedBytesMax);
+
+    public PostgresServer? Server { get; private set; }
+
+    public RegisterClient Client { get; private set; } = null!;
+
+    /// <summary>The files of the snapshots that the nodes have.</summary>
+    public string[] SavedFiles => Directory.GetFiles(_folder.PathOf(), "*.saved-*", SearchOption.AllDirectories);
+
+    public static async Task<CutCluster> StartAsync(string kinds, long savedBytesMax = long.MaxValue)
+    {
+        Skip.If(kinds != "nnn" && PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var cluster = new CutCluster(kinds, savedBytesMax);
+        foreach (var (slot, _) in kinds.Index().Where(static one => one.Item == 'p'))
+        {
+            cluster.Server ??= await PostgresServer.StartAsync();
+            await cluster.Server.CreateDatabaseAsync($"slot{slot}");
+            cluster._proxies[slot] = new TcpProxy(cluster.Server.Port);
+        }
+
+        await ClusterSlots.InitializeAsync(
+            [.. kinds.Select((kind, slot) => kind == 'n' ? cluster.FindOwn(slot) : cluster.Find(slot))],
+            new ClusterInit(null, null, Resume: false, AllowSharedServer: true),
+            default);
+        for (var slot = 0; slot < kinds.Length; slot++)
+        {
+            await cluster.StartAsync(slot);
+        }
+
+        cluster.Client = await cluster.ConnectAsync();
+        return cluster;
+    }
+
+    /// <summary>Returns the values of a cut as text.</summary>
+    public static async Task<Dictionary<string, string>> ReadAsync(
+        Cut cut, int limit, RegisterKey? after = null, Func<Task>? afterPage = null)
+    {
+        var values = new Dictionary<string, string>();
+        do
+        {
+            var page = await cut.ReadAsync(after, limit, default);
+            Assert.Empty(page.Unreadable);
+            foreach (var register in page.Registers)
+            {
+                Assert.False(register.Key <= after);
+                values.Add((after = register.Key).Value.Text, Encoding.UTF8.GetString(register.Value.Span));
+            }
+
+            after = page.Next;
+            await (afterPage?.Invoke() ?? Task.CompletedTask);
+        }
+        while (after is not null);
+        return values;
+    }
+
+    /// <summary>Opens the slots as another process would.</summary>
+    /// <param name="login">A login of the server; null for its superuser.</param>
+    public async Task<RegisterClient> ConnectAsync(string? login = null)
+    {
+        var cluster = await ClusterSlots.OpenAsync(
+            [.. _kinds.Select((_, slot) => Find(slot, login))], static (_, _, _) => null, true, default);
+        _opened.Add(cluster);
+        return new RegisterClient(
+            cluster.Configuration,
+            [.. cluster.Slots.Select(static slot => slot.Acceptor)],
+            new ChangeCatalog(32 * 1024 * 1024),
+            new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+    }
+
+    public async Task ApplyAsync(string key, Change change) =>
+        Assert.IsType<Outcome.Applied>(await Client.ExecuteAnyAsync(new(key), change, timeout: null, default));
+
+    public Task PutAsync(string key, string value) => ApplyAsync(key, new Change.Put(Encoding.UTF8.GetBytes(value)));
+
+    /// <summary>Writes registers between "a" and "z", and returns them.</summary>
+    public async Task<Dictionary<string, string>> FillAsync(int count)
+    {
+        var values = Enumerable.Range(0, count).ToDictionary(static i => $"m/{i:0000}", static i => $"first {i}");
+        await Task.WhenAll(values.Select(one => PutAsync(one.Key, one.Value)));
+        return values;
+    }
+
+    public ISnapshotStore SnapshotsOf(int slot) =>
+        ((ISnapshotSource)Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor).Snapshots!;
+
+    public async Task StartAsync(int slot)
+    {
+        if (_proxies.TryGetValue(slot, out var proxy))
+        {
+            proxy.Mode = ProxyMode.Pass;
+            return;
+        }
+
+        ISlotStore[] stores = [FindOwn(slot), .. Enumerable.Range(0, 3).Except([slot]).Select(other => Find(other))];
+        var members = new OpenedMembers(new FoundStores(stores, static (_, _, _) => null), new SlotServers(true));
+        var hosted = new HostedSlot(stores[0], members);
+        var options = new AcceptorServerOptions
+        {
+            Listen = new IPEndPoint(IPAddress.Loopback, _ports[slot]),
+            Security = Peers.Security,
+            FrameBytesMax = 64 * 1024 * 1024, // More than the clients accept.
+        };
+        var server = new AcceptorServer(hosted, options, NullLoggerFactory.Instance);
+        _nodes.Add(slot, (SharedStore.Rent(OptionsOf(slot)), hosted, server));
+        await server.StartAsync();
+    }
+
+    /// <summary>Stops a node, or ends all sessions of a database.</summary>
+    public async Task StopAsync(int slot)
+    {
+        if (_proxies.TryGetValue(slot, out var proxy))
+        {
+            proxy.Mode = ProxyMode.Refuse;
+            proxy.CutAll();
+        }
+        else if (_nodes.Remove(slot, out var node))
+        {
+            await node.Server.StopAsync();
+            await node.Server.DisposeAsync();
+            await node.Slot.DisposeAsync();
+            await node.Store.ReleaseAsync();
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _opened.ForEach(static cluster => cluster.Dispose());
+        foreach (var slot in _nodes.Keys.ToList())
+        {
+            await StopAsync(slot);
+        }
+
+        foreach (var part in _proxies.Values.Append<IAsyncDisposable?>(Server))
+        {
+            await (part?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+
+        _folder.Dispose();
+    }
+
+    private SqliteAcceptorOptions OptionsOf(int slot) => new()
+    {
+        Path = _folder.PathOf($"{slot}", "registers.db"),
+        AllowAnyFileSystem = true,
+        AnswerTimeout = TimeSpan.FromSeconds(30),
+        ReserveBytes = 0,
+        GenerationBytes = 8 * 1024, // So that rows move into the table during a scan.
+        SavedBytesMax = _savedBytesMax,
+    };
+
+    private SqliteSlotStore FindOwn(int slot) => new(OptionsOf(slot), slot, $"http://127.0.0.1:{_ports[slot]}");
+
+    private ISlotStore Find(int slot, string? login = null)
+    {
+        if (!_proxies.TryGetValue(slot, out var proxy))
+        {
+            return new GrpcSlotStore(TestCluster.AddressOf(_ports[slot]), slot, Peers);
+        }
+
+        var settings = new NpgsqlConnectionStringBuilder(login ?? Server!.ConnectionString())
+        {
+            Port = proxy.Port,
+            Database = $"slot{slot}",
+        };
+        return new PostgresSlotStore(new SlotDatabase(settings.ConnectionString), slot, Databases);
+    }
+}
