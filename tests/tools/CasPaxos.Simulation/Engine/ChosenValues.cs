@@ -47,6 +47,7 @@ internal sealed class ChosenValues(World world, int register)
         var record = RecordCodec.Decode(accept.Value);
         var proposal = new Proposal(sender, send.Attempt, accept, record, send.Configuration);
         _proposals.Add(accept.Ballot, proposal);
+        world.Cuts?.Proposed(register, accept.Ballot);
         var newest = _chosen.LastOrDefault();
         if (newest is null)
         {
@@ -117,6 +118,7 @@ internal sealed class ChosenValues(World world, int register)
         {
             proposal.IsChosen = true;
             Sealed.Chosen(proposal.Ballot);
+            world.Cuts?.Chosen(register, proposal.Ballot, proposal.Record.IsTombstone);
             Choose(proposal);
         }
     }

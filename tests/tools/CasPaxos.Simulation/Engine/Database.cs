@@ -42,6 +42,7 @@ internal sealed class Database
         _durable = new AcceptorRow?[world.Keys.Length];
         _running = new AcceptorRow?[_durable.Length];
         Memory = SlotMemory.Of(world, index);
+        Snapshots = world.Cuts is null ? null : new StoreSnapshots(world, this);
         Hosts = [new AcceptorHost(world, this, 0), new AcceptorHost(world, this, 1)];
     }
 
@@ -62,6 +63,9 @@ internal sealed class Database
 
     /// <summary>Its promises in memory; null if it writes each promise into a row.</summary>
     public SlotMemory? Memory { get; private set; }
+
+    /// <summary>Null if the seed takes no cuts.</summary>
+    public StoreSnapshots? Snapshots { get; }
 
     public bool HasLostRows => _lost.Count > 0;
 
@@ -119,6 +123,7 @@ internal sealed class Database
         _batch = null;
         _waiting.Clear();
         Memory?.Crash();
+        Snapshots?.Crash();
         Hosts[0].Crash();
         Hosts[1].Crash();
     }
@@ -177,9 +182,10 @@ internal sealed class Database
         return true;
     }
 
-    private void RunNext()
+    /// <summary>Begins the next batch, unless one is under way or the database stands still for a cut.</summary>
+    public void RunNext()
     {
-        if (_batch is not null || !_waiting.TryDequeue(out _batch))
+        if (_batch is not null || Snapshots?.StandsStill(_store) == true || !_waiting.TryDequeue(out _batch))
         {
             return;
         }
@@ -273,6 +279,7 @@ internal sealed class Database
             if (_store != store || _durable[i] != _running[i])
             {
                 var before = store.Of(_durable[i] != _running[i] && _lost.Remove(i, out var lost) ? lost : _durable[i]);
+                Snapshots?.Save(i, _durable[i], _running[i]);
                 _durable[i] = _running[i];
                 _world.Invariants.Stored(Index, i, before, Stored(i));
             }

@@ -35,6 +35,7 @@ internal sealed class World
         Configuration = new Configuration(
             Random.NextGuid(), 1, incarnations, Scenario.PrepareQuorum, Scenario.AcceptQuorum);
         Invariants = new Invariants(this);
+        Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
 
@@ -66,6 +67,9 @@ internal sealed class World
     public Statistics Statistics { get; } = new();
 
     public Invariants Invariants { get; }
+
+    /// <summary>Null if the seed takes no cuts.</summary>
+    public CutJudge? Cuts { get; }
 
     /// <summary>The keys of all registers. The last one is the configuration register, which no client uses.</summary>
     public RegisterKey[] Keys { get; }
@@ -158,6 +162,12 @@ internal sealed class World
         {
             new EraserWorker(this, 0).Begin();
             new EraserWorker(this, 1).Begin();
+        }
+
+        if (Cuts is not null)
+        {
+            CutCoordinator.BeginLater(this, Configuration);
+            CutCoordinator.BeginLater(this, Configuration);
         }
 
         RunUntil(() => Array.TrueForAll(_clients, static client => client.IsDone), "a client waits for ever");
