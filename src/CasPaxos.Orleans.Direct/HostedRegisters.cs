@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Registers.Slots;
@@ -91,7 +92,10 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
     [
         .. Host.Use(configuration).Select((store, slot) => store is null
             ? null
-            : new RedactingAcceptor(slot, Reach(configuration, slot, shard, store), Host.Logger, Time)),
+            : new RedactingAcceptor(slot, Reach(configuration, slot, shard, store), Host.Logger, Time)
+            {
+                Snapshots = (store.Acceptor as ISnapshotSource)?.Snapshots,
+            }),
     ];
 
     /// <summary>Hashes the key's bytes, since the hash codes of strings differ between processes.</summary>
