@@ -27,9 +27,12 @@ public static class ReservedKeys
     /// <summary>The sessions of these <see cref="Locks"/>.</summary>
     public const string Sessions = CoordinationKeys.Sessions + CoordinationKeys.Reserved;
 
+    /// <summary>Logs, and with them streams, event sourcing and journals.</summary>
+    public const string Logs = "caspaxos/logs/";
+
     /// <summary>The prefixes of all reserved keys.</summary>
     public static IReadOnlyList<string> Prefixes { get; } =
-        [Membership, Reminders, Directory, Grains, Locks, Sessions];
+        [Membership, Reminders, Directory, Grains, Locks, Sessions, Logs];
 
     /// <summary>The prefixes of keys that describe running processes. An import leaves them out.</summary>
     internal static IReadOnlyList<string> OfProcesses { get; } =

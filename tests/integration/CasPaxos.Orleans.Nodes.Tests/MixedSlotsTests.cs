@@ -52,7 +52,8 @@ public sealed class MixedSlotsTests
 
         Assert.IsType<Outcome.Applied>(outcome);
         Assert.Equal("v"u8.ToArray(), Assert.IsType<Outcome.Applied>(read).Current.Payload.ToArray());
-        foreach (var prefix in ReservedKeys.Prefixes.Except([ReservedKeys.Locks, ReservedKeys.Sessions]))
+        string[] unused = [ReservedKeys.Locks, ReservedKeys.Sessions, ReservedKeys.Logs];
+        foreach (var prefix in ReservedKeys.Prefixes.Except(unused))
         {
             var kept = await registers.ListAsync(new ListQuery(prefix));
             Assert.True(kept.Registers.Count > 0, $"Nothing is kept below {prefix}");

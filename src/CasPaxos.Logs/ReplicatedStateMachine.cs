@@ -1,0 +1,176 @@
+using CasPaxos.Logs.Formats;
+using CasPaxos.Logs.Storage;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Logs;
+
+/// <summary>How a <see cref="ReplicatedStateMachine{TState, TCommand}"/> stores its commands and snapshots.</summary>
+/// <typeparam name="TState">The type of the state.</typeparam>
+/// <typeparam name="TCommand">The type of the commands.</typeparam>
+public sealed class StateMachineOptions<TState, TCommand>
+{
+    /// <summary>After so many commands, a snapshot replaces them. Default 1,000; 1 or more.</summary>
+    public int SnapshotEvery { get; init; } = 1000;
+
+    /// <summary>Converts snapshots. Default: JSON.</summary>
+    public IRegisterSerializer<TState> StateSerializer { get; init; } = new JsonRegisterSerializer<TState>();
+
+    /// <summary>Converts commands. Default: JSON.</summary>
+    public IRegisterSerializer<TCommand> CommandSerializer { get; init; } = new JsonRegisterSerializer<TCommand>();
+}
+
+/// <summary>
+/// A state that many processes change by commands. Each applies the commands of one log in the same order. Commands and
+/// reads are linearizable. Safe for concurrent use.
+/// </summary>
+/// <typeparam name="TState">The type of the state. Nobody may change an instance.</typeparam>
+/// <typeparam name="TCommand">The type of the commands.</typeparam>
+public sealed class ReplicatedStateMachine<TState, TCommand>
+{
+    private readonly Turns _turns = new();
+    private readonly Log _log;
+    private readonly Func<TState> _initial;
+    private readonly Func<TState, TCommand, TState> _apply;
+    private readonly StateMachineOptions<TState, TCommand> _options;
+    private (Guid? Log, long Next, TState State) _replica;
+    private Task _snapshot = Task.CompletedTask;
+
+    /// <summary>Makes a replica. Sends nothing.</summary>
+    /// <param name="log">The log of the commands, which nothing else appends to.</param>
+    /// <param name="initial">Makes the state before the first command.</param>
+    /// <param name="apply">
+    /// Returns the next state, and leaves the given one as it is. It must give the same result in every process. It may
+    /// throw to refuse a command, which is then not appended.
+    /// </param>
+    /// <param name="options">Null for the defaults.</param>
+    public ReplicatedStateMachine(
+        Log log,
+        Func<TState> initial,
+        Func<TState, TCommand, TState> apply,
+        StateMachineOptions<TState, TCommand>? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(log);
+        ArgumentNullException.ThrowIfNull(initial);
+        ArgumentNullException.ThrowIfNull(apply);
+        (_log, _initial, _apply, _options) = (log, initial, apply, options ?? new());
+        ArgumentOutOfRangeException.ThrowIfLessThan(_options.SnapshotEvery, 1);
+        _replica = (null, 0, initial());
+    }
+
+    /// <summary>Returns the current state. If this replica is up to date, that costs one read.</summary>
+    public async Task<TState> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        using var turn = await _turns.TakeAsync(cancellationToken);
+        await CatchUpAsync(await _log.GetStateAsync(cancellationToken), cancellationToken);
+        return _replica.State;
+    }
+
+    /// <summary>Applies a command, and returns the state after it. Without competition, that costs one round.</summary>
+    /// <exception cref="LogOutcomeUnknownException">The command may be applied. See <see cref="Prepare"/>.</exception>
+    public Task<TState> ExecuteAsync(TCommand command, CancellationToken cancellationToken = default) =>
+        ExecutePreparedAsync(Prepare(command), cancellationToken);
+
+    /// <summary>Prepares a command, so that it can be repeated after an unknown outcome.</summary>
+    public LogBatch Prepare(TCommand command) =>
+        new(_log.Register.Context.NewId(), [_options.CommandSerializer.Serialize(command)]);
+
+    /// <summary>
+    /// Applies a command once, however often it is called with the same result of <see cref="Prepare"/>.
+    /// </summary>
+    /// <returns>The state after the command; for a repetition, possibly a later one.</returns>
+    public async Task<TState> ExecutePreparedAsync(LogBatch command, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        ArgumentOutOfRangeException.ThrowIfNotEqual(command.Count, 1);
+        using var turn = await _turns.TakeAsync(cancellationToken);
+        if (await _log.Appender.SettleAsync(command, cancellationToken) is not null)
+        {
+            await CatchUpAsync(await _log.GetStateAsync(cancellationToken), cancellationToken);
+            return _replica.State;
+        }
+
+        for (var isFresh = false; ; isFresh = true)
+        {
+            // The log's id is part of the condition. Another log may be at the same index with other commands.
+            var (fits, next) = _replica.Log is null && !isFresh ? default : TryApply(command, isFresh);
+            var result = fits
+                ? await _log.Appender.AppendAsync(command, new(_replica.Next, Log: _replica.Log), cancellationToken)
+                : new AppendResult(Applied: false, 0, await _log.GetStateAsync(cancellationToken));
+            if (result.Applied)
+            {
+                _replica = (result.State!.Id, result.Index + 1, next);
+                SnapshotIfDue(result.State);
+                return next;
+            }
+
+            await CatchUpAsync(result.State, cancellationToken);
+        }
+    }
+
+    private (bool Fits, TState Next) TryApply(LogBatch command, bool isFresh)
+    {
+        try
+        {
+            // From the bytes, as every other replica will.
+            return (true, Apply(_replica.State, new ByteReader(command.Content).Bytes()));
+        }
+        catch (Exception) when (!isFresh)
+        {
+            return default; // Only the current state may refuse a command.
+        }
+    }
+
+    private TState Apply(TState state, ReadOnlyMemory<byte> command) =>
+        _apply(state, _options.CommandSerializer.Deserialize(command));
+
+    private async Task CatchUpAsync(LogState? state, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (state?.Id != _replica.Log || state?.Next < _replica.Next)
+            {
+                _replica = (state?.Id, 0, _initial());
+            }
+
+            try
+            {
+                await (state is null ? Task.CompletedTask : ReplayAsync(state, cancellationToken));
+                return;
+            }
+            catch (LogException failure) when (failure is LogTrimmedException or LogConflictException)
+            {
+                state = await _log.GetStateAsync(cancellationToken);
+            }
+        }
+    }
+
+    private async Task ReplayAsync(LogState state, CancellationToken cancellationToken)
+    {
+        if (_replica.Next < state.SnapshotIndex
+            && await _log.ReadSnapshotAsync(state, cancellationToken) is { } snapshot)
+        {
+            _replica = (state.Id, snapshot.Index, _options.StateSerializer.Deserialize(snapshot.Data));
+        }
+
+        if (_replica.Next < state.First)
+        {
+            throw new LogDamagedException(_log.Name, $"It was trimmed before index {state.First} without a snapshot.");
+        }
+
+        await foreach (var entry in _log.ReadAsync(state, _replica.Next, cancellationToken))
+        {
+            _replica = (state.Id, entry.Index + 1, Apply(_replica.State, entry.Data));
+        }
+    }
+
+    /// <summary>The command is applied, so it must not fail with its snapshot. The next command tries again.</summary>
+    private void SnapshotIfDue(LogState state)
+    {
+        if (state.Next - (state.SnapshotIndex ?? 0) >= _options.SnapshotEvery && _snapshot.IsCompleted)
+        {
+            var (_, index, value) = _replica;
+            _snapshot = _log.Register.Context.Start(stop =>
+                _log.SaveSnapshotAsync(state, index, _options.StateSerializer.Serialize(value), trim: true, stop));
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using CasPaxos.Logs.Rules;
+
+namespace CasPaxos.Logs.Storage;
+
+/// <summary>What a log must be like for an append.</summary>
+/// <param name="Index">Its next index; null for any.</param>
+/// <param name="Claim">Its exclusive writer; null if it must have none.</param>
+/// <param name="Log">Its id, with an index; null for any.</param>
+internal readonly record struct Condition(long? Index, Claim? Claim = null, Guid? Log = null);
+
+/// <summary>Appends a batch at most once, however often it is asked to (rules 38 and 39).</summary>
+internal sealed class Appender(RootRegister register, EntryReader reader, Uploader uploader)
+{
+    private LogContext Context => register.Context;
+
+    public async Task<AppendResult> AppendAsync(
+        LogBatch batch, Condition condition, CancellationToken cancellationToken)
+    {
+        var (expectedIndex, claim, log) = condition;
+        if (batch.HasGivenId && expectedIndex is null)
+        {
+            throw new ArgumentException(
+                "A batch with a given id needs an expected index, at which a repetition can look for it.",
+                nameof(batch));
+        }
+
+        var attempt = batch.AttemptOn(register.Key);
+        using var turn = await attempt.Turns.TakeAsync(cancellationToken);
+        if (await SettleAsync(batch, attempt, cancellationToken) is { } earlier)
+        {
+            return earlier;
+        }
+
+        var change = new BlobChange(
+            batch.Content,
+            IsBatch: true,
+            root => WriterRules.FindConflict(root, claim) is { } conflict
+                ? new Step.Fail(new LogConflictException(register.Name, conflict))
+                : root is not null && (expectedIndex ?? root.Next, log ?? root.Id) == (root.Next, root.Id) ? null
+                : new Step.Keep(),
+            (root, content) => ContentRules.Append(
+                root,
+                new Batch(batch.Id, default, batch.Count, batch.Bytes, Context.Registers.Time.GetUtcNow(), content),
+                Context.Options.TailBytes),
+            RecallOf(batch, cancellationToken));
+        while (true)
+        {
+            var (root, applied) = await uploader.ChangeAsync(attempt, change, cancellationToken);
+            if (applied)
+            {
+                return Appended(batch, root!);
+            }
+
+            if (root is not null || expectedIndex > 0)
+            {
+                return await RefusedAsync(batch, expectedIndex!.Value, root, cancellationToken);
+            }
+
+            await CreateAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Completes an earlier append of a batch, if there was one that is or can still be applied.</summary>
+    public async Task<AppendResult?> SettleAsync(LogBatch batch, CancellationToken cancellationToken)
+    {
+        var attempt = batch.AttemptOn(register.Key);
+        using var turn = await attempt.Turns.TakeAsync(cancellationToken);
+        return await SettleAsync(batch, attempt, cancellationToken);
+    }
+
+    private static AppendResult Appended(LogBatch batch, LogRoot made) =>
+        new(Applied: true, made.Next - batch.Count, new LogState(made));
+
+    private async ValueTask<AppendResult?> SettleAsync(
+        LogBatch batch, Attempt attempt, CancellationToken cancellationToken)
+    {
+        if (attempt.InDoubt is not null)
+        {
+            await register.ChangeAsync(
+                attempt, static _ => new Step.Keep(), RecallOf(batch, cancellationToken), cancellationToken);
+        }
+
+        return attempt.Made is { } made ? Appended(batch, made) : null;
+    }
+
+    /// <summary>The root is created empty. A late request cannot be stopped, because absence returns.</summary>
+    private async Task CreateAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await register.ChangeAsync(
+                root => root is null ? new Step.Write(new LogRoot(Context.NewId(), register.Name)) : new Step.Keep(),
+                cancellationToken);
+        }
+        catch (LogOutcomeUnknownException failure)
+        {
+            throw new LogUnavailableException(register.Name, "It could not be created.", failure);
+        }
+    }
+
+    private async Task<AppendResult> RefusedAsync(
+        LogBatch batch, long index, LogRoot? root, CancellationToken cancellationToken)
+    {
+        var isThere = batch.HasGivenId && root?.Next > index
+            && (await IsAtAsync(batch, index, root, cancellationToken) ?? (root.Recent.Contains(batch.Id)
+                ? true
+                : throw new LogOutcomeUnknownException(
+                    register.Name, $"Entry {index} was trimmed, and with it the id of its batch.", isPermanent: true)));
+        return new AppendResult(isThere, isThere ? index : root?.Next ?? 0, LogState.Of(root));
+    }
+
+    private Recall RecallOf(LogBatch batch, CancellationToken cancellationToken) => async (sent, now) =>
+        now?.Id == sent.Id ? await IsAtAsync(batch, sent.Next - batch.Count, now, cancellationToken) : null;
+
+    /// <returns>Null if the index was trimmed, or the log deleted.</returns>
+    private async Task<bool?> IsAtAsync(LogBatch batch, long index, LogRoot root, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return index < root.Next && await reader.BatchAtAsync(root, index, cancellationToken) is var found
+                && found.Id == batch.Id && found.Start.Index == index;
+        }
+        catch (LogException failure) when (failure is LogTrimmedException or LogConflictException)
+        {
+            return null;
+        }
+    }
+}
