@@ -36,8 +36,8 @@ public static partial class Telemetry
     public const string QueueLength = "caspaxos.acceptor.queue";
 
     /// <summary>
-    /// The number of requests in a batch. At the hop <c>store</c>, a batch is one statement and, for writes, one
-    /// commit. Tags: slot, lane, hop.
+    /// The number of requests in a batch. At the hop <c>store</c>, a batch of a database is one statement and, for
+    /// writes, one commit. Tags: slot, lane, hop.
     /// </summary>
     public const string BatchSize = "caspaxos.acceptor.batch.size";
 

@@ -86,7 +86,10 @@ internal sealed class SqliteSlotStore : ISlotStore
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
         var acceptor = new SqliteAcceptor(_options, configuration, slot, servers);
-        return new OpenedSlot(acceptor, acceptor.Incarnation, CanList: true, acceptor.StatusAsync);
+        return new OpenedSlot(acceptor, acceptor.Incarnation, CanList: true, acceptor.StatusAsync)
+        {
+            HasGroupCommit = true,
+        };
     }
 
     private async Task StepAsync(Func<Task> step)

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Orleans.Acceptors;
 
@@ -31,10 +30,9 @@ internal sealed class LocalAcceptors(RegisterHost stores)
         var served = _served.GetValueOrDefault(address);
         if (!ReferenceEquals(store, served?.Store))
         {
-            served?.Queue.Close();
+            served?.Close();
             var limits = stores.Options.Limits with { Hop = "store" };
-            _served[address] = served = new ServedStore(
-                store, new AcceptorQueue(address.Slot, store.Acceptor, limits, TimeProvider.System));
+            _served[address] = served = new ServedStore(address.Slot, store, limits);
         }
 
         return served;
@@ -46,7 +44,7 @@ internal sealed class LocalAcceptors(RegisterHost stores)
     {
         if (_served.TryRemove(address, out var served))
         {
-            served.Queue.Close();
+            served.Close();
         }
     }
 }

@@ -1,19 +1,49 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Coordination.Watches;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans.Acceptors;
 
-/// <summary>The store of an acceptor grain, and the queue that combines the batches of all silos.</summary>
-internal sealed record ServedStore(OpenedSlot Store, AcceptorQueue Queue)
+/// <summary>
+/// The store of an acceptor grain. If it has no group commit of its own, a queue combines the batches of all silos.
+/// </summary>
+internal sealed class ServedStore
 {
+    private readonly UnqueuedStore? _unqueued;
+    private readonly AcceptorQueue? _queue;
+
+    public ServedStore(int slot, OpenedSlot store, RegisterClientOptions limits)
+    {
+        Store = store;
+        _unqueued = store.HasGroupCommit ? new(slot, store.Acceptor, limits.Hop) : null;
+        _queue = store.HasGroupCommit ? null : new(slot, store.Acceptor, limits, TimeProvider.System);
+    }
+
+    public OpenedSlot Store { get; }
+
     public NoticeBoard Notices { get; } = new(TimeProvider.System);
 
     /// <summary>Returns one reply for each call, in the same order. Safe for concurrent use.</summary>
-    public Task<AcceptorReply[]> AskAsync(IReadOnlyList<AcceptorCall> calls)
+    public async Task<AcceptorReply[]> AskAsync(IReadOnlyList<AcceptorCall> calls)
     {
-        var replies = new Replies(calls, Notices);
+        if (calls.Count == 0)
+        {
+            return [];
+        }
+
+        var replies = await (_unqueued?.AskAsync(calls) ?? EnqueueAsync(_queue!, calls)).ConfigureAwait(false);
+        Notices.Post(calls, replies);
+        return replies;
+    }
+
+    /// <inheritdoc cref="AcceptorQueue.Close"/>
+    public void Close() => _queue?.Close();
+
+    private static Task<AcceptorReply[]> EnqueueAsync(AcceptorQueue queue, IReadOnlyList<AcceptorCall> calls)
+    {
+        var replies = new Replies(calls.Count);
         var now = TimeProvider.System.GetUtcNow();
         using var together = BatchScope.Begin();
         for (var i = 0; i < calls.Count; i++)
@@ -25,24 +55,23 @@ internal sealed record ServedStore(OpenedSlot Store, AcceptorQueue Queue)
                 continue;
             }
 
-            Queue.Enqueue(calls[i].Key, calls[i].Request, attempt: i, replies);
+            queue.Enqueue(calls[i].Key, calls[i].Request, attempt: i, replies);
         }
 
-        return calls.Count == 0 ? Task.FromResult<AcceptorReply[]>([]) : replies.Task;
+        return replies.Task;
     }
 
-    private sealed class Replies(IReadOnlyList<AcceptorCall> calls, NoticeBoard notices)
+    private sealed class Replies(int count)
         : TaskCompletionSource<AcceptorReply[]>(TaskCreationOptions.RunContinuationsAsynchronously), IReplyTarget
     {
-        private readonly AcceptorReply[] _replies = new AcceptorReply[calls.Count];
-        private int _missing = calls.Count;
+        private readonly AcceptorReply[] _replies = new AcceptorReply[count];
+        private int _missing = count;
 
         public void Receive(int slot, long attempt, AcceptorReply reply)
         {
             _replies[attempt] = reply;
             if (Interlocked.Decrement(ref _missing) == 0)
             {
-                notices.Post(calls, _replies);
                 SetResult(_replies);
             }
         }
