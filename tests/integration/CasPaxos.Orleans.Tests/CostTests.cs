@@ -35,7 +35,7 @@ public sealed class CostTests(CountedCluster service)
         Need();
         await CountAsync(() => Silo.PutAsync(new RegisterKey("cost/first"), new byte[10])); // Activates the acceptors.
 
-        var costs = await CountAsync(() => Silo.PutAsync(new RegisterKey("cost/cold"), new byte[10]));
+        var costs = await CountAgainAsync(() => Silo.PutAsync(new RegisterKey($"cost/{Guid.NewGuid()}"), new byte[10]));
 
         AssertRounds(costs, writes: 2, reads: 0);
     }
