@@ -44,6 +44,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Run_again_it_changes_nothing()
     {
         Need();

@@ -116,6 +116,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_retry_through_a_silo_is_recognised()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -150,6 +151,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_bench_runs_through_a_silo()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

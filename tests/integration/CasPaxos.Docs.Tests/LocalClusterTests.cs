@@ -8,6 +8,7 @@ namespace CasPaxos.Docs.Tests;
 public sealed class LocalClusterTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_local_cluster_is_found_without_options_for_as_long_as_it_runs()
     {
         await using var shell = new PageShell();

@@ -143,6 +143,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
 
 /// <summary>One silo with a database and two grain storages, so most of its slots cannot list registers.</summary>
 [Collection(StorageServer.Collection)]
+[Trait("Category", "Slow")]
 public sealed class MostlyStorageTests(StorageServer shared)
 {
     [SkippableFact]

@@ -14,6 +14,7 @@ namespace CasPaxos.Orleans.Tests;
 /// 1 is in an Orleans grain storage. ClusterSlotsTests has the rules. These tests check that both kinds keep them.
 /// </summary>
 [Collection(StorageServer.Collection)]
+[Trait("Category", "Slow")]
 public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisposable
 {
     private const string Storage = "slot 1";

@@ -13,6 +13,7 @@ namespace CasPaxos.Orleans.Tests;
 public sealed class PlacementTests(ITestOutputHelper output)
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Every_acceptor_is_on_a_silo_of_its_slot()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -53,6 +53,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
     [InlineData($"CREATE UNIQUE INDEX i ON orleansstorage ({Names}) WHERE version > 1", false)]
     [InlineData($"CREATE UNIQUE INDEX i ON orleansstorage (grainidhash, md5(grainidextensionstring))", false)]
     [InlineData($"ALTER TABLE orleansstorage ADD UNIQUE ({Names}) DEFERRABLE INITIALLY DEFERRED", false)]
+    [Trait("Category", "Slow")]
     public async Task Only_a_key_that_holds_at_once_and_for_every_record_will_do(string key, bool will)
     {
         StorageServer.Need();

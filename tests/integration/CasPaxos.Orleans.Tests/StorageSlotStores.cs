@@ -139,6 +139,7 @@ public abstract class StorageAdoNetSuite(string invariant) : AcceptorSuite, IDis
 
 /// <summary>The suite with this storage on PostgreSQL.</summary>
 [Collection(StorageServer.Collection)]
+[Trait("Category", "Slow")]
 public sealed class StorageAdoNetSuiteTests(StorageServer shared) : StorageAdoNetSuite("Npgsql")
 {
     protected override Task<string> NewDatabaseAsync()

@@ -12,6 +12,7 @@ public sealed class WireFormatTests
     [InlineData("a field at the end of the header", "They differ in the end of a header.")]
     [InlineData("another direction", "They differ in the direction or the number of a call.")]
     [InlineData("a wider number", "Use the version of Orleans that this package depends on (major version 10)")]
+    [Trait("Category", "Slow")]
     public async Task Another_format_stops_the_start_with_the_remedy(string change, string message)
     {
         var port = FreePorts.Next();

@@ -57,6 +57,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_application_of_release_b524865_runs_unchanged()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -70,6 +71,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_application_of_release_5e1264c_runs_unchanged()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -14,6 +14,7 @@ namespace CasPaxos.Silo.Tests;
 public sealed class GatewayGuardTests(SiloFixture silo)
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_client_with_the_name_of_a_silo_s_own_client_is_refused_and_takes_nothing_from_the_silo()
     {
         SiloFixture.Need();
@@ -41,6 +42,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_connection_that_says_nothing_ends()
     {
         SiloFixture.Need();

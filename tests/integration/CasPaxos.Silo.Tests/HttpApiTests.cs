@@ -309,6 +309,7 @@ public sealed class HttpApiTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Listings_beyond_the_limit_are_told_to_come_later_and_writes_go_on()
     {
         SiloFixture.Need();

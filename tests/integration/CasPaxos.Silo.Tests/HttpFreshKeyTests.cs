@@ -4,6 +4,7 @@ using CasPaxos.Registers.Acceptors;
 namespace CasPaxos.Silo.Tests;
 
 /// <summary>The answers to a PUT of a register that nobody else writes.</summary>
+[Trait("Category", "Slow")]
 public sealed class HttpFreshKeyTests
 {
     private const int Puts = 200;

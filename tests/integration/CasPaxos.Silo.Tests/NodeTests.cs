@@ -41,6 +41,7 @@ public sealed class NodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_that_waits_can_be_told_to_stop()
     {
         await using var silo = SiloProcess.Start(Settings(), Path.Combine(_folder.FullName, "silo.log"));
@@ -54,6 +55,7 @@ public sealed class NodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Settings_of_a_node_that_are_wrong_are_named()
     {
         var unknown = await RunAsync("run", Settings(

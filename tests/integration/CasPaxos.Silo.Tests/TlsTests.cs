@@ -53,6 +53,7 @@ public sealed class TlsTests(TlsSilos tls) : IClassFixture<TlsSilos>
     private IPEndPoint Gateway => tls.Silos.Gateways[0];
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task With_mutual_TLS_a_client_without_a_certificate_is_turned_away_and_one_with_it_works()
     {
         SiloFixture.Need();

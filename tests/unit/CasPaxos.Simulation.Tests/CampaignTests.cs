@@ -34,6 +34,7 @@ public sealed class CampaignTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Most_operations_succeed_so_that_histories_say_something()
     {
         var statistics = Shared.Value.Statistics;
