@@ -56,6 +56,13 @@ internal static class ImportCommand
         DefaultValueFactory = _ => "grains",
     };
 
+    private static readonly Option<string[]> Storage = new("--storage")
+    {
+        Description = "During a move: the grain storage, such as Default, for which this import counts as the copy. " +
+            "Required if several with the key prefix are moving. Repeat it for each one that uses the table.",
+        HelpName = "NAME",
+    };
+
     public static readonly Option<int> ValueBytesMax = new("--value-bytes-max")
     {
         Description = "The ValueBytesMax of the silos or of the grain storage.",
@@ -72,7 +79,7 @@ internal static class ImportCommand
             "contain another state, and does not change them. After an interruption, run it again to continue. With " +
             "--service-id, imports only the rows of that service. Exit code 0 if no row is left, otherwise 2.")
         {
-            From, State, DryRun, Overwrite, SkipUnmapped, AnyHash, KeyPrefix, ValueBytesMax,
+            From, State, DryRun, Overwrite, SkipUnmapped, AnyHash, KeyPrefix, Storage, ValueBytesMax,
         };
         CommandLineProgram.SetAction(command, RunAsync);
         return command;
@@ -92,11 +99,12 @@ internal static class ImportCommand
         await using var source = OpenSource(context);
         await using var service = await DirectService.OpenAsync(
             direct, context.Token, new ChangeCatalog(settings.ValueBytesMax));
-        var move = await ImportDuringMove.FindAsync(context, service.Registers, serviceId, settings);
+        var move = await ImportDuringMove.FindAsync(
+            context, service.Registers, serviceId, context.Get(Storage) ?? [], settings);
         await using var report = new ImportReport(context, settings.DryRun);
         var import = new StateImport(
             service.Registers, mappings, settings with { IsMoving = move.IsMoving }, report.Row);
-        await move.ReportAsync(import, failed: 0, finished: false);
+        await move.ReportAsync(import, mappings.States, missed: [], finished: false);
         var (exitCode, reason) = (ExitCodes.Applied, default(string));
         try
         {
@@ -116,7 +124,8 @@ internal static class ImportCommand
         await report.EndAsync(import, mappings, exitCode, reason);
         if (reason is null)
         {
-            await move.ReportAsync(import, left, finished: true);
+            var missed = context.Get(SkipUnmapped) ? [] : import.Unmapped.Select(static state => state.Key);
+            await move.ReportAsync(import, mappings.States, missed, finished: true);
         }
 
         return exitCode;

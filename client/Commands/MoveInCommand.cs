@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
@@ -42,14 +41,9 @@ internal static class MoveInCommand
             Job),
     };
 
-    /// <summary>Reads the records of all moves of a service; of all services for null.</summary>
-    public static async Task<List<(ListedRegister Register, MoveRecord Record)>> ReadAsync(
-        IRegisterClient registers, string? serviceId, CancellationToken cancellationToken) =>
-        await registers.ListAllAsync(new ListQuery(MoveSubject.Prefix) { WithValues = true }, cancellationToken)
-            .Where(static one => one.Key.Text.Count('/') == MoveSubject.Prefix.Count('/') + 1)
-            .Select(static one => (Register: one, Record: MoveRecord.Decode(one.Key, one.Value)))
-            .Where(one => serviceId is null || one.Record.Subject.Service == serviceId)
-            .ToListAsync(cancellationToken);
+    private static Task<List<(ListedRegister Register, MoveRecord Record)>> ReadAsync(
+        CommandContext context, IRegisterClient registers) =>
+        MoveRecord.ListAsync(registers, ServiceIdOf(context), context.Token);
 
     private static string? ServiceIdOf(CommandContext context) => context.Get(GlobalOptions.ServiceId)
         ?? (Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null);
@@ -57,8 +51,7 @@ internal static class MoveInCommand
     private static async Task<int> StatusAsync(CommandContext context)
     {
         await using var service = await context.ConnectDirectAsync();
-        var moves = (await ReadAsync(service.Registers, ServiceIdOf(context), context.Token))
-            .ConvertAll(static one => one.Record);
+        var moves = (await ReadAsync(context, service.Registers)).ConvertAll(static one => one.Record);
         var states = new List<StateCount>();
         var storages = moves.Select(static move => move.Subject).Where(static one => one.KeyPrefix is not null)
             .DistinctBy(static one => (one.KeyPrefix, one.Service));
@@ -92,7 +85,7 @@ internal static class MoveInCommand
     {
         await using var service = await context.ConnectDirectAsync();
         var results = new List<(MoveSubject Subject, bool Cancelled)>();
-        foreach (var (register, record) in await ReadAsync(service.Registers, ServiceIdOf(context), context.Token))
+        foreach (var (register, record) in await ReadAsync(context, service.Registers))
         {
             // Conditional on the ETag, because a silo may begin the move at this moment.
             var outcome = record.Stage == MoveStage.Prepared
@@ -118,7 +111,7 @@ internal static class MoveInCommand
     {
         await using var service = await context.ConnectDirectAsync();
         var job = context.Get(Job);
-        var moves = (await ReadAsync(service.Registers, ServiceIdOf(context), context.Token))
+        var moves = (await ReadAsync(context, service.Registers))
             .FindAll(one => one.Record.Subject.Storage is not null && one.Record.Copies.ContainsKey(job));
         foreach (var (register, _) in moves)
         {
@@ -185,9 +178,7 @@ internal static class MoveInCommand
     private static async Task<IEnumerable<StateCount>> CountAsync(
         CommandContext context, IRegisterClient registers, MoveSubject storage)
     {
-        var prefix = new StringBuilder($"{storage.KeyPrefix}/");
-        GrainStateKey.Escape(prefix, Encoding.UTF8.GetBytes(storage.Service));
-        var query = new ListQuery($"{prefix}/") { WithValues = true };
+        var query = new ListQuery(storage.DataPrefix) { WithValues = true };
         var counts = new Dictionary<(string Type, string State), StateCount>();
         var all = registers.ListReadableAsync(query, one => Skip(one.Key, one.Problem), context.Token);
         await foreach (var register in all)

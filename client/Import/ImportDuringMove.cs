@@ -7,22 +7,34 @@ namespace CasPaxos.Client;
 /// Makes an import a copy job of the moves that are under way. In phase Move the table no longer changes, and the
 /// import only creates absent registers, as the silos do. At any other stage it would hide or revive states.
 /// </summary>
+/// <remarks>Each state is a job of its own, so that the import of one cannot hide the failures of another.</remarks>
 internal sealed class ImportDuringMove(
     IRegisterClient registers, List<MoveRecord> moves, bool dryRun, TimeSpan timeout)
 {
-    private const string Job = "import-adonet";
-
     /// <summary>True if the registers have taken over, so that another state in a register is newer.</summary>
     public bool IsMoving => moves.Count > 0;
 
+    /// <param name="context">The command.</param>
+    /// <param name="registers">The registers.</param>
+    /// <param name="serviceId">The service; null for all.</param>
+    /// <param name="storages">The storages whose source is the table. A row does not say it.</param>
+    /// <param name="settings">The settings of the import.</param>
     /// <exception cref="CommandFailedException">A move does not allow the import.</exception>
     public static async Task<ImportDuringMove> FindAsync(
-        CommandContext context, IRegisterClient registers, string? serviceId, ImportSettings settings)
+        CommandContext context,
+        IRegisterClient registers,
+        string? serviceId,
+        string[] storages,
+        ImportSettings settings)
     {
-        var all = (await MoveInCommand.ReadAsync(registers, serviceId, context.Token)).Select(static one => one.Record)
+        var all = (await MoveRecord.ListAsync(registers, serviceId, context.Token)).Select(static one => one.Record)
             .Where(move => move.Subject.KeyPrefix == settings.KeyPrefix).ToList();
+        var names = all.ConvertAll(static move => move.Subject.Storage!);
         var problem = all switch
         {
+            _ when storages.Except(names).FirstOrDefault() is { } unknown =>
+                $"No storage '{unknown}' with the key prefix '{settings.KeyPrefix}' is moving in. " +
+                "'caspaxos move-in status' shows the moves.",
             [] => null,
             _ when serviceId is null => "Grain states are moving in, or have moved in. Name their --service-id.",
             _ when settings.Overwrite => "Grains have written to the registers, and --overwrite would lose that.",
@@ -32,34 +44,43 @@ internal sealed class ImportDuringMove(
                 "Roll out phase Move first.",
             _ when all.Find(static move => move.Stage == MoveStage.Ended) is { } ended =>
                 $"The move of {ended.Subject} has ended. The import would bring back states that were deleted since.",
+            [_, _, ..] when storages is [] =>
+                $"Several storages are moving in: {string.Join(", ", names)}. Add --storage for each one that has " +
+                "its states in this table.",
             _ => null,
         };
+        var named = all.FindAll(move => storages is [] || storages.Contains(move.Subject.Storage));
         return problem is null
-            ? new(registers, all, settings.DryRun, context.Settings.Timeout)
+            ? new(registers, named, settings.DryRun, context.Settings.Timeout)
             : throw new CommandFailedException(ExitCodes.Refused, problem);
     }
 
-    /// <summary>Records the counts in each move, since a row does not say which storage it belongs to.</summary>
+    /// <summary>Records the counts of states in each move.</summary>
     /// <param name="import">The import.</param>
-    /// <param name="failed">The number of rows that are left.</param>
+    /// <param name="states">The states that it copies.</param>
+    /// <param name="missed">The states that it leaves out. They have failed, unless another run has a job.</param>
     /// <param name="finished">True if all rows were read.</param>
-    public async Task ReportAsync(StateImport import, long failed, bool finished)
+    public async Task ReportAsync(
+        StateImport import, IEnumerable<string> states, IEnumerable<string> missed, bool finished)
     {
-        var counts = new CopyCounts(
-            import.Count(RowResult.Created),
-            import.Count(RowResult.Same),
-            import.Count(RowResult.Cleared),
-            failed,
-            finished,
-            registers.Time.GetUtcNow());
         foreach (var move in dryRun ? [] : moves)
         {
             await MoveRecord.UpdateAsync(
                 registers,
                 move.Subject.Key,
-                record => record is null ? null : record with { Copies = record.Copies.SetItem(Job, counts) },
+                record => MoveRecord.Report(states.Select(JobOf).Concat(
+                    missed.Select(JobOf).ExceptBy(record?.Copies.Keys ?? [], static job => job.Key)))(record),
                 timeout,
                 CancellationToken.None);
         }
+
+        KeyValuePair<string, CopyCounts> JobOf(string state) => new($"import-adonet:{state}", new(
+            import.Count(state, RowResult.Created),
+            import.Count(state, RowResult.Same),
+            import.Count(state, RowResult.Cleared),
+            import.Count(state, RowResult.Conflict) + import.Count(state, RowResult.Refused)
+                + import.Count(state, RowResult.Unmapped),
+            finished,
+            registers.Time.GetUtcNow()));
     }
 }

@@ -49,8 +49,8 @@ internal sealed class StateImport(
     private const int RowsAtATime = 32;
     private const int TriesMax = 3;
 
-    private readonly long[] _counts = new long[Enum.GetValues<RowResult>().Length];
     private readonly ConcurrentDictionary<string, long> _states = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string State, RowResult Result), long> _results = [];
     private long _read;
 
     /// <summary>The number of rows that were read.</summary>
@@ -64,7 +64,10 @@ internal sealed class StateImport(
         _states.Where(state => !mappings.Contains(state.Key)).OrderBy(state => state.Key, StringComparer.Ordinal);
 
     /// <summary>The number of rows with this result.</summary>
-    public long Count(RowResult result) => Interlocked.Read(ref _counts[(int)result]);
+    public long Count(RowResult result) => _results.Where(one => one.Key.Result == result).Sum(one => one.Value);
+
+    /// <summary>The number of rows of one state with this result.</summary>
+    public long Count(string state, RowResult result) => _results.GetValueOrDefault((state, result));
 
     /// <summary>Copies the rows, several at a time.</summary>
     /// <exception cref="CommandFailedException">A register could not be reached. Earlier rows are imported.</exception>
@@ -81,7 +84,7 @@ internal sealed class StateImport(
                 }
 
                 var (result, name, reason) = await ImportAsync(row, token);
-                Interlocked.Increment(ref _counts[(int)result]);
+                _results.AddOrUpdate((row.State, result), 1, static (_, count) => count + 1);
                 report(result, name, reason);
             });
 

@@ -144,9 +144,10 @@ internal sealed class MovingReminderTable(Lazy<IReminderTable> source, CasPaxosR
         static (GrainId, string) NameOf(ReminderEntry row) => (row.GrainId, row.ReminderName);
     }
 
-    private async Task<int> CopyAsync(IEnumerable<ReminderEntry> rows, CancellationToken cancellationToken)
+    private async Task<int> CopyAsync(IList<ReminderEntry> rows, CancellationToken cancellationToken)
     {
         var copied = 0;
+        await (rows.Count > 0 ? gate.AllowCopyAsync(cancellationToken) : Task.CompletedTask);
         await Parallel.ForEachAsync(
             rows,
             new ParallelOptions { MaxDegreeOfParallelism = RowsAtATime, CancellationToken = cancellationToken },

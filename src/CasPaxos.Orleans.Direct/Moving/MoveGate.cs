@@ -70,7 +70,20 @@ internal sealed class MoveGate(
     public async Task<bool> HasMovedAsync(CancellationToken cancellationToken)
     {
         await AdmitAsync(cancellationToken);
-        return HasMoved || await UpdateAsync(static record => record, cancellationToken) is { Stage: > 0 };
+        return HasMoved || await ReadAsync(cancellationToken) is { Stage: > 0 };
+    }
+
+    /// <summary>
+    /// Call it after a register was found absent, and before it is created from the source. The move can end without a
+    /// silo that was declared dead. If that silo still runs, it must not copy what was deleted since.
+    /// </summary>
+    /// <exception cref="OrleansConfigurationException">The move has ended.</exception>
+    public async Task AllowCopyAsync(CancellationToken cancellationToken)
+    {
+        if (await ReadAsync(cancellationToken) is { Stage: MoveStage.Ended })
+        {
+            throw ToException(MoveRules.Ended);
+        }
     }
 
     /// <summary>Lets the registers take over, if all silos are prepared for it.</summary>
@@ -82,6 +95,9 @@ internal sealed class MoveGate(
             return null;
         }
 
+        // Again, because a restore, or a silo without a phase, may have written since the move began.
+        var earlier = await FindEarlierAsync(cancellationToken);
+        earlier = earlier is null || await HasSiblingMovedAsync(cancellationToken) ? null : earlier;
         await members.RefreshAsync(cancellationToken);
         MoveRefusal? refusal = null;
         await UpdateAsync(
@@ -89,7 +105,8 @@ internal sealed class MoveGate(
             {
                 var live = members.Live;
                 refusal = MoveRules.FindRefusal(record, subject, phase, live)
-                    ?? MoveRules.FindRefusalOfSwitch(record!, live);
+                    ?? MoveRules.FindRefusalOfSwitch(record!, live)
+                    ?? (record!.Stage == MoveStage.Prepared ? earlier : null);
                 return refusal is null ? MoveRules.Advance(record!, MoveStage.Moving, Time.GetUtcNow()) : null;
             },
             cancellationToken);
@@ -97,9 +114,8 @@ internal sealed class MoveGate(
     }
 
     /// <summary>Records the counts of a copy job.</summary>
-    public Task ReportAsync(string job, CopyCounts counts, CancellationToken cancellationToken) => UpdateAsync(
-        record => record is null ? null : record with { Copies = record.Copies.SetItem(job, counts) },
-        cancellationToken);
+    public Task ReportAsync(string job, CopyCounts counts, CancellationToken cancellationToken) =>
+        UpdateAsync(MoveRecord.Report(KeyValuePair.Create(job, counts)), cancellationToken);
 
     /// <summary>See <see cref="MoveRecord.UpdateAsync"/>.</summary>
     public async Task<MoveRecord?> UpdateAsync(
@@ -121,24 +137,47 @@ internal sealed class MoveGate(
     public OrleansConfigurationException ToException(MoveRefusal refusal) =>
         new($"This silo cannot use {subject} with MovePhase {phase}. {refusal.Reason}");
 
+    private Task<MoveRecord?> ReadAsync(CancellationToken cancellationToken) =>
+        UpdateAsync(static record => record, cancellationToken);
+
     private async Task<MoveRefusal?> EnterAsync()
     {
+        var before = await ReadAsync(CancellationToken.None);
+        if (phase == MovePhase.None && before is null or { Stage: MoveStage.Ended })
+        {
+            return null; // Most applications never move. They do not depend on the membership here.
+        }
+
+        var earlier = before is null && phase == MovePhase.Prepare ? await FindEarlierAsync(default) : null;
+        if (phase is MovePhase.Done or MovePhase.None)
+        {
+            await members.RefreshAsync(CancellationToken.None); // An old snapshot would miss a silo that lags.
+        }
+
         var (refusal, ends) = (default(MoveRefusal), false);
         await UpdateAsync(
             record =>
             {
-                // Most applications never move. They do not depend on the membership here.
-                if (record is null && phase == MovePhase.None)
-                {
-                    return null;
-                }
-
-                refusal = MoveRules.FindRefusal(record, subject, phase, members.Live);
-                ends = refusal is null && phase == MovePhase.None && record!.Stage != MoveStage.Ended;
+                // The refresh may have missed a silo that has entered itself since.
+                var newcomers = record?.Silos.Keys.Except(before?.Silos.Keys ?? []) ?? [];
+                refusal = (record is null ? earlier : null)
+                    ?? MoveRules.FindRefusal(record, subject, phase, members.Live.Union(newcomers).ToHashSet());
+                ends = refusal is null && phase == MovePhase.None && record is { Stage: not MoveStage.Ended };
                 return refusal is null ? MoveRules.Admit(record, subject, members.Self, phase, Time.GetUtcNow()) : null;
             },
             CancellationToken.None);
         HasEnded = ends;
         return refusal;
     }
+
+    private async Task<MoveRefusal?> FindEarlierAsync(CancellationToken cancellationToken) =>
+        await registers.ListAllAsync(subject.DataPrefix, cancellationToken).Take(1).ToListAsync(cancellationToken)
+            is [var found]
+            ? MoveRules.RefuseEarlier(subject, found.Key)
+            : null;
+
+    /// <summary>True if another storage with the same prefix has switched. It has found the registers empty.</summary>
+    private async Task<bool> HasSiblingMovedAsync(CancellationToken cancellationToken) =>
+        (await MoveRecord.ListAsync(registers, subject.Service, cancellationToken)).Exists(
+            other => other.Record.Subject.KeyPrefix == subject.KeyPrefix && other.Record.Stage > MoveStage.Prepared);
 }

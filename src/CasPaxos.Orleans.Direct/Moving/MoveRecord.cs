@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Direct.Moving;
@@ -37,6 +38,23 @@ internal sealed record MoveSubject(string Service, string? Storage, string? KeyP
 
     [JsonIgnore]
     public RegisterKey Key => new($"{Prefix}{Part(Service)}/{(Storage is null ? "#reminders" : Part(Storage))}");
+
+    /// <summary>The prefix of the registers of the data. Storages with one <see cref="KeyPrefix"/> share it.</summary>
+    [JsonIgnore]
+    public string DataPrefix
+    {
+        get
+        {
+            if (KeyPrefix is null)
+            {
+                return $"{ReservedKeys.Reminders}{Uri.EscapeDataString(Service)}/";
+            }
+
+            var prefix = new StringBuilder($"{KeyPrefix}/");
+            GrainStateKey.Escape(prefix, Encoding.UTF8.GetBytes(Service));
+            return $"{prefix}/";
+        }
+    }
 
     public override string ToString() => Storage is null ? "the reminders" : $"grain storage '{Storage}'";
 
@@ -103,6 +121,19 @@ internal sealed record MoveRecord(
     /// <exception cref="InvalidDataException">The value is no such record, or has an unknown format.</exception>
     public static MoveRecord Decode(RegisterKey key, ReadOnlyMemory<byte> value) =>
         FormattedJson.Decode<MoveRecord>(key, "record of a move", FormatNow, Json, () => value);
+
+    /// <summary>Reads the records of all moves of a service; of all services for null.</summary>
+    public static async Task<List<(ListedRegister Register, MoveRecord Record)>> ListAsync(
+        IRegisterClient registers, string? serviceId, CancellationToken cancellationToken) =>
+        await registers.ListAllAsync(new ListQuery(MoveSubject.Prefix) { WithValues = true }, cancellationToken)
+            .Where(static one => one.Key.Text.Count('/') == MoveSubject.Prefix.Count('/') + 1)
+            .Select(static one => (Register: one, Record: Decode(one.Key, one.Value)))
+            .Where(one => serviceId is null || one.Record.Subject.Service == serviceId)
+            .ToListAsync(cancellationToken);
+
+    /// <summary>Returns a change for <see cref="UpdateAsync"/> that records the counts of copy jobs.</summary>
+    public static Func<MoveRecord?, MoveRecord?> Report(params IEnumerable<KeyValuePair<string, CopyCounts>> jobs) =>
+        record => record is null ? null : record with { Copies = record.Copies.SetItems(jobs) };
 
     /// <summary>Reads a record from a quorum, and changes it by compare-and-swap.</summary>
     /// <param name="registers">The registers.</param>

@@ -10,6 +10,9 @@ internal static class MoveRules
 {
     private const string InOrder = "Roll out Prepare, Move, Done and None in this order, each to all silos.";
 
+    public static MoveRefusal Ended { get; } =
+        new("The move has ended, and the source is out of date. Remove the settings of the move.");
+
     /// <summary>Returns why a silo may not use the storage; null if it may.</summary>
     /// <param name="record">The record of the move; null if there is none.</param>
     /// <param name="subject">What moves, according to the silo.</param>
@@ -27,8 +30,7 @@ internal static class MoveRules
                 $"The data is still in the source. {InOrder} If the move was given up, run 'caspaxos move-in cancel'."),
             (MovePhase.None, MoveStage.Moving) => new($"No silo has run in phase Done. {InOrder}"),
             (MovePhase.Prepare, MoveStage.Done) => new("Silos have run in phase Done. Use Move or Done."),
-            (MovePhase.Prepare or MovePhase.Move, MoveStage.Ended) => new(
-                "The move has ended, and the source is out of date. Remove the settings of the move."),
+            (MovePhase.Prepare or MovePhase.Move, MoveStage.Ended) => Ended,
             (MovePhase.Done, MoveStage.Moving) => FindLagging(record, live, MovePhase.Prepare) ?? FindUncopied(record),
             (MovePhase.None, _) => FindLagging(record, live, MovePhase.Move) ?? FindUncopied(record),
             _ => null,
@@ -56,6 +58,14 @@ internal static class MoveRules
                 "the source. Roll out Prepare to every silo of the cluster first.",
                 MayPass: true)
             : null;
+
+    /// <summary>Explains why a move cannot go into registers that exist. They would hide the source's data.</summary>
+    public static MoveRefusal RefuseEarlier(MoveSubject subject, RegisterKey found) => new(
+        $"There are registers under '{subject.DataPrefix}' already, such as '{found}'. They would win over the data " +
+        "of the source. Delete them if they are left from an import or a trial" + (subject.KeyPrefix is null
+            ? "."
+            : ". If they belong to another storage, give this one a KeyPrefix of its own, after " +
+                "'caspaxos move-in cancel' if its move has begun."));
 
     public static MoveRecord Advance(MoveRecord record, MoveStage stage, DateTimeOffset now) =>
         record.Stage < stage ? record with { Stage = stage, Since = now } : record;

@@ -11,6 +11,7 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
     private const int JobNameMax = 100;
     private const int FailuresMax = 100;
     private const int StatesAtATime = 32;
+    private const string SubscriptionsType = "Orleans.Streams.PubSubGrainState, Orleans.Streaming";
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(2);
 
     public async Task<GrainStateCopyResult> CopyAsync<TState>(
@@ -52,6 +53,23 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
             : throw new AggregateException(
                 $"The copy job '{job}' has failed for {counts.Failed} states. Remove the cause, and run it again.",
                 run.Failures);
+    }
+
+    public Task<GrainStateCopyResult> CopySubscriptionsAsync(
+        string job,
+        IAsyncEnumerable<string> streams,
+        string storageName = "PubSubStore",
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(streams);
+        var state = Type.GetType(SubscriptionsType) ?? throw new InvalidOperationException(
+            $"There is no type {SubscriptionsType}. Copy on a silo that has the package Microsoft.Orleans.Streaming.");
+        var grains = streams.Select(static stream => stream?.Count('/') >= 2
+            ? GrainId.Create("pubsubrendezvous", stream)
+            : throw new ArgumentException($"'{stream}' is not PROVIDER/NAMESPACE/KEY.", nameof(streams)));
+        return (Task<GrainStateCopyResult>)typeof(GrainStateMover).GetMethod(nameof(CopyAsync))!
+            .MakeGenericMethod(state)
+            .Invoke(this, [job, "PubSubRendezvousGrain", grains, storageName, cancellationToken])!;
     }
 
     [LoggerMessage(4683, LogLevel.Warning,

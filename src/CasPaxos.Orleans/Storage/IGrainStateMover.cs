@@ -29,4 +29,25 @@ public interface IGrainStateMover
         IAsyncEnumerable<GrainId> grains,
         string? storageName = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Does the same for the subscriptions and producers of streams. Orleans keeps them in grains of its own, whose
+    /// type of state is not public.
+    /// </summary>
+    /// <param name="job">The name of the job, as for <see cref="CopyAsync"/>.</param>
+    /// <param name="streams">Each stream as <c>$"{providerName}/{streamId}"</c>.</param>
+    /// <param name="storageName">
+    /// The name of the storage in registers. If a storage has the name of the stream provider, Orleans uses that one.
+    /// </param>
+    /// <param name="cancellationToken">Interrupts the job.</param>
+    /// <exception cref="InvalidOperationException">
+    /// The storage is not in <see cref="MovePhase.Move"/>, or the application has no streams.
+    /// </exception>
+    /// <exception cref="ArgumentException">A stream does not have this form.</exception>
+    /// <exception cref="AggregateException">See <see cref="CopyAsync"/>.</exception>
+    Task<GrainStateCopyResult> CopySubscriptionsAsync(
+        string job,
+        IAsyncEnumerable<string> streams,
+        string storageName = "PubSubStore",
+        CancellationToken cancellationToken = default);
 }

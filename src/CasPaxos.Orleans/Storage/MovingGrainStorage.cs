@@ -38,7 +38,7 @@ internal sealed class MovingGrainStorage(
         var call = new Call(stateName, grainId, cancellationToken);
         if (!gate.HasMoved)
         {
-            var seen = await ReadAsync<T>(source.Value, call);
+            var seen = await ReadSourceAsync<T>(call);
             if (!await HasMovedAsync(call))
             {
                 Assign(seen, grainState);
@@ -52,7 +52,7 @@ internal sealed class MovingGrainStorage(
         if (grainState.ETag is null)
         {
             Assign(before, grainState);
-            var seen = await ReadAsync<T>(source.Value, call);
+            var seen = await ReadSourceAsync<T>(call);
             Assign(await TryCopyAsync(call, seen) ?? await ReadWinnerAsync<T>(call), grainState);
         }
     }
@@ -76,7 +76,7 @@ internal sealed class MovingGrainStorage(
     public async Task<bool?> CopyAsync<T>(string stateName, GrainId grainId, CancellationToken cancellationToken)
     {
         var call = new Call(stateName, grainId, cancellationToken);
-        var seen = await ReadAsync<T>(source.Value, call);
+        var seen = await ReadSourceAsync<T>(call);
         if (!seen.RecordExists)
         {
             return null;
@@ -128,7 +128,7 @@ internal sealed class MovingGrainStorage(
         }
 
         // Equal content in another silo's register proves nothing: two activations may both have added 1.
-        var seen = await ReadAsync<T>(source.Value, call);
+        var seen = await ReadSourceAsync<T>(call);
         return AreSame(seen.ETag, written) && await TryCopyAsync(call, seen) is { } copy
             ? copy.ETag
             : throw new InconsistentStateException("The state was used or copied elsewhere at the same time.");
@@ -138,8 +138,8 @@ internal sealed class MovingGrainStorage(
     /// <exception cref="InconsistentStateException">The state is not the one that the activation has read.</exception>
     private async Task<string?> TranslateAsync<T>(Call call, string? held)
     {
-        var seen = await ReadAsync<T>(source.Value, call);
-        IGrainState<T> current = await ReadAsync<T>(target, call);
+        var seen = await ReadSourceAsync<T>(call);
+        IGrainState<T> current = await ReadTargetAsync<T>(call);
         var copy = current.ETag is null ? await TryCopyAsync(call, seen) : null;
         current = copy ?? (current.ETag is null ? await ReadWinnerAsync<T>(call) : current);
         return AreSame(seen.ETag, held) && (copy is not null || AreSame(seen, current))
@@ -158,6 +158,7 @@ internal sealed class MovingGrainStorage(
         copy.ETag = null;
         try
         {
+            await gate.AllowCopyAsync(call.Token);
             await ApplyAsync(target, call, copy, clear: !seen.RecordExists);
             return copy;
         }
@@ -165,15 +166,15 @@ internal sealed class MovingGrainStorage(
         {
             return null;
         }
-        catch (GrainStateOutcomeUnknownException unknown)
+        catch (Exception failure) when (failure is GrainStateOutcomeUnknownException || MoveGate.IsOutage(failure))
         {
-            throw Unavailable(call, unknown); // A copy changes no state.
+            throw Unavailable(call, failure); // A copy changes no state.
         }
     }
 
     /// <summary>Reads the register after a copy was refused.</summary>
     private async Task<IGrainState<T>> ReadWinnerAsync<T>(Call call) =>
-        await ReadAsync<T>(target, call) is { ETag: not null } current
+        await ReadTargetAsync<T>(call) is { ETag: not null } current
             ? current
             : throw new InconsistentStateException($"Another activation has locked or deleted {call}.");
 
@@ -189,10 +190,14 @@ internal sealed class MovingGrainStorage(
         }
     }
 
-    private async Task<GrainState<T>> ReadAsync<T>(IGrainStorage storage, Call call)
+    private Task<GrainState<T>> ReadSourceAsync<T>(Call call) =>
+        new SourceState<T>(activators.GetActivator<T>().Create, serializer)
+            .ReadAsync(state => source.Value.ReadStateAsync(call.StateName, call.Grain, state, call.Token));
+
+    private async Task<GrainState<T>> ReadTargetAsync<T>(Call call)
     {
         var state = new GrainState<T>(activators.GetActivator<T>().Create());
-        await storage.ReadStateAsync(call.StateName, call.Grain, state, call.Token);
+        await target.ReadStateAsync(call.StateName, call.Grain, state, call.Token);
         return state;
     }
 

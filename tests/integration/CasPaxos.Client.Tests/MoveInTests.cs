@@ -86,8 +86,30 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Equal(9, failed.ExitCode);
         Assert.Equal("Moving", failed.Json.GetProperty("moves")[0].GetProperty("stage").GetString());
         Assert.Equal(3, (await RunAsync(own, "move-in", "forget", "another")).ExitCode);
-        Assert.Equal(0, (await RunAsync(own, "move-in", "forget", "import-adonet")).ExitCode);
+        Assert.Equal(0, (await RunAsync(own, "move-in", "forget", "import-adonet:text")).ExitCode);
         Assert.Equal(0, (await RunAsync(own, "move-in", "status")).ExitCode);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task An_import_counts_only_for_the_named_storage_and_hides_no_failure_of_another_state()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare, second: "other");
+        await StartAndStopAsync(own, MovePhase.Move, second: "other");
+
+        Assert.Contains("Add --storage", (await ImportAsync(own, Notes)).Errors);
+        Assert.Contains("No storage 'default'", (await ImportAsync(own, [.. Notes, "--storage", "default"])).Errors);
+        Assert.Equal(2, (await ImportAsync(own, [.. Notes[..^1], "--storage", "Default"])).ExitCode);
+        Assert.Equal(0, (await ImportAsync(own, [.. Notes, "--storage", "Default"])).ExitCode);
+
+        var status = await RunAsync(own, "move-in", "status", "--json");
+        Assert.Equal(
+            ["Default import-adonet:note False", "Default import-adonet:text True"],
+            from move in status.Json.GetProperty("moves").EnumerateArray()
+            from job in move.GetProperty("copies").EnumerateObject()
+            select $"{move.GetProperty("storage")} {job.Name} {job.Value.GetProperty("failed").GetInt64() > 0}");
     }
 
     private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -105,16 +127,23 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
     private Task<CliResult> ImportAsync(PostgresTestCluster registers, string[] arguments) => RunAsync(
         registers, ["import-adonet", "--from", source.Database, "--service-id", AdoNetSource.Service, .. arguments]);
 
-    private async Task StartAndStopAsync(PostgresTestCluster registers, MovePhase phase) =>
-        await (await StartAsync(registers, phase)).DisposeAsync();
+    private async Task StartAndStopAsync(PostgresTestCluster registers, MovePhase phase, string second = "Default") =>
+        await (await StartAsync(registers, phase, second)).DisposeAsync();
 
-    private Task<InProcessTestCluster> StartAsync(PostgresTestCluster registers, MovePhase phase) =>
-        AdoNetSource.StartSiloAsync(silo => silo
-            .AddAdoNetGrainStorage("old", old => (old.Invariant, old.ConnectionString) = ("Npgsql", source.Database))
-            .AddCasPaxosGrainStorageAsDefault(options =>
+    private Task<InProcessTestCluster> StartAsync(
+        PostgresTestCluster registers, MovePhase phase, string second = "Default") => AdoNetSource.StartSiloAsync(
+        silo =>
+        {
+            silo.AddAdoNetGrainStorage(
+                "old", old => (old.Invariant, old.ConnectionString) = ("Npgsql", source.Database));
+            foreach (var name in new[] { "Default", second }.Distinct())
             {
-                options.ConnectionStrings.Add(registers.ConnectionStrings[0]);
-                (options.MovePhase, options.MoveFrom) = (phase, phase == MovePhase.None ? null : "old");
-                (options.DeleteStateOnClear, options.Timeout) = (true, TimeSpan.FromSeconds(30));
-            }));
+                silo.AddCasPaxosGrainStorage(name, options =>
+                {
+                    options.ConnectionStrings.Add(registers.ConnectionStrings[0]);
+                    (options.MovePhase, options.MoveFrom) = (phase, phase == MovePhase.None ? null : "old");
+                    (options.DeleteStateOnClear, options.Timeout) = (true, TimeSpan.FromSeconds(30));
+                });
+            }
+        });
 }

@@ -106,6 +106,32 @@ public sealed class ReminderMoveTests : IDisposable
         await Eventually.HoldsAsync(async () => (await _registers.ListAsync("reminders/")).Registers.Count == 0);
     }
 
+    [Fact]
+    public async Task A_move_into_earlier_reminders_is_refused()
+    {
+        await (await StartAsync(MovePhase.None)).Table.UpsertRow(Entry("of a trial"));
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => RollAsync(MovePhase.Prepare));
+
+        Assert.Contains("under 'reminders/tests/'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_was_declared_dead_copies_no_reminder_that_was_removed_after_the_move()
+    {
+        var handle = await _old.UpsertRow(Entry("a"));
+        var copier = await StartAsync(MovePhase.Prepare);
+        var forgotten = await StartAsync(MovePhase.Move);
+        await copier.Watch.LookAsync(default);
+        await RollAsync(MovePhase.Done);
+        var ended = (await RollAsync(MovePhase.None)).Table;
+        Assert.True(await ended.RemoveRow(Grain, "a", handle!));
+
+        await Assert.ThrowsAsync<OrleansConfigurationException>(() => NamesAsync(forgotten.Table));
+
+        Assert.Empty(await NamesAsync(ended));
+    }
+
     private static ReminderEntry Entry(string name, GrainId? grain = null) => new()
     {
         GrainId = grain ?? Grain,

@@ -19,16 +19,21 @@ internal sealed class OldStorage : IGrainStorage
     /// <summary>Runs before and after every call; "before read", "after change" and so on.</summary>
     public Func<string, Task> Always { get; set; } = static _ => Task.CompletedTask;
 
+    /// <summary>False for a provider that sets only the state when it reads, and ignores ETags.</summary>
+    public bool IsComplete { get; set; } = true;
+
     /// <summary>Lets something happen in the middle of the next call.</summary>
     public void Once(string moment, Func<Task> action) => _once[moment] = action;
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         RunAsync("read", () =>
         {
-            grainState.RecordExists = _rows.TryGetValue((stateName, grainId), out var row);
-            grainState.ETag = row.ETag;
-            grainState.State =
-                grainState.RecordExists ? Storages.Serializer.Deserialize<T>(row.Bytes) : Activator.CreateInstance<T>();
+            var exists = _rows.TryGetValue((stateName, grainId), out var row);
+            grainState.State = exists ? Storages.Serializer.Deserialize<T>(row.Bytes) : Activator.CreateInstance<T>();
+            if (IsComplete)
+            {
+                (grainState.RecordExists, grainState.ETag) = (exists, row.ETag);
+            }
         });
 
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -49,7 +54,7 @@ internal sealed class OldStorage : IGrainStorage
 
     private void Expect(string stateName, GrainId grainId, string? etag)
     {
-        if (_rows.GetValueOrDefault((stateName, grainId)).ETag != etag)
+        if (IsComplete && _rows.GetValueOrDefault((stateName, grainId)).ETag != etag)
         {
             throw new InconsistentStateException("The source has another ETag.");
         }
@@ -74,6 +79,7 @@ internal sealed class MoveCluster : IDisposable
 {
     private readonly ServiceProvider _services;
     private readonly ConcurrentDictionary<string, MoveSilo?> _live = [];
+    private HashSet<string>? _frozen;
     private int _silos;
 
     public MoveCluster() => _services = new ServiceCollection().AddSerializer().AddLogging()
@@ -93,7 +99,10 @@ internal sealed class MoveCluster : IDisposable
 
     /// <summary>Adds a member whose start is not complete.</summary>
     public MoveSilo Join(
-        MovePhase phase, Action<CasPaxosGrainStorageOptions>? configure = null, IRegisterClient? registers = null)
+        MovePhase phase,
+        Action<CasPaxosGrainStorageOptions>? configure = null,
+        IRegisterClient? registers = null,
+        string name = "test")
     {
         var options = new CasPaxosGrainStorageOptions
         {
@@ -107,7 +116,7 @@ internal sealed class MoveCluster : IDisposable
         configure?.Invoke(options);
         var (address, client) = (JoinAsOld(), Registers.Client());
         var parts = new StorageParts(
-            "test", Storages.ServiceName, options, registers ?? client, new Members(this, address), _services);
+            name, Storages.ServiceName, options, registers ?? client, new Members(this, address), _services);
         return _live[address] = new MoveSilo(address, client, parts);
     }
 
@@ -140,7 +149,12 @@ internal sealed class MoveCluster : IDisposable
         return silo!;
     }
 
+    /// <summary>Lets the silos see the present members until one of them refreshes its membership.</summary>
+    public void FreezeMembership() => _frozen = _live.Keys.ToHashSet();
+
     public void Leave(string address) => _live.TryRemove(address, out _);
+
+    public void LeaveAll() => _live.Clear();
 
     public void Dispose() => _services.Dispose();
 
@@ -148,9 +162,9 @@ internal sealed class MoveCluster : IDisposable
     {
         public string Self => address;
 
-        public IReadOnlySet<string> Live => cluster._live.Keys.ToHashSet();
+        public IReadOnlySet<string> Live => cluster._frozen ?? cluster._live.Keys.ToHashSet();
 
-        public Task RefreshAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task RefreshAsync(CancellationToken cancellationToken) => Task.FromResult(cluster._frozen = null);
     }
 }
 
