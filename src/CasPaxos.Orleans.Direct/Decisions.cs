@@ -1,9 +1,15 @@
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Orleans.Direct;
+
+/// <summary>A register client that may be able to wait for as long as its quorum answers other operations.</summary>
+internal interface IPatientRegisters : IRegisterClient
+{
+    /// <summary>True if it takes <see cref="Deadline.WhileQuorumAnswers"/> as a timeout.</summary>
+    bool CanWait { get; }
+}
 
 /// <summary>Operations for callers that cannot handle an unknown outcome. They are retried until it is known.</summary>
 internal static class Decisions
@@ -15,10 +21,10 @@ internal static class Decisions
     /// quorum, so that a burst fails no call. Only proposers in this process can tell silence from a queue.
     /// </summary>
     /// <param name="client">The client that gets the operation.</param>
-    /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.Timeout"/>.</param>
+    /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.TimeLimit"/>.</param>
     public static TimeSpan Patience(this IRegisterClient client, TimeSpan timeout) =>
-        timeout == Deadline.SilenceMax && client is HostedRegisters or AdmittedRegisters { Inner: HostedRegisters }
-            ? Deadline.WhileQuorumAnswers
+        timeout == Deadline.WhileQuorumAnswers && client is not IPatientRegisters { CanWait: true }
+            ? Deadline.SilenceMax
             : timeout;
 
     /// <summary>
@@ -48,6 +54,7 @@ internal static class Decisions
         var began = client.Time.GetTimestamp();
         var operation = new Operation(new OperationId(Guid.NewGuid()), change);
         var isPatient = client.Patience(timeout) == Deadline.WhileQuorumAnswers;
+        timeout = timeout == Deadline.WhileQuorumAnswers ? Deadline.SilenceMax : timeout;
         for (var pause = FirstPause; ; pause *= 2)
         {
             // Use half of the remaining time. If the outcome is unknown, a retry needs time to find it out.

@@ -1,4 +1,5 @@
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.Options;
 using Npgsql;
@@ -12,6 +13,9 @@ namespace CasPaxos.Orleans.Direct;
 /// </summary>
 public abstract partial class DirectRegisterOptions
 {
+    private TimeSpan? _timeout;
+    private bool _isTimeoutRead;
+
     private protected DirectRegisterOptions()
     {
     }
@@ -45,10 +49,24 @@ public abstract partial class DirectRegisterOptions
     public Action<int, NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
 
     /// <summary>
-    /// Longest time for an operation, including its retries. After it, the operation fails. With the default value, an
+    /// Longest time for an operation, including its retries. After it, the operation fails. If it is not set, an
     /// operation waits up to 30 s while a quorum is only busy with others. Default 5 s; 0.1 s to 10 min.
     /// </summary>
-    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
+    public TimeSpan Timeout
+    {
+        get
+        {
+            _isTimeoutRead = true;
+            return _timeout ?? Deadline.SilenceMax;
+        }
+
+        // For a key that is missing, .NET's binder writes back the value that it has just read. That sets nothing.
+        set
+        {
+            _timeout = _isTimeoutRead && _timeout is null && value == Deadline.SilenceMax ? null : value;
+            _isTimeoutRead = false;
+        }
+    }
 
     /// <summary>
     /// How long the start waits for a quorum of the databases before it fails; 0 for a single attempt. Default 30 s; 0
@@ -75,6 +93,9 @@ public abstract partial class DirectRegisterOptions
     /// instead of an error. Default false.
     /// </summary>
     public bool AllowSharedServer { get; set; }
+
+    /// <summary>What a provider gives to <see cref="Decisions"/> as the timeout.</summary>
+    internal TimeSpan TimeLimit => _timeout ?? Deadline.WhileQuorumAnswers;
 
     /// <summary>True if the options name any databases.</summary>
     internal bool HasDatabases => ConnectionStrings.Count + ConnectionNames.Count + ServiceKeys.Count > 0;

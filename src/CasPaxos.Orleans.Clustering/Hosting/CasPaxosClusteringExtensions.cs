@@ -89,7 +89,7 @@ public static class CasPaxosClusteringExtensions
             services.GetService<INodeSlots>()?.ConnectMembership(own)
                 ?? services.GetRequiredService<ProviderHosts>().Connect(own),
             cluster,
-            options.Timeout,
+            options.TimeLimit,
             services.GetRequiredService<ILogger<CasPaxosMembershipTable>>(),
             services.GetService<ILocalSiloDetails>()?.SiloAddress);
     }

@@ -7,11 +7,11 @@ namespace CasPaxos.Orleans.Direct.Moving;
 /// Lets no operation through before the silo is admitted. Grains can be placed on a silo before its start is complete,
 /// and in a wrong phase they would take states that are still in the source for absent.
 /// </summary>
-internal sealed class AdmittedRegisters(IRegisterClient registers, MoveGate gate) : IRegisterClient, IHasParts
+internal sealed class AdmittedRegisters(IRegisterClient registers, MoveGate gate) : IPatientRegisters, IHasParts
 {
     public TimeProvider Time => registers.Time;
 
-    public IRegisterClient Inner => registers;
+    public bool CanWait => registers is IPatientRegisters { CanWait: true };
 
     public PartStore? Parts => PartStore.Find(registers);
 

@@ -26,10 +26,10 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
     private bool _participates;
 
     /// <summary>Copies in the background, on one silo, until <see cref="MoveGate.IsCopied"/>. May be null.</summary>
-    public Func<CancellationToken, Task>? Copy { get; init; }
+    public Func<CancellationToken, Task>? Copy { get; set; }
 
     /// <summary>Cleans up in the background, on the silo that ends the move. May be null.</summary>
-    public Func<CancellationToken, Task>? CleanUp { get; init; }
+    public Func<CancellationToken, Task>? CleanUp { get; set; }
 
     /// <summary>A second call has no effect, since a provider may be added twice.</summary>
     public void Participate(ISiloLifecycle lifecycle)

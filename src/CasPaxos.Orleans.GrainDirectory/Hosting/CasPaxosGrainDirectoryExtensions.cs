@@ -112,7 +112,7 @@ public static class CasPaxosGrainDirectoryExtensions
         return new CasPaxosGrainDirectory(
             () => own ?? services.GetRequiredService<IRegisterClient>(),
             keys,
-            options.Timeout,
+            options.TimeLimit,
             nobodyServes: () => own is null && IsLast(silo.SiloAddress, membership.CurrentSnapshot));
     }
 

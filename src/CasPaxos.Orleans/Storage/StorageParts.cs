@@ -8,7 +8,7 @@ using Orleans.Storage;
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>A named grain storage, with what listing and moving need of it.</summary>
-internal sealed class StorageParts
+internal sealed class StorageParts : SiloMove
 {
     /// <param name="name">The name of the storage.</param>
     /// <param name="serviceId">The service that its grains belong to.</param>
@@ -23,12 +23,10 @@ internal sealed class StorageParts
         IRegisterClient registers,
         IMoveMembers members,
         IServiceProvider services)
+        : base(new(serviceId, name, options.KeyPrefix), options.MovePhase, options, registers, members, services)
     {
         (ServiceId, Options) = (serviceId, options);
         Activators = services.GetRequiredService<IActivatorProvider>();
-        Gate = new(new(serviceId, name, options.KeyPrefix), options.MovePhase, registers, members, options.Timeout);
-        Watch = new(Gate, options.StartTimeout, services.GetRequiredService<ILogger<MoveWatch>>());
-        Registers = new AdmittedRegisters(registers, Gate);
         var plain = new CasPaxosGrainStorage(
             name,
             serviceId,
@@ -37,7 +35,7 @@ internal sealed class StorageParts
             Activators,
             new SummarizingLogger<CasPaxosGrainStorage>(services.GetRequiredService<ILogger<CasPaxosGrainStorage>>()),
             contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
-        Storage = options.MovePhase is MovePhase.Prepare or MovePhase.Move
+        Storage = HasSource
             ? new MovingGrainStorage(
                 new(() => services.GetRequiredKeyedService<IGrainStorage>(options.MoveFrom)),
                 plain,
@@ -52,12 +50,6 @@ internal sealed class StorageParts
     public CasPaxosGrainStorageOptions Options { get; }
 
     public IActivatorProvider Activators { get; }
-
-    public MoveGate Gate { get; }
-
-    public MoveWatch Watch { get; }
-
-    public IRegisterClient Registers { get; }
 
     public IGrainStorage Storage { get; }
 }

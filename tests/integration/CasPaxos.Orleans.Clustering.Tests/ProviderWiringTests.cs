@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Testing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -12,16 +13,27 @@ public sealed class ProviderWiringTests
 {
     private const string Database = "Host=127.0.0.1;Port=1;Database=unused";
 
-    [Fact]
-    public async Task A_grain_storage_waits_for_a_busy_quorum_by_default()
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_grain_storage_waits_for_a_busy_quorum_unless_its_timeout_is_set(bool inSection, bool inCode)
     {
-        var host = Build(silo => silo.AddCasPaxosGrainStorage(
-            "own", (CasPaxosGrainStorageOptions options) => options.ConnectionStrings.Add(Database)));
+        var section = new ConfigurationBuilder()
+            .AddInMemoryCollection([new(inSection ? "Timeout" : "StartTimeout", "00:00:05")]).Build();
+        var host = Build(silo => silo.AddCasPaxosGrainStorage("own", (CasPaxosGrainStorageOptions options) =>
+        {
+            section.Bind(options);
+            options.ConnectionStrings.Add(Database);
+            options.Timeout = inCode ? TimeSpan.FromSeconds(5) : options.Timeout;
+        }));
         await using var disposal = (IAsyncDisposable)host;
 
         var parts = host.Services.GetRequiredKeyedService<StorageParts>("own");
 
-        Assert.Equal(Deadline.WhileQuorumAnswers, parts.Registers.Patience(parts.Options.Timeout));
+        Assert.Equal(
+            inSection || inCode ? TimeSpan.FromSeconds(5) : Deadline.WhileQuorumAnswers,
+            parts.Registers.Patience(parts.Options.TimeLimit));
     }
 
     [Fact]
