@@ -92,13 +92,13 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
     /// <summary>Returns the output of all starts.</summary>
     public string ReadLog() => File.Exists(Log) ? File.ReadAllText(Log) : "";
 
-    /// <summary>Kills the process.</summary>
+    /// <summary>Kills the process. A second call has no effect.</summary>
     public virtual async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
         LeftoverCollector.Forget(this);
         await KillAsync();
-        _process?.Dispose();
+        Interlocked.Exchange(ref _process, null)?.Dispose();
     }
 
     /// <summary>Kills the process without waiting. Used when the test process ends.</summary>
