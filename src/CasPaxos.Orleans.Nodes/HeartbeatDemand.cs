@@ -14,6 +14,9 @@ internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAd
 
     private ETag? _answered;
 
+    /// <summary>The version of the table at the latest look.</summary>
+    public long Version { get; private set; }
+
     /// <summary>True if a heartbeat is needed now, or if that cannot be found out.</summary>
     public async Task<bool> IsNeededAsync(CancellationToken cancellationToken)
     {
@@ -26,6 +29,7 @@ internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAd
             return true;
         }
 
+        Version = (await record)?.Version ?? Version;
         var before = _answered;
         _answered = await call;
         return _answered != before

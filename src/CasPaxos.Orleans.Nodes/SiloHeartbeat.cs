@@ -15,6 +15,7 @@ internal sealed partial class SiloHeartbeat(
     IMembershipTable table,
     ISiloStatusOracle status,
     SiloVersions versions,
+    IClusterMembershipService membership,
     IOptions<ClusterMembershipOptions> options,
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
@@ -25,6 +26,7 @@ internal sealed partial class SiloHeartbeat(
 
     private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
     private Task _running = Task.CompletedTask;
+    private Task _refreshing = Task.CompletedTask;
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SiloHeartbeat),
@@ -75,10 +77,19 @@ internal sealed partial class SiloHeartbeat(
                 LogFailed(failure.Message);
             }
 
+            // A silo that has missed the gossip would learn of a change only with Orleans' refresh, once a minute.
+            if (demand?.Version > membership.CurrentSnapshot.Version.Value && _refreshing.IsCompleted)
+            {
+                _refreshing = RefreshAsync();
+            }
+
             await Task.Delay(isActive ? Period : LookAgain, _end.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private async Task RefreshAsync() =>
+        await membership.Refresh(default, _end.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     [LoggerMessage(3012, LogLevel.Debug, "The heartbeats could not be written or read: {Reason}")]
     private partial void LogFailed(string reason);

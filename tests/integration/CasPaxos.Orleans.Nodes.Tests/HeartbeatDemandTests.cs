@@ -74,17 +74,37 @@ public sealed class HeartbeatDemandTests
         async Task<DateTime> ReadAsync() => (await table.ReadAllAsync()).Members.Single().Item1.IAmAliveTime;
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_running_silo_learns_of_a_change_of_the_table_without_gossip()
+    {
+        await using var cluster = new InProcessCluster(nodes: 1)
+        {
+            Configure = static silo => silo.Configure<ClusterMembershipOptions>(
+                static options => options.TableRefreshTimeout = TimeSpan.FromHours(1)),
+        };
+        await cluster.StartAsync(0);
+        var membership = cluster[0].GetRequiredService<IClusterMembershipService>();
+
+        await AddAsync(port: 1, SiloStatus.Dead, cluster[0].GetRequiredService<IMembershipTable>());
+
+        await Eventually.HoldsAsync(() => Task.FromResult(membership.CurrentSnapshot.Members.Count == 2));
+    }
+
     private Task<bool> IsNeededAsync() => _demand.IsNeededAsync(CancellationToken.None);
 
-    private async Task AddAsync(int port, SiloStatus status)
+    private async Task AddAsync(int port, SiloStatus status, IMembershipTable? table = null)
     {
+        table ??= _table;
         var silo = new MembershipEntry
         {
             SiloAddress = SiloAddress.New(IPAddress.Loopback, port, 1),
             Status = status,
             HostName = "host",
             SiloName = $"silo {port}",
+            StartTime = DateTime.UtcNow,
+            IAmAliveTime = DateTime.UtcNow,
         };
-        Assert.True(await _table.InsertRowAsync(silo, (await _table.ReadAllAsync()).Version.Next()));
+        Assert.True(await table.InsertRowAsync(silo, (await table.ReadAllAsync()).Version.Next()));
     }
 }
