@@ -92,6 +92,8 @@ internal sealed partial class NodeInitStores(
         return true;
     }
 
-    [LoggerMessage(2660, LogLevel.Debug, "Node {Node} does not run. The init uses its store {Store} directly.")]
+    [LoggerMessage(2660, LogLevel.Warning,
+        "Node {Node} does not run, so the init creates its store at {Store}. If the node has another DataDirectory, " +
+        "move the files there before you start it.")]
     private partial void LogOwnStore(string node, string store);
 }

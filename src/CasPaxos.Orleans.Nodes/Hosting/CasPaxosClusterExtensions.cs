@@ -72,8 +72,20 @@ public static class CasPaxosClusterExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>()
+            .PostConfigure(cluster => WarnOfDirectory(cluster, builder.Services))
             .BindCluster(section, builder.Configuration);
         return AddNode(builder).AddCasPaxos(options => options.DefaultToParent(section, builder.Configuration));
+    }
+
+    private static void WarnOfDirectory(CasPaxosClusterOptions cluster, IServiceCollection services)
+    {
+        if (cluster.GrainDirectory is { } directory && !OwnsMembership(services))
+        {
+            SettingsWarnings.Add(
+                cluster,
+                $"The setting GrainDirectory = {directory} has no effect, because UseCasPaxosNodes leaves the " +
+                "directory as it is. It applies with UseCasPaxosCluster.");
+        }
     }
 
     private static ISiloBuilder AddNode(ISiloBuilder builder)

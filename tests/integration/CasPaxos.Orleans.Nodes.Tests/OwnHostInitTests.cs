@@ -36,6 +36,39 @@ public sealed class OwnHostInitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_node_starts_with_the_files_that_an_init_has_made_for_it_in_another_folder()
+    {
+        using var second = Build(1, "second");
+        var started = second.Built.StartAsync();
+        using (var stray = Build(0, "stray"))
+        {
+            await stray.Services.InitializeCasPaxosAsync();
+        }
+
+        Directory.Move(_folder.PathOf("stray"), _folder.PathOf("first"));
+
+        using var first = Build(0, "first");
+        await Task.WhenAll(started, first.Built.StartAsync()).WaitAsync(TimeSpan.FromMinutes(3));
+        Assert.Equal(2, first.Services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Count);
+        await Task.WhenAll(first.Built.StopAsync(), second.Built.StopAsync());
+    }
+
+    [Fact]
+    public void Nodes_without_the_membership_warn_of_a_grain_directory()
+    {
+        using var host = SettingsHost.Silo(
+            [
+                $"CasPaxos:Cluster:Nodes:0={_nodes[0]}", "CasPaxos:Cluster:GrainDirectory=Registers",
+                $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}",
+            ],
+            static silo => silo.UseLocalhostClustering()
+                .UseCasPaxosNodes(silo.Configuration.GetSection("CasPaxos:Cluster")));
+
+        Assert.Contains("GrainDirectory = Registers has no effect", Assert.Single(host.Validate()));
+    }
+
+    [Fact]
     public async Task A_host_that_waits_for_its_init_ends_normally_when_it_is_told_to_stop()
     {
         var host = Build(0, "first").Built;
