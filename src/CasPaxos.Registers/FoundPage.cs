@@ -8,6 +8,7 @@ internal sealed class FoundPage
     public FoundPage(Configuration configuration, SlotSet answered, Dictionary<int, ScanPage> pages)
     {
         (Configuration, Answered) = (configuration, answered);
+        HasErased = pages.Values.Any(static page => !page.Floors.Ballot.IsZero);
 
         // If a page is not the last one, its slot has not reported what it holds after the end of the page.
         foreach (var (_, page) in pages)
@@ -28,6 +29,9 @@ internal sealed class FoundPage
 
     /// <summary>The slots that answered.</summary>
     public SlotSet Answered { get; }
+
+    /// <summary>True if one of them has ever removed a row. Another slot may still have that row.</summary>
+    public bool HasErased { get; }
 
     /// <summary>The rows by register.</summary>
     public IEnumerable<IGrouping<RegisterKey, FoundRow>> Rows { get; }

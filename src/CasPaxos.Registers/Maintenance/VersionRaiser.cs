@@ -19,17 +19,17 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Slots in grain storage cannot list their rows.</summary>
-    private bool CanList => registers.Configuration.Members.Count(static member => member.Incarnation != Guid.Empty
-            && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true)
-        >= registers.Configuration.ReadQuorum;
+    private int ListingSlots => registers.Configuration.Members.Count(static member => member.Incarnation != Guid.Empty
+        && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true);
 
     /// <summary>
     /// Raises all locks, because the file shows only those that were held. Also raises the deleted registers that the
     /// import may concern. Those that exist keep their ETags, unless this is a restore.
     /// </summary>
+    /// <exception cref="InvalidOperationException">A slot that does not answer may have further rows.</exception>
     public async Task RaiseRowsAsync(ImportOptions options, Pace pace, CancellationToken cancellationToken)
     {
-        if (CanList)
+        if (ListingSlots >= registers.Configuration.ReadQuorum)
         {
             await RaiseRowsAsync(LockQueue.KeyPrefix, static (_, _) => true, pace, cancellationToken);
             await RaiseRowsAsync(
@@ -74,6 +74,15 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
             var page = await pace.RetryAsync(
                 () => registers.Lister.ScanAsync(query, awaited, isPatient: true, cancellationToken),
                 cancellationToken);
+
+            // Each row has left at least a promise at a quorum, unless that was erased.
+            if (page.HasErased && page.Answered.Count < ListingSlots)
+            {
+                throw new InvalidOperationException(
+                    $"Only {page.Answered.Count} of {ListingSlots} slots answer. The others may still have a lock or " +
+                    "a register that was erased here, and its tokens or versions would fall. Start or replace them, " +
+                    "and run this again.");
+            }
 
             // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
             var low = page.Rows.Where(rows => rows.Select(static found => HeadOf(found.Row))

@@ -13,7 +13,7 @@ internal sealed class GatedAcceptor : IAcceptor
     private int _scans;
     private int _writeBatches;
 
-    public MemoryAcceptor Inner { get; } = new();
+    public MemoryAcceptor Inner { get; init; } = new();
 
     /// <summary>All requests fail before they reach the acceptor.</summary>
     public bool Down { get; set; }
