@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Locks;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Coordination;
 
@@ -8,7 +9,7 @@ namespace CasPaxos.Coordination;
 public static class CoordinationKeys
 {
     /// <summary>Sessions, by their ids.</summary>
-    public const string Sessions = "coordination/sessions/";
+    public const string Sessions = SessionKeys.Prefix;
 
     /// <summary>Locks, semaphores and elections, by their names.</summary>
     public const string Locks = LockQueue.KeyPrefix;

@@ -15,10 +15,13 @@ internal sealed class ByteLimit(long most)
     public long Most => most;
 
     /// <summary>Admits a request if it fits. A single one always fits.</summary>
-    public bool TryTake(long bytes)
+    /// <param name="bytes">Its size.</param>
+    /// <param name="isUrgent">True if it may exceed the limit by three quarters, so that no flood shuts it out.</param>
+    public bool TryTake(long bytes, bool isUrgent = false)
     {
         var held = Interlocked.Add(ref _held, bytes);
-        if (held == bytes || held <= most || (bytes <= SmallBytes && held - most <= most / 2))
+        if (held == bytes || held <= most || (bytes <= SmallBytes && held - most <= most / 2)
+            || (isUrgent && held - most <= most / 4 * 3))
         {
             return true;
         }
