@@ -24,5 +24,5 @@ internal sealed class CasPaxosGatewayList(
 
     protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken) =>
         MembershipRecord.Decode(
-            _table, await _host.Registers.ReadAsync(_table, options.Value.Timeout, cancellationToken)).Gateways;
+            _table, await _host.Registers.ReadAsync(_table, options.Value.TimeLimit, cancellationToken)).Gateways;
 }

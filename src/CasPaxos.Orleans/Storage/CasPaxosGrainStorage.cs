@@ -196,7 +196,7 @@ internal sealed partial class CasPaxosGrainStorage(
         try
         {
             var outcome = await registers.ExecuteAsync(
-                call.Key.Register, operation, registers.Patience(options.Timeout), call.CancellationToken);
+                call.Key.Register, operation, registers.Patience(options.TimeLimit), call.CancellationToken);
             return outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
                 : throw new InconsistentStateException(
                     $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}. " +
