@@ -33,6 +33,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
     private readonly ConcurrentDictionary<RegisterKey, Position> _positions = new();
     private readonly GrainRegisterClientOptions _options;
     private readonly SemaphoreSlim _room;
+    private readonly SemaphoreSlim _sessionRoom; // Heartbeats must not wait behind a flood of other operations.
     private readonly ServiceRoutes _routes;
     private readonly ResponseTimes _times;
     private readonly ResponseTimes _pageTimes;
@@ -50,7 +51,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
         ArgumentNullException.ThrowIfNull(grains);
         _options = options ?? new GrainRegisterClientOptions();
         Time = time ?? TimeProvider.System;
-        _room = new SemaphoreSlim(_options.OperationsMax);
+        (_room, _sessionRoom) = (new(_options.OperationsMax), new(_options.OperationsMax));
         _routes = new ServiceRoutes(key => grains.GetGrain<IRegisterServiceGrain>(key), _options, Time);
         _times = new ResponseTimes(_options.ResendAfter, Time);
         _outcomeTimes = new ResponseTimes(_options.ResendAfter, Time);
@@ -95,10 +96,10 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
         TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var began = Time.GetTimestamp();
-        if (!_room.Wait(0, CancellationToken.None))
+        var (began, room) = (Time.GetTimestamp(), SessionKeys.Contains(key) ? _sessionRoom : _room);
+        if (!room.Wait(0, CancellationToken.None))
         {
-            var turn = _room.WaitAsync(timeout - Reserve(timeout), cancellationToken);
+            var turn = room.WaitAsync(timeout - Reserve(timeout), cancellationToken);
             await ((Task)turn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!turn.IsCompletedSuccessfully || !await turn)
             {
@@ -120,7 +121,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
         }
         finally
         {
-            _room.Release();
+            room.Release();
         }
     }
 

@@ -5,12 +5,13 @@ namespace CasPaxos.Registers.Proposers;
 
 /// <summary>
 /// Admits attempts, once for all slots (rule 24). It admits as many at a time as can end soon, and as fit into the
-/// memory. The others wait in order; those whose operations may be in doubt go first. While too few slots answer to
-/// form a quorum, no attempt begins, except for an occasional one that tests the slots.
+/// memory. The others wait in order; sessions go first, and then those whose operations may be in doubt. While too few
+/// slots answer to form a quorum, no attempt begins, except for an occasional one that tests the slots.
 /// </summary>
 internal sealed class Admission
 {
     private readonly Lock _gate = new();
+    private readonly LinkedList<Place> _sessions = new();
     private readonly LinkedList<Place> _again = new();
     private readonly LinkedList<Place> _waiting = new();
     private readonly RegisterClientOptions _options;
@@ -69,6 +70,8 @@ internal sealed class Admission
         }
     }
 
+    private int WaitingCount => _sessions.Count + _again.Count + _waiting.Count;
+
     /// <summary>Asks for the admission of a proposer's attempt.</summary>
     /// <param name="place">The proposer.</param>
     /// <param name="again">True if an attempt for the same operations has failed.</param>
@@ -86,7 +89,7 @@ internal sealed class Admission
                 return true;
             }
 
-            place.Node = (again ? _again : _waiting).AddLast(place);
+            place.Node = (place.IsSession ? _sessions : again ? _again : _waiting).AddLast(place);
             Telemetry.AttemptsWaiting(1, _options.Hop);
             StartTicking();
             return false;
@@ -155,7 +158,7 @@ internal sealed class Admission
 
         lock (_gate)
         {
-            return $"Too many operations at once: {_again.Count + _waiting.Count} registers wait, and {_inside} are " +
+            return $"Too many operations at once: {WaitingCount} registers wait, and {_inside} are " +
                 "being changed or read. Send fewer operations at once, or set a longer timeout.";
         }
     }
@@ -234,7 +237,7 @@ internal sealed class Admission
 
     private void LetInWaiting()
     {
-        while ((_again.First ?? _waiting.First) is { } node && LetsIn())
+        while ((_sessions.First ?? _again.First ?? _waiting.First) is { } node && LetsIn())
         {
             node.List!.Remove(node);
             node.Value.Node = null;
@@ -270,7 +273,7 @@ internal sealed class Admission
         {
             _ticking = false;
             LetInWaiting();
-            if (_again.Count + _waiting.Count > 0)
+            if (WaitingCount > 0)
             {
                 StartTicking();
             }
@@ -279,10 +282,12 @@ internal sealed class Admission
 
     private sealed record Members(Configuration Configuration, IReadOnlyList<SlotAvailability?> Slots);
 
-    /// <summary>The admission state of one proposer. Only the admission uses its members.</summary>
-    internal sealed class Place(ProposerHost host)
+    /// <summary>The admission state of one proposer. Only the admission changes it.</summary>
+    internal sealed class Place(ProposerHost host, RegisterKey key)
     {
         public ProposerHost Host { get; } = host;
+
+        public bool IsSession { get; } = SessionKeys.Contains(key);
 
         public LinkedListNode<Place>? Node { get; set; }
 

@@ -66,7 +66,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         _shard = shard;
         _hosts = hosts;
         _time = time;
-        _place = new Admission.Place(this);
+        _place = new Admission.Place(this, key);
         _timer = new ProposerTimer(shard.Admission, hosts.Options, time, this);
         _calls = new OpenCalls(hosts.CallMemory);
     }
@@ -100,7 +100,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     public (long Ticket, Task<Outcome> Outcome)? Submit(Operation operation)
     {
         var bytes = OpenCalls.BytesOf(operation);
-        if (!_hosts.CallMemory.TryTake(bytes))
+        if (!_hosts.CallMemory.TryTake(bytes, _place.IsSession))
         {
             return (0, Task.FromResult(_hosts.RefuseForMemory(operation)));
         }
