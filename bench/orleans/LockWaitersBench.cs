@@ -34,20 +34,28 @@ internal static class LockWaitersBench
         await using var silos = await SiloProcessCluster.StartNodesAsync();
         await using var server = await PostgresServer.StartAsync();
         string[] ours = [SiloProcessCluster.ClusterId, .. silos.Gateways.Select(static gateway => $"{gateway}")];
+        await MeasureAsync(ours, processes: 2, waiters / 2, servers: []); // The silos compile their code.
         foreach (var processes in new[] { 1, 10 })
         {
             // A waiter of the control needs a connection. All pools together stay below the limit of the server.
             string[] theirs = [Postgres, $"{server.ConnectionString()};Maximum Pool Size={80 / processes};Timeout=300"];
-            var registers = await MeasureAsync(ours, processes, waiters / processes);
-            var control = await MeasureAsync(theirs, processes, waiters / processes);
+            var servers = silos.Silos.Select(static silo => silo.Id!.Value);
+            var registers = await MeasureAsync(ours, processes, waiters / processes, servers);
+            var control = await MeasureAsync(theirs, processes, waiters / processes, servers: []);
             Console.WriteLine(
-                $"{waiters:N0} waiters in {processes,2} processes: registers {registers:N2} s, " +
-                $"DistributedLock.Postgres {control:N2} s, ratio {registers / control:N1}");
+                $"{waiters:N0} waiters in {processes,2} processes: registers {registers.Seconds:N2} s, " +
+                $"DistributedLock.Postgres {control.Seconds:N2} s, ratio {registers.Seconds / control.Seconds:N1}");
+            Console.WriteLine(
+                $"  each hand-over: {(double)registers.Writes / waiters:N2} writes of the lock, CPU time " +
+                $"{registers.Workers.TotalMilliseconds / waiters:N1} ms in the clients (control: " +
+                $"{control.Workers.TotalMilliseconds / waiters:N1}) and " +
+                $"{registers.Servers.TotalMilliseconds / waiters:N1} ms in the silos");
         }
     }
 
-    /// <returns>The seconds from the common start until the last waiter is served.</returns>
-    private static async Task<double> MeasureAsync(string[] target, int processes, int waiters)
+    /// <returns>The costs from the common start until the last waiter is served.</returns>
+    private static async Task<(double Seconds, long Writes, TimeSpan Workers, TimeSpan Servers)> MeasureAsync(
+        string[] target, int processes, int waiters, IEnumerable<int> servers)
     {
         string[] arguments =
         [
@@ -60,10 +68,12 @@ internal static class LockWaitersBench
         try
         {
             await HearAsync();
-            var clock = Stopwatch.StartNew();
+            var ids = workers.ConvertAll(static worker => worker.Id);
+            var (ofWorkers, ofServers, clock) = (CpuOf(ids), CpuOf(servers), Stopwatch.StartNew());
             workers.ForEach(static worker => worker.StandardInput.WriteLine());
-            await HearAsync();
-            return clock.Elapsed.TotalSeconds;
+            var tokens = (await HearAsync()).SelectMany(static line => line.Split(' ')).Select(long.Parse).ToList();
+            var seconds = clock.Elapsed.TotalSeconds;
+            return (seconds, tokens.Max() - tokens.Min(), CpuOf(ids) - ofWorkers, CpuOf(servers) - ofServers);
         }
         finally
         {
@@ -71,9 +81,15 @@ internal static class LockWaitersBench
             workers.ForEach(static worker => worker.Dispose());
         }
 
-        Task HearAsync() => Task.WhenAll(workers.Select(static async worker =>
+        Task<string[]> HearAsync() => Task.WhenAll(workers.Select(static async worker =>
             await worker.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("A worker failed.")));
     }
+
+    private static TimeSpan CpuOf(IEnumerable<int> processes) => TimeSpan.FromTicks(processes.Sum(static id =>
+    {
+        using var process = Process.GetProcessById(id);
+        return process.TotalProcessorTime.Ticks;
+    }));
 
     /// <param name="kind">The control, or the id of the cluster.</param>
     /// <param name="addresses">The connection string, or the gateways.</param>
@@ -87,15 +103,16 @@ internal static class LockWaitersBench
         await TakeTurnAsync($"warm {Environment.ProcessId}");
         Console.WriteLine("ready");
         await Console.In.ReadLineAsync();
-        await Task.WhenAll(Enumerable.Range(0, waiters).Select(_ => TakeTurnAsync("hot")));
-        Console.WriteLine("served");
+        var tokens = await Task.WhenAll(Enumerable.Range(0, waiters).Select(_ => TakeTurnAsync("hot")));
+        Console.WriteLine($"{tokens.Min()} {tokens.Max()}"); // Tokens are versions, so they count the writes.
         await Console.In.ReadLineAsync();
 
-        async Task TakeTurnAsync(string name)
+        async Task<long> TakeTurnAsync(string name)
         {
             await using IAsyncDisposable handle = locks is null
                 ? await new PostgresDistributedLock(new(name, allowHashing: true), addresses[0]).AcquireAsync()
                 : await locks.AcquireAsync(name);
+            return (handle as LockHandle)?.Token.Number ?? 0;
         }
     }
 }

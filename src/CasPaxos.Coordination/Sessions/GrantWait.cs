@@ -23,7 +23,8 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
     /// <returns>The version of the grant; null if the entry is gone or the wait is over.</returns>
     public async Task<long?> RunAsync(CancellationToken stop)
     {
-        var (entries, check) = (LockQueue.Read(attempt.State), _process.Now + ProcessContext.RetryDelay);
+        var entries = LockQueue.Read(attempt.State);
+        var check = _process.Now + (FindTurns(entries.Count) is null ? ProcessContext.RetryDelay : _checkInterval);
         while (_claim.IsValid && entries.Any(entry => entry.Id == _claim.Id))
         {
             if (attempt.FindGrant(entries) is { } version)
@@ -47,7 +48,7 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
                 check = _process.Now + (hasEvicted == true ? ProcessContext.RetryDelay / 10 : _checkInterval);
             }
 
-            if (await NextAsync(ahead.Count, ProcessContext.Min(check, deadline), stop) is { } next)
+            if (await NextAsync(ahead.Count, entries.Count, ProcessContext.Min(check, deadline), stop) is { } next)
             {
                 (attempt.State, entries, _changedAt) = (next, LockQueue.Read(next), _process.Now);
             }
@@ -56,7 +57,14 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
         return null;
     }
 
-    private async Task<Snapshot?> NextAsync(int ahead, TimeSpan until, CancellationToken stop)
+    /// <summary>
+    /// In a queue that moves, a watch would wake each waiting process for each hand-over. For one that stands still, a
+    /// watch needs fewer requests.
+    /// </summary>
+    private ITurnSource? FindTurns(int entries) =>
+        entries > 2 && _process.Now - _changedAt < _checkInterval ? context.Hub.Source as ITurnSource : null;
+
+    private async Task<Snapshot?> NextAsync(int ahead, int entries, TimeSpan until, CancellationToken stop)
     {
         // Without notices, each hand-over would take a whole interval. So a lock that moves is read more often.
         var (hub, key, now) = (context.Hub, attempt.Key, _process.Now);
@@ -64,7 +72,9 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
         var polls = !hub.Source.HasNotices && pause < hub.Interval && now + pause < until;
         try
         {
-            var next = await hub.NextAsync(key, attempt.State.ETag, polls ? now + pause : until, stop);
+            var next = FindTurns(entries) is { } turns
+                ? await turns.WaitForTurnAsync(key, attempt.State.ETag, _claim.Id, until - now, stop)
+                : await hub.NextAsync(key, attempt.State.ETag, polls ? now + pause : until, stop);
             if (next is null && polls)
             {
                 hub.Find(new WatchTarget(key.Text, IsPrefix: false))?.TakeGap();

@@ -13,6 +13,15 @@ internal interface IWatchable
     WatchSource CreateSource(ProcessContext process);
 }
 
+/// <summary>A source that can wait for one entry of a lock elsewhere, so that other hand-overs cost nothing.</summary>
+internal interface ITurnSource
+{
+    /// <summary>Waits until an entry is granted or gone. It may return earlier.</summary>
+    /// <returns>The latest state after the position; null if none was found.</returns>
+    Task<ChosenState?> WaitForTurnAsync(
+        RegisterKey key, Position after, Guid entry, TimeSpan wait, CancellationToken cancellationToken);
+}
+
 /// <summary>
 /// Tells a <see cref="WatchHub"/> the states of registers. This class works with any register client. Subclasses add
 /// the notices of acceptors, or the watches of a silo.

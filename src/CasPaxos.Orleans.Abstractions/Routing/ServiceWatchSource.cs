@@ -9,7 +9,8 @@ namespace CasPaxos.Orleans.Routing;
 /// clients, because that one knows them first, and without a read.
 /// </summary>
 internal sealed class ServiceWatchSource(
-    ProcessContext process, ServiceRoutes routes, GrainRegisterClientOptions options) : WatchSource(process)
+    ProcessContext process, ServiceRoutes routes, GrainRegisterClientOptions options)
+    : WatchSource(process), ITurnSource
 {
     private int _targets;
 
@@ -46,6 +47,17 @@ internal sealed class ServiceWatchSource(
                 hub.Find(target)?.TakeGap();
             }
         }
+    }
+
+    public async Task<ChosenState?> WaitForTurnAsync(
+        RegisterKey key, Position after, Guid entry, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        var request = new WatchRequest(
+            key.Text, IsPrefix: false, ETagMessage.From(after), OperationSender.Clamp(Wait, wait), entry);
+        var answer = await AskAsync(request, cancellationToken);
+        await Process.PauseAsync(answer is null ? ProcessContext.RetryDelay : default, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        return answer is { States: [var state] } ? state.ToState() : null;
     }
 
     /// <returns>Null if two silos have not answered.</returns>

@@ -1,5 +1,6 @@
 using CasPaxos.Coordination;
 using CasPaxos.Coordination.Watches;
+using CasPaxos.Locks;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Wire;
 using Microsoft.Extensions.Options;
@@ -50,7 +51,7 @@ internal sealed class ClientWatches(Coordinator coordinator, ClientKeys keys, IO
         var key = request is { IsPrefix: true, Target: "" } ? default : new RegisterKey(request.Target);
         if (!request.IsPrefix)
         {
-            return await hub.NextAsync(key, request.After?.ToPosition(), hub.Process.Now + wait, default) is { } state
+            return await NextAsync(key, request, until: hub.Process.Now + wait) is { } state
                 ? new WatchAnswer([StateMessage.From(state)], ETagMessage.From(state.Position))
                 : null;
         }
@@ -62,6 +63,22 @@ internal sealed class ClientWatches(Coordinator coordinator, ClientKeys keys, IO
             [.. page.Items.Where(state => keys.IsOpen(state.Key.Text)).Select(StateMessage.From)],
             new ETagMessage(page.Next.Series, page.Next.Number),
             page.IsGap);
+    }
+
+    private async Task<ChosenState?> NextAsync(RegisterKey key, WatchRequest request, TimeSpan until)
+    {
+        var (hub, latest) = (coordinator.Hub, default(ChosenState));
+        while (await hub.NextAsync(key, latest?.Position ?? request.After?.ToPosition(), until, default) is { } next)
+        {
+            latest = next;
+            if (request.Entry is not { } id || hub.Process.Now >= until
+                || LockQueue.TryRead(next.State)?.Any(entry => entry.Id == id && entry.GrantedAt is null) != true)
+            {
+                break;
+            }
+        }
+
+        return latest;
     }
 
     private int Add((string?, object, bool) who, int change)
