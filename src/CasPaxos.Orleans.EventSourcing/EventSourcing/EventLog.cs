@@ -1,0 +1,241 @@
+using CasPaxos.Logs;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.EventSourcing;
+
+/// <summary>
+/// The log of one activation, and the state that its entries give. Every append names the index that this state has
+/// reached, so two activations may write at once. Each method makes one attempt, on the grain's scheduler.
+/// </summary>
+/// <remarks>
+/// The grain can look at the state whenever a method waits. So the state changes only between two waits, and never
+/// shows a part of a batch.
+/// </remarks>
+internal sealed class EventLog<TView, TEvent>(
+    Log log,
+    EventRecords records,
+    Snapshots<TView> snapshots,
+    BuiltInLog<TView, TEvent>? builtIn,
+    Action<TView, TEvent> apply,
+    EventReports reports,
+    CancellationToken stop)
+    where TView : class, new()
+    where TEvent : class
+{
+    /// <summary>An activation that is further behind loads the state anew, and does not hold all the events.</summary>
+    private const int CatchUpMax = 1000;
+
+    private LogState? _state;
+    private EventPosition _at;
+
+    public TView View { get; set; } = null!;
+
+    public int Version => _at.Version;
+
+    public bool IsLoaded { get; private set; }
+
+    /// <summary>Changes when versions begin again, so that an equal version no longer means an equal state.</summary>
+    public (Guid? Log, long Start) History => (_at.Next == 0 ? null : _state?.Id, _at.Start);
+
+    public ReadOnlyMemory<byte> Encode(TEvent raised) => records.OfEvent(raised);
+
+    /// <summary>Brings the state up to date.</summary>
+    public async Task RefreshAsync()
+    {
+        // The first read is sealed: an append of a dead activation that it does not show is never applied (rule 20).
+        var state = await (IsLoaded ? log.GetStateAsync(stop) : log.GetSealedStateAsync(stop));
+        if (state is not { Next: > 0 } && builtIn is not null && await builtIn.ReadAsync() is [_, ..] earlier)
+        {
+            // Only one append is ever applied at index 0, and not even a clear leads back there.
+            var result = await log.AppendAsync(new LogBatch(earlier), expectedIndex: 0, stop);
+            state = result.State;
+            if (result.Applied)
+            {
+                reports.TakenOver(log.Name);
+            }
+        }
+
+        if (state is not { Next: > 0 })
+        {
+            (View, _at) = (_at.Next == 0 ? View : new TView(), default);
+        }
+        else if (state.Id == _state?.Id && state.First <= _at.Next && state.Next - _at.Next is >= 0 and <= CatchUpMax)
+        {
+            await CatchUpAsync(state);
+        }
+        else
+        {
+            await LoadAsync(state);
+        }
+
+        (_state, IsLoaded) = (state, true);
+        await DeleteClearedAsync();
+        SnapshotIfDue();
+    }
+
+    /// <summary>Appends events, and applies them. The same batch may be passed again: it is appended once.</summary>
+    /// <returns>False if another activation has appended first. The batch is then never appended.</returns>
+    public async Task<bool> TryAppendAsync(LogBatch batch, IEnumerable<TEvent> events)
+    {
+        if (batch.Count > int.MaxValue - Version)
+        {
+            throw new InvalidOperationException(
+                $"The grain has {Version} events, and Orleans counts only to {int.MaxValue}. Clear its log.");
+        }
+
+        if (!await TryAppendAsync(batch))
+        {
+            return false;
+        }
+
+        foreach (var raised in events)
+        {
+            apply(View, raised);
+        }
+
+        _at = _at with { Next = _at.Next + batch.Count };
+        snapshots.Count(batch.Count, batch.Bytes);
+        SnapshotIfDue();
+        return true;
+    }
+
+    /// <summary>Does the same with a batch of <see cref="EventRecords.Cleared"/>.</summary>
+    public async Task<bool> TryClearAsync(LogBatch batch)
+    {
+        if (!await TryAppendAsync(batch))
+        {
+            return false;
+        }
+
+        (View, _at) = (new TView(), new EventPosition(_at.Next + 1, _at.Next + 1, 0));
+        snapshots.Forget();
+        await DeleteClearedAsync();
+        return true;
+    }
+
+    /// <summary>Reads the events between two confirmed versions. It may run beside the other methods.</summary>
+    public async Task<IReadOnlyList<TEvent>> RetrieveAsync(int from, int to)
+    {
+        var (state, at) = (_state, _at);
+        if (from < at.StartVersion && from < to)
+        {
+            throw new NotSupportedException(
+                $"The events before version {at.StartVersion} do not exist: the StateStorage provider kept only " +
+                $"their result. Ask from that version, not from {from}.");
+        }
+
+        var events = new List<TEvent>(to - from);
+        for (long next = at.IndexOf(from), end = at.IndexOf(to); next < end;)
+        {
+            var page = await log.ReadPageAsync(state!, next, (int)Math.Min(end - next, 1000), cancellationToken: stop);
+            events.AddRange(page.Entries.Select(entry => Decode(entry, records.ReadEvent<TEvent>)));
+            next = page.Next;
+        }
+
+        return events;
+    }
+
+    /// <summary>Waits for the snapshot in flight, and for one that has become due meanwhile.</summary>
+    public async Task FinishAsync()
+    {
+        await snapshots.Saving;
+        SnapshotIfDue();
+        await snapshots.Saving;
+    }
+
+    private async Task<bool> TryAppendAsync(LogBatch batch)
+    {
+        var result = await log.AppendAsync(batch, _at.Next, stop);
+        if (result.Applied && _at.Next > 0 && result.State?.Id != _state?.Id)
+        {
+            throw new InconsistentStateException($"The log '{log.Name}' was replaced while its grain was active.");
+        }
+
+        _state = result.Applied ? result.State : _state;
+        return result.Applied;
+    }
+
+    private async Task CatchUpAsync(LogState state)
+    {
+        foreach (var entry in await log.ReadAsync(state, _at.Next, stop).ToListAsync(stop))
+        {
+            (View, _at) = Step(View, _at, entry);
+        }
+    }
+
+    private async Task LoadAsync(LogState state)
+    {
+        var (view, at) = await snapshots.LoadAsync(state) ?? (new TView(), default);
+        await foreach (var entry in log.ReadAsync(state, Math.Max(at.Next, state.First), stop))
+        {
+            (view, at) = Step(view, at, entry);
+        }
+
+        (View, _at) = at.Next == state.Next ? (view, at) : throw Missing(at.Next);
+    }
+
+    private (TView, EventPosition) Step(TView view, EventPosition at, LogEntry entry)
+    {
+        if (EventRecords.IsOrigin(entry.Data))
+        {
+            var (version, origin) = Decode(entry, records.ReadOrigin<TView>);
+            snapshots.Forget();
+            return (origin, new EventPosition(entry.Index + 1, entry.Index + 1, version));
+        }
+
+        apply(view, entry.Index == at.Next ? Decode(entry, records.ReadEvent<TEvent>) : throw Missing(at.Next));
+        snapshots.Count(1, entry.Data.Length);
+        return (view, at with { Next = at.Next + 1 });
+    }
+
+    /// <summary>Deletes what a clear has made void. If that fails or is interrupted, the next read does it.</summary>
+    private async Task DeleteClearedAsync()
+    {
+        if (_state is not { } state || state.First >= _at.Start - 1)
+        {
+            return;
+        }
+
+        try
+        {
+            await (builtIn?.ClearAsync() ?? Task.CompletedTask);
+            if (!(state.SnapshotIndex >= _at.Start))
+            {
+                // An empty snapshot displaces that of the old state, also one that is still in flight.
+                await log.SaveSnapshotAsync(state, _at.Start, ReadOnlyMemory<byte>.Empty, trim: false, stop);
+            }
+
+            _state = await log.TrimAsync(state, _at.Start - 1, stop);
+        }
+        catch (Exception failure)
+        {
+            reports.NotDeleted(log.Name, failure.Message);
+        }
+    }
+
+    private void SnapshotIfDue()
+    {
+        if (_state is not null && _at.Next > 0)
+        {
+            snapshots.SaveIfDue(_state, _at, View);
+        }
+    }
+
+    private T Decode<T>(LogEntry entry, Func<ReadOnlyMemory<byte>, T> read)
+    {
+        try
+        {
+            return read(entry.Data);
+        }
+        catch (Exception failure)
+        {
+            throw new OrleansException(
+                $"Entry {entry.Index} of the log '{log.Name}' cannot be read. Keep the types of stored events, and " +
+                $"their serializer. {failure.Message}");
+        }
+    }
+
+    private OrleansException Missing(long index) => new(
+        $"The log '{log.Name}' was trimmed by somebody else, and no usable snapshot stands for entry {index}. " +
+        "Restore it from a backup.");
+}
