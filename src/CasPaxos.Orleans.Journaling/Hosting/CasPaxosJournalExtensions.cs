@@ -1,0 +1,80 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Journaling;
+using CasPaxos.Orleans.Validation;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration.Overrides;
+using Orleans.Journaling;
+using Orleans.Journaling.Json;
+using Orleans.Providers;
+
+namespace Orleans.Hosting;
+
+/// <summary>Adds storage for Orleans' durable collections and durable jobs to silos.</summary>
+public static class CasPaxosJournalExtensions
+{
+    /// <summary>
+    /// Adds journaling, with each journal in a log. It uses the silo's register service, or the databases that the
+    /// options name.
+    /// </summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="configure">Sets options; null for the defaults.</param>
+    /// <remarks>
+    /// A silo with invalid options does not start: an <see cref="OrleansConfigurationException"/> names them.
+    /// </remarks>
+    public static ISiloBuilder AddCasPaxosJournalStorage(
+        this ISiloBuilder builder, Action<CasPaxosJournalOptions>? configure = null) =>
+        builder.AddCasPaxosJournalStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
+
+    /// <summary>Adds a named journal storage. Storages with different names share no journals.</summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="name">The storage's name. Do not change it once there are journals.</param>
+    /// <param name="configure">Sets options; null for the defaults.</param>
+    public static ISiloBuilder AddCasPaxosJournalStorage(
+        this ISiloBuilder builder, string name, Action<CasPaxosJournalOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        builder.Services.AddProviderOptions<CasPaxosJournalOptions, CasPaxosJournalOptions.Validator>(name)
+            .Configure(configure ?? (static _ => { }));
+        builder.Services.PostConfigure<JsonJournalOptions>(UseReflectionLast);
+        ProviderHosts.AddTo(builder.Services, services => services.GetKeyedService<IJournalStorageProvider>(name));
+        return builder.AddJournalStorage(name, services => Make(services, name));
+    }
+
+    /// <summary>Adds the default journal storage, and Orleans' durable jobs on it.</summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="configure">Sets options of the storage; null for the defaults.</param>
+    public static ISiloBuilder UseCasPaxosDurableJobs(
+        this ISiloBuilder builder, Action<CasPaxosJournalOptions>? configure = null) =>
+        builder.AddCasPaxosJournalStorage(configure).UseJournaledDurableJobs();
+
+    /// <summary>Orleans' JSON format refuses even a string, unless the application generates its metadata.</summary>
+    private static void UseReflectionLast(JsonJournalOptions json)
+    {
+        if (JsonSerializer.IsReflectionEnabledByDefault && json.SerializerOptions is { IsReadOnly: false } options
+            && !options.TypeInfoResolverChain.OfType<DefaultJsonTypeInfoResolver>().Any())
+        {
+            json.AddTypeInfoResolver(new DefaultJsonTypeInfoResolver());
+        }
+    }
+
+    private static JournalProvider Make(IServiceProvider services, string name)
+    {
+        var options = services.GetRequiredService<IOptionsMonitor<CasPaxosJournalOptions>>().Get(name);
+        var own = !options.HasDatabases
+            ? null
+            : options.ToHostOptions($"journal storage {name}") with { EraseInterval = TimeSpan.FromMinutes(10) };
+        var serviceId = services.GetProviderClusterOptions(name).Value.ServiceId;
+        return new JournalProvider(
+            $"orleans/journals/{Uri.EscapeDataString(serviceId)}/{Uri.EscapeDataString(name)}/",
+            services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
+            options,
+            services.GetRequiredService<ProviderHosts>().Connect(own),
+            services.GetRequiredService<ILogger<JournalProvider>>());
+    }
+}

@@ -1,0 +1,66 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using CasPaxos.Logs;
+using CasPaxos.Registers;
+using Microsoft.Extensions.Logging;
+using Orleans.Journaling;
+
+namespace CasPaxos.Orleans.Journaling;
+
+/// <summary>Keeps each journal in the log whose name is a prefix and the journal's id.</summary>
+internal sealed class JournalProvider(
+    string prefix, string format, CasPaxosJournalOptions options, IRegisterClient registers, ILogger logger)
+    : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+{
+    /// <summary>Logs are listed in the order of the beginning of their names, which is longer than this.</summary>
+    private const int OrderedCharsMax = 512;
+
+    /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
+    /// <remarks>Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.</remarks>
+    private readonly Lazy<LogClient> _logs = new(() => new(
+        registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null));
+
+    private readonly JournalCalls _calls = new(logger);
+
+    public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
+        ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
+        : new JournalStorage(_logs.Value.GetLog(prefix + journalId.Value), format, options.CompactionBytes, _calls);
+
+    public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
+        JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var (min, max) = (NameOf(query?.MinId), NameOf(query?.MaxId));
+        var withMetadata = query?.IncludeMetadata == true;
+        var after = IsOrdered(min) ? min![..^1] : null;
+        await using var logs = _logs.Value.ListAsync(NameOf(query?.Prefix) ?? prefix, after, cancellationToken)
+            .GetAsyncEnumerator(cancellationToken);
+        while (await JournalCalls.OnceAsync(() => logs.MoveNextAsync().AsTask()))
+        {
+            var log = logs.Current;
+            var isAbove = max is not null && string.CompareOrdinal(log.Name, max) > 0;
+            if (isAbove && IsOrdered(max))
+            {
+                yield break; // Job shards are named by their time, and most lie in the future.
+            }
+
+            if (!isAbove && string.CompareOrdinal(log.Name, min) >= 0)
+            {
+                var id = new JournalId(log.Name[prefix.Length..]);
+                yield return new(id, withMetadata ? JournalProperties.Of(log) : null);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_logs.IsValueCreated)
+        {
+            _logs.Value.Dispose();
+        }
+    }
+
+    /// <summary>Orleans compares ids in UTF-16, and logs are listed by UTF-8. With ASCII, the two agree.</summary>
+    private static bool IsOrdered(string? bound) => bound is { Length: <= OrderedCharsMax } && Ascii.IsValid(bound);
+
+    private string? NameOf(JournalId? id) => id is { IsDefault: false, Value: var value } ? prefix + value : null;
+}

@@ -1,0 +1,148 @@
+using System.Buffers;
+using System.Text;
+using CasPaxos.Logs;
+using Orleans.Journaling;
+
+namespace CasPaxos.Orleans.Journaling;
+
+/// <summary>
+/// One journal. Whoever reads it becomes its only writer, so a former owner can add nothing that the reader has not
+/// seen. Metadata is open to all: durable jobs change it through other objects, while the owner appends.
+/// </summary>
+/// <remarks>
+/// Each entry and snapshot begins with its format and a zero byte. The format in the metadata only informs, because it
+/// cannot change atomically with the content.
+/// </remarks>
+internal sealed class JournalStorage(Log log, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
+{
+    private LogWriter? _writer;
+
+    /// <summary>Waiting for the size of the snapshot keeps the cost of an append the same as the state grows.</summary>
+    public bool IsCompactionRequested =>
+        _writer?.State is { } state && state.Bytes >= Math.Max(compactionBytes, state.SnapshotBytes);
+
+    public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(consumer);
+        _writer = await JournalCalls.OnceAsync(() => log.TakeOverAsync(create: false, cancellationToken));
+        if (_writer.State is not { } state)
+        {
+            consumer.Complete(JournalMetadata.Empty);
+            return;
+        }
+
+        var records = await JournalCalls.OnceAsync(() => ReadRecordsAsync(state, cancellationToken));
+        var formats = records.Select(FormatOf).Distinct().ToList();
+        if (formats.Count > 1)
+        {
+            throw new OrleansException($"The journal '{log.Name}' mixes the formats {string.Join(" and ", formats)}.");
+        }
+
+        consumer.Read(
+            records.Select(static record => record[(record.Span.IndexOf((byte)0) + 1)..]),
+            JournalProperties.Of(state, formats.SingleOrDefault()),
+            complete: true);
+    }
+
+    public async ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
+    {
+        var batch = new LogBatch(RecordOf(value));
+        await WriteAsync(writer => writer.AppendAsync(batch, cancellationToken), cancellationToken);
+    }
+
+    public async ValueTask ReplaceAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
+    {
+        var snapshot = RecordOf(value);
+        await WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken);
+    }
+
+    public async ValueTask DeleteAsync(CancellationToken cancellationToken) => await calls.InsistAsync(
+        async () => await (await WriterAsync(cancellationToken)).DeleteAsync(cancellationToken), cancellationToken);
+
+    public async ValueTask<bool> CreateIfNotExistsAsync(
+        IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default)
+    {
+        var properties = JournalProperties.Checked(metadata);
+        return (await JournalCalls.OnceAsync(() => CreateAsync(properties, cancellationToken))).Created;
+    }
+
+    public async ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default) =>
+        await JournalCalls.OnceAsync(() => log.GetStateAsync(cancellationToken)) is { } state
+            ? JournalProperties.Of(state)
+            : null;
+
+    public async ValueTask<IJournalMetadata?> UpdateMetadataAsync(
+        IReadOnlyDictionary<string, string>? set = null,
+        IEnumerable<string>? remove = null,
+        string? expectedETag = null,
+        CancellationToken cancellationToken = default)
+    {
+        var properties = JournalProperties.Checked(set);
+        var names = JournalProperties.Checked(remove?.Distinct().ToDictionary(name => name, _ => "")).Keys;
+        if (names.FirstOrDefault(properties.ContainsKey) is { } both)
+        {
+            throw new ArgumentException($"The property '{both}' is to be both set and removed.", nameof(remove));
+        }
+
+        var state = await JournalCalls.OnceAsync(
+            () => JournalProperties.UpdateAsync(log, properties, names, expectedETag, cancellationToken));
+        return state is null ? null : JournalProperties.Of(state);
+    }
+
+    private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)
+    {
+        await calls.InsistAsync(
+            async () =>
+            {
+                if ((await WriterAsync(cancellationToken)).State is null)
+                {
+                    await CreateAsync([], cancellationToken);
+                }
+            },
+            cancellationToken);
+        await calls.InsistAsync(() => write(_writer!), cancellationToken);
+        if (_writer!.State?.Metadata.GetValueOrDefault(JournalProperties.Format) != format)
+        {
+            await calls.InsistAsync(
+                () => JournalProperties.UpdateAsync(
+                    log, new() { [JournalProperties.Format] = format }, [], expectedETag: null, cancellationToken),
+                cancellationToken);
+        }
+    }
+
+    private async ValueTask<LogWriter> WriterAsync(CancellationToken cancellationToken) =>
+        _writer ??= await log.TakeOverAsync(create: false, cancellationToken);
+
+    private Task<(LogState State, bool Created)> CreateAsync(
+        Dictionary<string, string> properties, CancellationToken cancellationToken)
+    {
+        properties[JournalProperties.Format] = format;
+        return log.CreateAsync(properties, cancellationToken);
+    }
+
+    /// <summary>Reads everything first. Compaction keeps it near twice the size of the state.</summary>
+    private async Task<List<ReadOnlyMemory<byte>>> ReadRecordsAsync(LogState state, CancellationToken cancellationToken)
+    {
+        var snapshot = await log.ReadSnapshotAsync(state, cancellationToken);
+        List<ReadOnlyMemory<byte>> records = snapshot is null ? [] : [snapshot.Data];
+        await foreach (var entry in log.ReadAsync(state, snapshot?.Index ?? 0, cancellationToken))
+        {
+            records.Add(entry.Data);
+        }
+
+        return records;
+    }
+
+    private ReadOnlyMemory<byte> RecordOf(ReadOnlySequence<byte> content)
+    {
+        var head = Encoding.UTF8.GetByteCount(format) + 1;
+        var record = new byte[head + content.Length];
+        Encoding.UTF8.GetBytes(format, record);
+        content.CopyTo(record.AsSpan(head));
+        return record;
+    }
+
+    private string FormatOf(ReadOnlyMemory<byte> record) => record.Span.IndexOf((byte)0) is > 0 and var end
+        ? Encoding.UTF8.GetString(record.Span[..end])
+        : throw new OrleansException($"The log '{log.Name}' has an entry that no journal of this version writes.");
+}
