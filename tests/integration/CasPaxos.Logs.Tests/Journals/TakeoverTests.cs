@@ -1,0 +1,101 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.EventSourcing.LogStorage;
+using Orleans.Storage;
+using static CasPaxos.Logs.Tests.Journals.Tallies;
+
+namespace CasPaxos.Logs.Tests.Journals;
+
+/// <summary>Orleans' own providers store a grain's events, and then ours gets the grain.</summary>
+[Collection(nameof(JournalSilos))]
+public sealed class TakeoverTests(JournalSilos silos)
+{
+    private readonly string _key = JournalSilos.NewKey();
+
+    [Theory]
+    [InlineData("Json")]
+    [InlineData("Binary")]
+    [InlineData("Lenient")]
+    public async Task The_events_of_LogStorage_are_taken_over_once(string serializer)
+    {
+        var grain = await StoredByAsync("LogStorage", serializer);
+
+        await grain.AddAsync(3);
+
+        Assert.Equal(Range(0, 4), (await grain.ReactivateAsync()).Numbers);
+        Assert.Equal(Range(0, 4), await grain.RetrieveAsync(0, 4));
+    }
+
+    [Theory]
+    [InlineData("Json")]
+    [InlineData("Binary")]
+    [InlineData("Lenient")]
+    public async Task The_state_and_version_of_StateStorage_are_taken_over(string serializer)
+    {
+        var grain = await StoredByAsync("StateStorage", serializer);
+
+        await grain.AddAsync(Range(3, 200));
+
+        var seen = await grain.ReactivateAsync();
+        Assert.Equal((203, 0), (seen.Version, seen.Applied));
+        Assert.Equal([3, 4], await grain.RetrieveAsync(3, 5));
+        await Assert.ThrowsAsync<NotSupportedException>(() => grain.RetrieveAsync(2, 5));
+        silos.Providers[_key] = "next version";
+        Assert.Equal(Range(0, 203), (await grain.ReactivateAsync()).Numbers);
+    }
+
+    [Fact]
+    public async Task Two_activations_that_take_over_at_once_do_it_once()
+    {
+        await StoreAsync([.. Range(0, 3000).Select(number => new Counted { Number = number })]);
+
+        await Task.WhenAll(silos.First.Tally(_key).AddAsync(3000), silos.Second.Tally(_key).AddAsync(3000));
+
+        var seen = await silos.First.Tally(_key).ReactivateAsync();
+        Assert.Equal([.. Range(0, 3001), 3000], seen.Numbers);
+    }
+
+    [Theory]
+    [InlineData("LogStorage")]
+    [InlineData("StateStorage")]
+    public async Task A_clear_deletes_the_old_record_and_not_even_a_new_one_returns(string provider)
+    {
+        var grain = await StoredByAsync(provider, "Json");
+
+        await grain.ClearAsync();
+
+        silos.Providers[_key] = provider;
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+        await grain.AddAsync(9);
+        silos.Providers.TryRemove(_key, out _);
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+    }
+
+    [Fact]
+    public async Task A_log_with_an_unreadable_event_is_not_mistaken_for_an_empty_state()
+    {
+        var grain = silos.First.Tally(_key, "Lenient");
+        var record = new LogStateWithMetaDataAndETag<string> { State = { Log = ["no event of this grain"] } };
+        await silos.First.Services.GetRequiredKeyedService<IGrainStorage>("lenient")
+            .WriteStateAsync(typeof(LenientTallyGrain).FullName!, grain.GetGrainId(), record);
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => grain.LookAsync());
+
+        Assert.Contains("cannot be taken over", $"{failure}", StringComparison.Ordinal);
+    }
+
+    private Task StoreAsync(List<Counted> events) => silos.First.Services.GetRequiredService<IGrainStorage>()
+        .WriteStateAsync(
+            typeof(JsonTallyGrain).FullName!,
+            silos.First.Tally(_key).GetGrainId(),
+            new LogStateWithMetaDataAndETag<Counted> { State = { Log = events } });
+
+    private async Task<ITallyGrain> StoredByAsync(string provider, string serializer)
+    {
+        var grain = silos.First.Tally(_key, serializer);
+        silos.Providers[_key] = provider;
+        await grain.AddAsync(0, 1, 2);
+        silos.Providers.TryRemove(_key, out _);
+        Assert.Equal(3, (await grain.ReactivateAsync()).Version);
+        return grain;
+    }
+}
