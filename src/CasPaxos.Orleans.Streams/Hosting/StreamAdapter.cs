@@ -1,0 +1,98 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Serialization;
+using Orleans.Streams;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>Connects a provider to Orleans' persistent streams. A client has no host, and only publishes.</summary>
+internal sealed class StreamAdapter(IServiceProvider services, string name)
+    : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IStreamQueueMapper
+{
+    private readonly StreamHost? _host = services.GetKeyedService<StreamHost>(name);
+    private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
+    private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
+    private readonly ConcurrentDictionary<QueueId, QueueCache> _created = [];
+    private StreamPublisher _publisher = null!;
+
+    public string Name => name;
+
+    public bool IsRewindable => true;
+
+    public StreamProviderDirection Direction => StreamProviderDirection.ReadWrite;
+
+    private StreamHost Host => _host ?? throw new InvalidOperationException("Only silos read queues.");
+
+    public Task<IQueueAdapter> CreateAdapter() => CreateAdapter(CancellationToken.None);
+
+    public async Task<IQueueAdapter> CreateAdapter(CancellationToken cancellationToken)
+    {
+        _publisher = new StreamPublisher(
+            name,
+            _grains,
+            services.GetRequiredService<IClusterManifestProvider>(),
+            _host?.Limits,
+            _host?.Time ?? TimeProvider.System);
+        await (_host?.CheckQueuesAsync(cancellationToken) ?? Task.CompletedTask);
+        return this;
+    }
+
+    public IQueueAdapterCache GetQueueAdapterCache() => this;
+
+    public IStreamQueueMapper GetStreamQueueMapper() => this;
+
+    /// <summary>Cursors store dead letters themselves. An application may add a handler under the name.</summary>
+    public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult(
+        services.GetKeyedService<IStreamFailureHandler>(name) ?? new NoOpStreamDeliveryFailureHandler());
+
+    public IEnumerable<QueueId> GetAllQueues() => Enumerable.Range(0, Host.Options.Queues).Select(IdOf);
+
+    public QueueId GetQueueForStream(StreamId streamId) => IdOf(EventRecord.QueueOf(streamId, Host.Options.Queues));
+
+    public Task QueueMessageBatchAsync<T>(
+        StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token, Dictionary<string, object>? requestContext)
+    {
+        ArgumentNullException.ThrowIfNull(events);
+        if (token is not null)
+        {
+            throw new ArgumentException("The queue gives each event its token. Publish without one.", nameof(token));
+        }
+
+        return events.Select(static one => (object?)one).ToArray() is { Length: > 0 } all
+            ? _publisher.PublishAsync(EventRecord.Of(streamId, all, requestContext, _serializer))
+            : Task.CompletedTask;
+    }
+
+    public IQueueCache CreateQueueCache(QueueId queueId)
+    {
+        var agents = services.GetRequiredService<IOptionsMonitor<StreamPullingAgentOptions>>().Get(name);
+        var number = (int)queueId.GetNumericId();
+        return _created[queueId] = new QueueCache(
+            Host,
+            new QueueName(Host.Provider, number),
+            QueueMap.GetQueue(_grains, name, number),
+            _serializer,
+            services.GetRequiredService<ILogger<QueueCache>>())
+        {
+            CombinesBatches = agents.BatchContainerBatchSize > 1,
+            ClientPatience = agents.MaxEventDeliveryTime / 2,
+        };
+    }
+
+    /// <remarks>The agent calls this itself, right after it has created its cache.</remarks>
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId)
+    {
+        var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext.GrainId;
+        var caches = services.GetRequiredService<AgentCaches>();
+        var cache = _created.TryRemove(queueId, out var created)
+            ? caches[agent] = created
+            : throw new InvalidOperationException($"{queueId} has no cache.");
+        return new QueueReceiver(cache, () => caches.TryRemove(KeyValuePair.Create(agent, cache)));
+    }
+
+    private QueueId IdOf(int number) =>
+        QueueId.GetQueueId(name, (uint)number, (uint)number * (uint.MaxValue / (uint)Host.Options.Queues));
+}

@@ -1,0 +1,137 @@
+using CasPaxos.Orleans.Access;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Streams;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>
+/// Applies the access rules to clients' calls of queues and of subscriptions. It also tells a queue of each new
+/// subscriber: an agent learns of them only with their stream's next event, so a replay would wait for that.
+/// </summary>
+internal sealed partial class StreamCallFilter(IServiceProvider services, ILogger<StreamCallFilter> logger)
+    : IIncomingGrainCallFilter
+{
+    private const int NoticeAttempts = 30;
+
+    private static readonly AsyncLocal<(Caller Caller, AuditLog Audit)?> Publisher = new();
+
+    public static GrainType Subscriptions { get; } = GrainType.Create("pubsubrendezvous");
+
+    /// <summary>Checks the caller of the current append; null if it may publish.</summary>
+    public static Exception? FindRefusalToPublish(string provider, StreamId stream) =>
+        Publisher.Value is var (caller, audit)
+            ? FindRefusal(caller, audit, AccessRights.Write, $"{provider}/{stream}")
+            : null;
+
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        var type = context.TargetId.Type;
+        return type == QueueMap.QueueType ? GrainCallers.IsClient(context.SourceId) ? PublishAsync(context)
+                : context.Invoke()
+            : type == Subscriptions ? SubscribeAsync(context)
+            : context.Invoke();
+    }
+
+    private static UnauthorizedAccessException? FindRefusal(
+        Caller caller, AuditLog audit, AccessRights right, string stream)
+    {
+        var key = $"streams/{stream}";
+        if (caller.May(right, key))
+        {
+            return null;
+        }
+
+        var action = right == AccessRights.Write ? "publish on" : "subscribe to";
+        var reason = $"'{caller.Name}' has no right to {action} this stream. A rule in CasPaxos:Access can grant " +
+            $"{right} for '{key}'.";
+        audit.Refused(caller, "a stream", key, reason);
+        return new UnauthorizedAccessException(reason);
+    }
+
+    private async Task PublishAsync(IIncomingGrainCallContext context)
+    {
+        if (context.MethodName is not (nameof(IQueueGrain.AppendAsync) or nameof(IQueueGrain.DescribeAsync)))
+        {
+            throw new UnauthorizedAccessException($"Clients may only publish, not call {context.MethodName}.");
+        }
+
+        Publisher.Value = (Identify(context), services.GetRequiredService<AuditLog>());
+        await context.Invoke();
+    }
+
+    private async Task SubscribeAsync(IIncomingGrainCallContext context)
+    {
+        var stream = context.TargetId.Key.ToString()!;
+        var host = services.GetKeyedService<StreamHost>(stream.Split('/')[0]);
+        if (host is not null && GrainCallers.IsClient(context.SourceId)
+            && FindRefusal(Identify(context), services.GetRequiredService<AuditLog>(), AccessRights.Read, stream)
+                is { } refusal)
+        {
+            throw refusal;
+        }
+
+        await context.Invoke();
+        if (host is not null && context.MethodName == "RegisterConsumer"
+            && context.Request.GetArgument(1) is QualifiedStreamId subscribed)
+        {
+            Detached.Run(() => NotifyAsync(host, subscribed.StreamId));
+        }
+    }
+
+    private Caller Identify(IIncomingGrainCallContext context)
+    {
+        var connection = context.SourceId is { } client
+            ? services.GetRequiredService<IClientConnections>().Find(client)
+            : null;
+        var caller = services.GetRequiredService<AccessControl>().Identify(
+            CallerToken.Take(),
+            connection?.Certificate,
+            connection?.Remote ?? (object?)context.SourceId ?? "a client without an id");
+        return caller.Problem is { } problem ? throw new UnauthorizedAccessException(problem) : caller;
+    }
+
+    private async Task NotifyAsync(StreamHost host, StreamId stream)
+    {
+        for (var attempt = 1; attempt <= NoticeAttempts; attempt++)
+        {
+            try
+            {
+                var queue = EventRecord.QueueOf(stream, host.Options.Queues);
+                await QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), host.Provider.Name, queue)
+                    .SubscribedAsync(stream);
+                return;
+            }
+            catch (Exception failure) when (attempt == NoticeAttempts || failure is ObjectDisposedException)
+            {
+                LogNotNotified(stream, failure.Message);
+                return;
+            }
+            catch (Exception)
+            {
+                await Task.Delay(Detached.Pause(attempt), host.Time);
+            }
+        }
+    }
+
+    [LoggerMessage(4844, LogLevel.Warning,
+        "The queue of stream {Stream} could not be told of a new subscriber. If that has asked for a replay, it " +
+        "begins with the stream's next event. {Problem}")]
+    private partial void LogNotNotified(StreamId stream, string problem);
+}
+
+/// <summary>Adds a client's token to its calls of queues and of subscriptions.</summary>
+internal sealed class StreamTokenFilter(TokenReload token) : IOutgoingGrainCallFilter
+{
+    public Task Invoke(IOutgoingGrainCallContext context) =>
+        context.TargetId.Type is var type && (type == QueueMap.QueueType || type == StreamCallFilter.Subscriptions)
+            ? InvokeWithTokenAsync(context)
+            : context.Invoke();
+
+    /// <summary>The method is asynchronous, so that the token does not stay in the caller's context.</summary>
+    private async Task InvokeWithTokenAsync(IOutgoingGrainCallContext context)
+    {
+        CallerToken.Show(token.Options.Token);
+        await context.Invoke();
+    }
+}

@@ -1,0 +1,100 @@
+using Orleans.Concurrency;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>
+/// The one appender of a queue. Its key is the number of the queue and the name of the provider. Clients may only
+/// describe and append.
+/// </summary>
+[Alias("caspaxos.IQueueGrain")]
+internal interface IQueueGrain : IGrainWithIntegerCompoundKey
+{
+    [Alias("Describe")]
+    Task<ProviderLimits> DescribeAsync();
+
+    /// <summary>Appends records in their order, and answers when a quorum has them.</summary>
+    [Alias("Append"), ResponseTimeout("00:01:00")]
+    Task<AppendReply> AppendAsync(AppendRequest request);
+
+    /// <summary>Returns the checkpoint, at which a receiver begins.</summary>
+    [Alias("Progress")]
+    Task<QueueProgress> GetProgressAsync();
+
+    /// <summary>Returns entries from an index, or from the first retained one after it.</summary>
+    [Alias("Read"), ResponseTimeout("00:01:00")]
+    Task<QueuePage> ReadAsync(long from);
+
+    /// <summary>The same for the receiver. It waits up to two seconds for entries or for subscriptions.</summary>
+    [Alias("Poll"), ResponseTimeout("00:01:00")]
+    Task<QueuePage> PollAsync(long from);
+
+    /// <summary>Raises the checkpoint. The last report of a receiver is stored at once, others within a second.</summary>
+    [Alias("Report")]
+    Task ReportAsync(QueueProgress progress, bool isLast);
+
+    /// <summary>Stores a dead letter. It may be repeated.</summary>
+    [Alias("Bury"), ResponseTimeout("00:01:00")]
+    Task BuryAsync(long index, [Immutable] byte[] record, string consumer, string error);
+
+    /// <summary>Tells the receiver that a stream has a new subscriber, which may want a replay.</summary>
+    [Alias("Subscribed")]
+    Task SubscribedAsync(StreamId stream);
+}
+
+/// <summary>The settings that producers need.</summary>
+[GenerateSerializer, Immutable, Alias("caspaxos.ProviderLimits")]
+internal sealed record ProviderLimits(
+    [property: Id(0)] int Queues, [property: Id(1)] int EventBytesMax, [property: Id(2)] TimeSpan PublishTimeout)
+{
+    public static ProviderLimits Of(CasPaxosStreamOptions options) =>
+        new(options.Queues, options.EventBytesMax, options.PublishTimeout);
+
+    /// <summary>Says why a record is too large; null if it is not.</summary>
+    public string? FindExcess(StreamId stream, int bytes) => bytes <= EventBytesMax ? null
+        : $"The event for stream '{stream}' has {bytes:N0} bytes, and the limit is {EventBytesMax:N0}. Nothing was " +
+            $"stored. Publish less at a time, or raise {nameof(CasPaxosStreamOptions.EventBytesMax)} on the silos.";
+}
+
+/// <summary>The records of one process for one queue.</summary>
+/// <param name="Session">
+/// The activation for which the request is meant. Another one does nothing: it cannot know whether the sender has given
+/// this request up and sent later ones.
+/// </param>
+/// <param name="Sender">A random id of the sender.</param>
+/// <param name="Number">Rises with each request of the sender, and stays the same in a retry.</param>
+/// <param name="Records">Encoded <see cref="EventRecord"/>s.</param>
+[GenerateSerializer, Immutable, Alias("caspaxos.AppendRequest")]
+internal sealed record AppendRequest(
+    [property: Id(0)] Guid Session,
+    [property: Id(1)] Guid Sender,
+    [property: Id(2)] long Number,
+    [property: Id(3)] byte[][] Records);
+
+/// <summary>The answer to an append.</summary>
+/// <param name="Session">If it differs from that of the request, nothing was done.</param>
+/// <param name="Refusals">For each record, why it was not stored, or null. Null if all were stored.</param>
+[GenerateSerializer, Immutable, Alias("caspaxos.AppendReply")]
+internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id(1)] Exception?[]? Refusals);
+
+/// <summary>How far delivery has come.</summary>
+/// <param name="Delivered">All entries below this index are delivered, or are dead letters.</param>
+/// <param name="Replays">Streams with a consumer that is still below it.</param>
+[GenerateSerializer, Immutable, Alias("caspaxos.QueueProgress")]
+internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] StreamId[] Replays);
+
+/// <summary>Consecutive entries of a queue.</summary>
+/// <param name="From">The index of the first record. Above the requested one if retention has deleted that.</param>
+/// <param name="Records">Encoded <see cref="EventRecord"/>s.</param>
+/// <param name="End">The index that the next appended entry will get.</param>
+[GenerateSerializer, Immutable, Alias("caspaxos.QueuePage")]
+internal sealed record QueuePage(
+    [property: Id(0)] long From, [property: Id(1)] byte[][] Records, [property: Id(2)] long End)
+{
+    /// <summary>For the receiver: streams with new subscribers.</summary>
+    [Id(3)]
+    public StreamId[] Subscribed { get; init; } = [];
+
+    /// <summary>For the receiver: the checkpoint that the queue knows.</summary>
+    [Id(4)]
+    public long Delivered { get; init; }
+}

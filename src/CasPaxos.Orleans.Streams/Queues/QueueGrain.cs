@@ -1,0 +1,272 @@
+using CasPaxos.Coordination;
+using CasPaxos.Logs;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Concurrency;
+using Orleans.Placement;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>
+/// Owns the log of a queue. It is placed beside the queue's pulling agent, but works without it. If it is activated
+/// twice, the log refuses the older writer, which then deactivates.
+/// </summary>
+[Reentrant, QueuePlacement, Immovable]
+internal abstract partial class QueueGrain(IServiceProvider services, ILogger<QueueGrain> logger) : Grain, IQueueGrain
+{
+    public const string TypeName = "caspaxos.queue";
+
+    private const int SendersMax = 10_000;
+    private const int SubscribedMax = 100_000;
+    private const int IdleTicks = 10;
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<Guid, (long Number, Task<AppendReply> Reply)> _senders = [];
+    private readonly HashSet<StreamId> _subscribed = [];
+    private Guid _session = Guid.NewGuid();
+    private long _ticks;
+    private StreamHost _host = null!;
+    private QueueName _name;
+    private Signal _changed = null!;
+    private QueueLog _log = null!;
+    private QueueKeeper _keeper = null!;
+    private IDisposable? _gauges;
+
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        var number = this.GetPrimaryKeyLong(out var provider);
+        _host = services.GetKeyedService<StreamHost>(provider) is { } host && number >= 0
+            && number < host.Options.Queues
+            ? host
+            : throw new OrleansException($"This silo has no queue {number} of a stream provider '{provider}'.");
+        (_name, _changed) = (new QueueName(host.Provider, (int)number), new Signal(host.Time));
+        try
+        {
+            var writer = await host.OpenAsync(_name, cancellationToken);
+            _log = new QueueLog(writer, writer.State!, _changed);
+            _keeper = new QueueKeeper(host, new StoredQueue(_name, writer.State!), _log);
+        }
+        catch (LogException failure)
+        {
+            throw Unavailable(failure);
+        }
+
+        _gauges = StreamTelemetry.Observe(_name, () => new(
+            _log.State.Next - _keeper.Progress.Delivered,
+            _log.State.NextOffset - _keeper.DeliveredOffset,
+            _keeper.DeadLetters));
+        this.RegisterGrainTimer(MaintainAsync, new GrainTimerCreationOptions(Tick, Tick) { Interleave = true });
+    }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        _gauges?.Dispose();
+        return _keeper is null || _log.Failure is not null
+            ? Task.CompletedTask
+            : TranslateAsync(_keeper.StoreAsync(cancellationToken));
+    }
+
+    public Task<ProviderLimits> DescribeAsync() => Task.FromResult(_host.Limits);
+
+    public Task<AppendReply> AppendAsync(AppendRequest request)
+    {
+        if (_senders.Count >= SendersMax)
+        {
+            _senders.Clear();
+            _session = Guid.NewGuid();
+        }
+
+        if (request.Session != _session)
+        {
+            return Task.FromResult(new AppendReply(_session, null));
+        }
+
+        if (_senders.TryGetValue(request.Sender, out var last) && request.Number <= last.Number)
+        {
+            return request.Number == last.Number
+                ? last.Reply
+                : throw new OrleansException("The sender has given this request up.");
+        }
+
+        return (_senders[request.Sender] = (request.Number, AdmitAsync(request))).Item2;
+    }
+
+    public Task<QueueProgress> GetProgressAsync() => Task.FromResult(_keeper.Progress);
+
+    public async Task<QueuePage> ReadAsync(long from)
+    {
+        try
+        {
+            return await _log.ReadAsync(from);
+        }
+        catch (LogException failure)
+        {
+            throw Unavailable(failure);
+        }
+    }
+
+    public async Task<QueuePage> PollAsync(long from)
+    {
+        if (from >= _log.State.Next && _subscribed.Count == 0)
+        {
+            await _changed.WaitAsync(_changed.Count, PollTime, CancellationToken.None);
+        }
+
+        var page = await ReadAsync(from);
+        page = page with { Subscribed = [.. _subscribed], Delivered = _keeper.Progress.Delivered };
+        _subscribed.Clear();
+        return page;
+    }
+
+    public async Task ReportAsync(QueueProgress progress, bool isLast)
+    {
+        await TranslateAsync(_keeper.AdvanceAsync(progress));
+        if (isLast)
+        {
+            _changed.Raise(); // The receiver's last poll would delay a deactivation.
+            await TranslateAsync(_keeper.StoreAsync(CancellationToken.None));
+        }
+    }
+
+    public async Task BuryAsync(long index, byte[] record, string consumer, string error)
+    {
+        await TranslateAsync(_keeper.BuryAsync(index, record, consumer, error));
+        LogBuried(_name.Provider.Name, new LetterName(_name, index).Id, consumer, error);
+    }
+
+    public Task SubscribedAsync(StreamId stream)
+    {
+        if (_subscribed.Count < SubscribedMax && _subscribed.Add(stream))
+        {
+            _changed.Raise();
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private async Task<AppendReply> AdmitAsync(AppendRequest request)
+    {
+        var admitted = new List<byte[]>(request.Records.Length);
+        var backlog = _log.FutureOffset - _keeper.DeliveredOffset;
+        Exception?[]? refusals = null;
+        foreach (var (place, record) in request.Records.Index())
+        {
+            if (FindRefusal(record, backlog) is { } refusal)
+            {
+                (refusals ??= new Exception?[request.Records.Length])[place] = refusal;
+                continue;
+            }
+
+            admitted.Add(record);
+            backlog += record.Length;
+        }
+
+        var reply = new AppendReply(_session, refusals);
+        try
+        {
+            await (admitted.Count > 0 ? _log.AppendAsync(admitted) : Task.CompletedTask);
+            return reply;
+        }
+        catch (Exception failure)
+        {
+            End(failure.Message);
+            throw Unavailable(failure);
+        }
+    }
+
+    private Exception? FindRefusal(byte[] record, long backlog)
+    {
+        var options = _host.Options;
+        if (EventRecord.TryRead(record)?.Stream is not { } stream
+            || EventRecord.QueueOf(stream, options.Queues) != _name.Number)
+        {
+            return new StreamPublishException(
+                $"The event is not one for {_name}. Its producer must assume {options.Queues} queues.", false);
+        }
+
+        if (StreamCallFilter.FindRefusalToPublish(_name.Provider.Name, stream) is { } forbidden)
+        {
+            return forbidden;
+        }
+
+        if (_host.Limits.FindExcess(stream, record.Length) is { } excess)
+        {
+            return new ArgumentException(excess);
+        }
+
+        if (backlog == 0 || backlog + record.Length <= options.BacklogBytesMax)
+        {
+            return null;
+        }
+
+        StreamTelemetry.CountRefusal(_name);
+        return new StreamQueueFullException(
+            $"The event for stream '{stream}' was not stored, because {_name} is full: its backlog is " +
+            $"{backlog:N0} bytes, and the limit is {options.BacklogBytesMax:N0}. Try again when its consumers have " +
+            $"caught up, or raise {nameof(options.BacklogBytesMax)}.");
+    }
+
+    private async Task MaintainAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            // The first ticks pass, so that silos with different views do not send the queue back and forth.
+            if (++_ticks > 2 && _host.Map.BelongsElsewhere(_name))
+            {
+                End("It belongs to another silo.");
+            }
+            else if (_log.Failure is not null
+                || ((_keeper.DeadLetters > 0 || _ticks % IdleTicks == 0)
+                    && !await _keeper.RefreshAsync(cancellationToken)))
+            {
+                End(_log.Failure?.Message ?? "Its log has another writer.");
+            }
+            else
+            {
+                await _keeper.StoreAsync(cancellationToken);
+                await _keeper.HandleLettersAsync(cancellationToken);
+                await _keeper.StoreAsync(cancellationToken);
+                await _keeper.TrimAsync(cancellationToken);
+            }
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            LogMaintenanceFailed(_name, failure.Message);
+        }
+    }
+
+    private void End(string reason)
+    {
+        LogEnded(_name, reason);
+        DeactivateOnIdle();
+        _changed.Raise();
+    }
+
+    private async Task TranslateAsync(Task step)
+    {
+        try
+        {
+            await step;
+        }
+        catch (LogException failure)
+        {
+            throw Unavailable(failure);
+        }
+    }
+
+    /// <summary>The exceptions of logs cannot cross silos.</summary>
+    private OrleansException Unavailable(Exception failure) => new($"The {_name} is unavailable: {failure.Message}");
+
+    [LoggerMessage(4840, LogLevel.Warning,
+        "An event of the stream provider '{Provider}' has become dead letter {Id}. Consumer {Consumer} failed: " +
+        "{Error} 'caspaxos streams resend' publishes it again.")]
+    private partial void LogBuried(string provider, string id, string consumer, string error);
+
+    [LoggerMessage(4841, LogLevel.Information, "This silo gives up {Queue}. {Reason}")]
+    private partial void LogEnded(QueueName queue, string reason);
+
+    [LoggerMessage(4842, LogLevel.Warning,
+        "The checkpoint, retention or dead letters of {Queue} could not be updated. It is tried again. {Problem}")]
+    private partial void LogMaintenanceFailed(QueueName queue, string problem);
+}

@@ -1,0 +1,166 @@
+using CasPaxos.Coordination;
+using CasPaxos.Logs;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>
+/// The log of a queue, for its exclusive writer. It appends the records of all producers in batches, and keeps the
+/// newest ones in memory for the receiver. Used only on the scheduler of its grain.
+/// </summary>
+internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed)
+{
+    /// <summary>A batch of up to 128 KiB takes one round.</summary>
+    public const int BatchBytes = 96 * 1024;
+
+    private const int RecentBytesMax = 2 * 1024 * 1024;
+    private const int PageBytes = 1024 * 1024;
+    private const int PageCount = 4000;
+
+    private readonly Queue<Waiting> _waiting = [];
+    private readonly List<(byte[] Record, long Offset)> _recent = [];
+    private long _waitingBytes;
+    private bool _isAppending;
+
+    public Log Log => writer.Log;
+
+    /// <summary>The state after the last append. Its first index and its metadata may be outdated.</summary>
+    public LogState State { get; private set; } = opened;
+
+    /// <summary>The offset that the log has once the waiting records are appended.</summary>
+    public long FutureOffset => State.NextOffset + _waitingBytes;
+
+    /// <summary>Why this writer has ended; null while it works.</summary>
+    public Exception? Failure { get; private set; }
+
+    private long FirstRecent => State.Next - _recent.Count;
+
+    public Task AppendAsync(IReadOnlyList<byte[]> records)
+    {
+        if (Failure is not null)
+        {
+            return Task.FromException(Failure);
+        }
+
+        var waiting = new Waiting(records, records.Sum(static record => (long)record.Length));
+        _waiting.Enqueue(waiting);
+        _waitingBytes += waiting.Bytes;
+        if (!_isAppending)
+        {
+            _ = AppendWaitingAsync();
+        }
+
+        return waiting.Task;
+    }
+
+    /// <summary>True if a state shows that another writer has appended.</summary>
+    public bool IsOvertakenIn(LogState state) => state.Id != State.Id || (!_isAppending && state.Next > State.Next);
+
+    public async ValueTask<QueuePage> ReadAsync(long from)
+    {
+        from = Math.Max(from, 0);
+        while (from < FirstRecent)
+        {
+            try
+            {
+                var page = await Log.ReadPageAsync(from, PageCount, PageBytes);
+                return page.State?.Id != State.Id
+                    ? throw new InvalidOperationException("Its log was deleted.")
+                    : new(from, [.. page.Entries.Select(static entry => entry.Data.ToArray())], State.Next);
+            }
+            catch (LogTrimmedException trimmed)
+            {
+                from = Math.Max(from + 1, trimmed.First);
+            }
+        }
+
+        var records = new List<byte[]>();
+        for (long index = from, bytes = 0; index < State.Next && bytes < PageBytes; index++)
+        {
+            records.Add(_recent[(int)(index - FirstRecent)].Record);
+            bytes += records[^1].Length;
+        }
+
+        return new QueuePage(from, [.. records], State.Next);
+    }
+
+    /// <summary>Returns the bytes of all entries below a retained index.</summary>
+    public async ValueTask<long> FindOffsetAsync(long index) =>
+        index >= State.Next ? State.NextOffset
+        : index >= FirstRecent ? _recent[(int)(index - FirstRecent)].Offset
+        : (await Log.ReadPageAsync(index, maxCount: 1)).Entries[0].Offset;
+
+    /// <summary>Drops entries below an index from memory: all of them, or those over the limit.</summary>
+    public void Forget(long before, bool all)
+    {
+        // Going down to a half moves the remaining entries less often.
+        var keep = all ? 0 : RecentBytesMax / 2;
+        if (_recent.Count > 0 && State.NextOffset - _recent[0].Offset > 2 * keep)
+        {
+            var count = _recent.FindIndex(entry => State.NextOffset - entry.Offset <= keep);
+            _recent.RemoveRange(0, (int)Math.Clamp(before - FirstRecent, 0, count < 0 ? _recent.Count : count));
+        }
+    }
+
+    private async Task AppendWaitingAsync()
+    {
+        _isAppending = true;
+        var batch = new List<Waiting>();
+        try
+        {
+            while (_waiting.Count > 0)
+            {
+                var bytes = 0L;
+                while (_waiting.TryPeek(out var next) && (batch.Count == 0 || bytes + next.Bytes <= BatchBytes))
+                {
+                    batch.Add(_waiting.Dequeue());
+                    bytes += next.Bytes;
+                }
+
+                await AppendBatchAsync([.. batch.SelectMany(static waiting => waiting.Records)]);
+                _waitingBytes -= bytes;
+                changed.Raise();
+                batch.ForEach(static waiting => waiting.SetResult());
+                batch.Clear();
+            }
+        }
+        catch (Exception failure)
+        {
+            // The batch may still be applied. Only the takeover of the next writer decides that.
+            Failure = failure;
+            batch.Concat(_waiting).ToList().ForEach(waiting => waiting.SetException(failure));
+            _waiting.Clear();
+        }
+        finally
+        {
+            _isAppending = false;
+        }
+    }
+
+    private async Task AppendBatchAsync(byte[][] records)
+    {
+        var result = await writer.AppendAsync(
+            new LogBatch(Array.ConvertAll(records, static record => (ReadOnlyMemory<byte>)record)));
+        if (result.Index != State.Next || result.State?.Next != result.Index + records.Length)
+        {
+            throw new InvalidOperationException("Another writer has appended to its log.");
+        }
+
+        var offset = State.NextOffset;
+        foreach (var record in records)
+        {
+            _recent.Add((record, offset));
+            offset += record.Length;
+        }
+
+        State = result.State;
+        Forget(result.Index, all: false);
+    }
+
+    private sealed class Waiting(IReadOnlyList<byte[]> records, long bytes)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public IReadOnlyList<byte[]> Records => records;
+
+        public long Bytes => bytes;
+    }
+}

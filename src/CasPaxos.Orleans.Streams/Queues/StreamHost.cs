@@ -1,0 +1,74 @@
+using CasPaxos.Logs;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>What the queues of one provider share on a silo.</summary>
+internal sealed class StreamHost : IDisposable
+{
+    public StreamHost(ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map)
+    {
+        (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
+        (Logs, Time) = (new LogClient(registers), registers.Time);
+        Catalog = new StreamCatalog(Logs);
+    }
+
+    public ProviderName Provider { get; }
+
+    public CasPaxosStreamOptions Options { get; }
+
+    public ProviderLimits Limits { get; }
+
+    public QueueMap Map { get; }
+
+    public LogClient Logs { get; }
+
+    public StreamCatalog Catalog { get; }
+
+    public TimeProvider Time { get; }
+
+    private QueueName FirstQueue => new(Provider, 0);
+
+    /// <summary>Checks the number of queues, if it is stored yet.</summary>
+    /// <exception cref="OrleansConfigurationException">It differs from that of the options.</exception>
+    public async Task CheckQueuesAsync(CancellationToken cancellationToken)
+    {
+        if (await Logs.GetLog(FirstQueue.Log).GetStateAsync(cancellationToken: cancellationToken) is { } state)
+        {
+            Check(state);
+        }
+    }
+
+    /// <summary>
+    /// Takes over the log of a queue. The first queue is always created first, so its metadata decides the number of
+    /// queues, also if silos with different settings start together.
+    /// </summary>
+    public async Task<LogWriter> OpenAsync(QueueName queue, CancellationToken cancellationToken)
+    {
+        var metadata = new Dictionary<string, string> { [StoredQueue.QueuesKey] = StoredQueue.Text(Options.Queues) };
+        var log = await FindOrCreateAsync(FirstQueue);
+        log = queue == FirstQueue ? log : await FindOrCreateAsync(queue);
+        return await log.TakeOverAsync(cancellationToken: cancellationToken);
+
+        async Task<Log> FindOrCreateAsync(QueueName name)
+        {
+            var found = Logs.GetLog(name.Log);
+            Check(await found.GetStateAsync(cancellationToken: cancellationToken)
+                ?? (await found.CreateAsync(metadata, cancellationToken)).State);
+            return found;
+        }
+    }
+
+    public void Dispose() => Logs.Dispose();
+
+    private void Check(LogState state)
+    {
+        if (new StoredQueue(FirstQueue, state).Queues is var queues && queues != Options.Queues)
+        {
+            throw new OrleansConfigurationException(
+                $"The stream provider '{Provider.Name}' has {queues} queues, but {nameof(Options.Queues)} is " +
+                $"{Options.Queues}. Streams would change their queues, which loses or reorders events. Set it to " +
+                $"{queues}, or add a provider with another name and move the application to it.");
+        }
+    }
+}

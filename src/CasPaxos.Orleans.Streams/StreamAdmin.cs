@@ -1,0 +1,78 @@
+using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Streaming;
+using Orleans.Serialization;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>The state of a queue at its last checkpoint, which is about a second old.</summary>
+/// <param name="Queue">The number of the queue.</param>
+/// <param name="Lag">The events from the oldest undelivered one on. A batch counts as one.</param>
+/// <param name="LagBytes">Their size.</param>
+/// <param name="RetainedBytes">The size of all stored events, delivered or not.</param>
+/// <param name="DeadLetters">The number of dead letters.</param>
+public sealed record StreamQueueStatus(int Queue, long Lag, long LagBytes, long RetainedBytes, int DeadLetters);
+
+/// <summary>An event, or a batch of them, that could not be delivered.</summary>
+/// <param name="Id">Names it within its provider.</param>
+/// <param name="Stream">The namespace and key of its stream, separated by a slash.</param>
+/// <param name="Consumer">The grain or client that failed first; empty if it is not known.</param>
+/// <param name="Error">The last error of this consumer.</param>
+/// <param name="Time">When delivery was given up.</param>
+/// <param name="Bytes">Its stored size.</param>
+public sealed record DeadLetter(
+    string Id, string Stream, string Consumer, string Error, DateTimeOffset Time, long Bytes);
+
+/// <summary>
+/// Shows the queues of a stream provider, and manages its dead letters. A silo has one as a keyed service under the
+/// name of each provider.
+/// </summary>
+public sealed class StreamAdmin
+{
+    private readonly StreamCatalog _catalog;
+    private readonly ProviderName _provider;
+    private readonly Serializer _serializer;
+
+    internal StreamAdmin(StreamCatalog catalog, ProviderName provider, Serializer serializer) =>
+        (_catalog, _provider, _serializer) = (catalog, provider, serializer);
+
+    /// <summary>Returns the state of each queue.</summary>
+    public async Task<IReadOnlyList<StreamQueueStatus>> GetQueuesAsync(CancellationToken cancellationToken = default) =>
+        await _catalog.ListQueuesAsync(_provider, cancellationToken)
+            .Select(static queue => new StreamQueueStatus(
+                queue.Name.Number, queue.Lag, queue.LagBytes, queue.RetainedBytes, queue.DeadLetters))
+            .ToListAsync(cancellationToken);
+
+    /// <summary>Lists the dead letters, by queue and then in the order of their publication.</summary>
+    public async IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await foreach (var letter in _catalog.ListLettersAsync(_provider, cancellationToken))
+        {
+            yield return new(letter.Id, letter.Stream, letter.Consumer, letter.Error, letter.Time, letter.Bytes);
+        }
+    }
+
+    /// <summary>Returns the events of a dead letter; none if it does not exist.</summary>
+    /// <exception cref="ArgumentException">This is not the id of a dead letter.</exception>
+    public async Task<IReadOnlyList<object?>> ReadDeadLetterAsync(
+        string id, CancellationToken cancellationToken = default) =>
+        await _catalog.ReadAsync(LetterName.Parse(_provider, id), cancellationToken) is { } data
+            && EventRecord.TryRead(data) is { } record
+            ? record.ReadEvents(_serializer)
+            : [];
+
+    /// <summary>
+    /// Has a dead letter published again, to all subscribers of its stream. Its queue does this within seconds, and
+    /// then deletes the letter. The request survives a restart.
+    /// </summary>
+    /// <returns>False if the letter does not exist.</returns>
+    /// <exception cref="ArgumentException">This is not the id of a dead letter.</exception>
+    public async Task<bool> ResendAsync(string id, CancellationToken cancellationToken = default) =>
+        await _catalog.ResendAsync([LetterName.Parse(_provider, id)], cancellationToken) > 0;
+
+    /// <summary>Deletes a dead letter.</summary>
+    /// <returns>False if the letter does not exist.</returns>
+    /// <exception cref="ArgumentException">This is not the id of a dead letter.</exception>
+    public async Task<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
+        await _catalog.DiscardAsync([LetterName.Parse(_provider, id)], cancellationToken) > 0;
+}
