@@ -6,8 +6,8 @@ using Orleans.Streams;
 
 namespace CasPaxos.Parity.Tests;
 
-/// <summary>Memory streams and broadcast channels.</summary>
-public abstract class StreamTests(SharedCluster shared)
+/// <summary>Streams and broadcast channels.</summary>
+public abstract class StreamTests(SharedCluster shared, string provider = Hosts.Streams)
 {
     public static TheoryData<Caller> Callers => [.. Enum.GetValues<Caller>()];
 
@@ -16,8 +16,8 @@ public abstract class StreamTests(SharedCluster shared)
     public async Task The_subscription_of_a_grain_outlives_its_activation(Caller producer)
     {
         var client = (await shared.GetAsync()).ClientOf(producer);
-        var key = Cluster.NewKey();
-        var stream = client.GetStreamProvider(Hosts.Streams).GetStream<string>(SubscriberGrain.Namespace, key);
+        var key = $"{provider}.{Cluster.NewKey()}";
+        var stream = client.GetStreamProvider(provider).GetStream<string>(SubscriberGrain.Namespace, key);
         var reader = client.GetGrain<ISubscriberGrain>(key);
         await reader.SubscribeAsync();
         await stream.OnNextAsync("first");
@@ -38,7 +38,7 @@ public abstract class StreamTests(SharedCluster shared)
         var client = (await shared.GetAsync()).ClientOf(producer);
         var key = Cluster.NewKey();
 
-        await client.GetStreamProvider(Hosts.Streams).GetStream<string>(ImplicitReaderGrain.Namespace, key)
+        await client.GetStreamProvider(provider).GetStream<string>(ImplicitReaderGrain.Namespace, key)
             .OnNextBatchAsync(["first", "second"]);
 
         await ReceivesAsync(client.GetGrain<IImplicitReaderGrain>(key), "first", "second");
@@ -52,19 +52,45 @@ public abstract class StreamTests(SharedCluster shared)
         var cluster = await shared.GetAsync();
         var id = StreamId.Create("clients", Cluster.NewKey());
         var received = new ConcurrentQueue<string>();
-        var subscription = await cluster.ClientOf(consumer).GetStreamProvider(Hosts.Streams).GetStream<string>(id)
+        var subscription = await cluster.ClientOf(consumer).GetStreamProvider(provider).GetStream<string>(id)
             .SubscribeAsync((text, _) =>
             {
                 received.Enqueue(text);
                 return Task.CompletedTask;
             });
 
-        await cluster.ClientOf(producer).GetStreamProvider(Hosts.Streams).GetStream<string>(id)
+        await cluster.ClientOf(producer).GetStreamProvider(provider).GetStream<string>(id)
             .OnNextBatchAsync(["first", "second"]);
 
         await Eventually.HoldsAsync(() => Task.FromResult(received.Count >= 2));
         Assert.Equal(["first", "second"], received);
         await subscription.UnsubscribeAsync();
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Callers))]
+    public async Task A_second_subscriber_begins_at_a_token_and_gets_the_context_of_the_producer(Caller caller)
+    {
+        var stream = (await shared.GetAsync()).ClientOf(caller).GetStreamProvider(provider)
+            .GetStream<int>("clients", Cluster.NewKey());
+        var (tokens, replayed) = (new ConcurrentQueue<StreamSequenceToken>(), new ConcurrentQueue<string>());
+        var first = await stream.SubscribeAsync((_, token) => Task.Run(() => tokens.Enqueue(token!)));
+        foreach (var number in Enumerable.Range(0, 3))
+        {
+            RequestContext.Set("tenant", $"t{number}");
+            await stream.OnNextAsync(number);
+        }
+
+        RequestContext.Clear();
+        await Eventually.HoldsAsync(() => Task.FromResult(tokens.Count >= 3));
+
+        var second = await stream.SubscribeAsync(
+            (number, _) => Task.Run(() => replayed.Enqueue($"{number} {RequestContext.Get("tenant")}")),
+            tokens.ElementAt(1));
+
+        await Eventually.HoldsAsync(() => Task.FromResult(replayed.Count >= 2));
+        Assert.Equal(["1 t1", "2 t2"], replayed);
+        await Task.WhenAll(first.UnsubscribeAsync(), second.UnsubscribeAsync());
     }
 
     [SkippableTheory]
@@ -87,6 +113,9 @@ public abstract class StreamTests(SharedCluster shared)
 
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : StreamTests(nodes);
+
+    [Collection(nameof(Nodes))]
+    public sealed class DurableOnNodes(Nodes nodes) : StreamTests(nodes, Hosts.DurableStreams);
 
     [Collection(nameof(AdoNet))]
     public sealed class OnAdoNet(AdoNet adoNet) : StreamTests(adoNet);

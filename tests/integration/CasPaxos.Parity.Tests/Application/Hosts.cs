@@ -14,6 +14,10 @@ namespace CasPaxos.Parity.Tests;
 internal static class Hosts
 {
     public const string Streams = "streams";
+
+    /// <summary>A provider that only nodes have. The control is <see cref="Streams"/>, in memory.</summary>
+    public const string DurableStreams = "durable";
+
     public const string Channels = "channels";
 
     private const string Npgsql = "Npgsql";
@@ -33,6 +37,7 @@ internal static class Hosts
             else
             {
                 silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"));
+                silo.AddCasPaxosStreams(DurableStreams, streams => streams.Queues = 2);
             }
 
             silo.ConfigureEndpoints(
@@ -65,6 +70,7 @@ internal static class Hosts
             else
             {
                 client.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"));
+                client.AddCasPaxosStreams(DurableStreams);
             }
 
             client.AddMemoryStreams(Streams, streams => streams.ConfigurePartitioning(2));

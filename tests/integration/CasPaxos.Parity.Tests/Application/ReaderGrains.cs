@@ -36,14 +36,17 @@ public abstract class Reader(IPersistentState<List<string>> received) : Resident
     protected Task StoreAsync(string text, StreamSequenceToken? token) => StoreAsync(text);
 }
 
-/// <summary>Reads the stream with its own key. Orleans keeps such subscriptions in <c>PubSubStore</c>.</summary>
+/// <summary>
+/// Reads the stream with its own key, which begins with the provider and a dot. Orleans keeps such subscriptions in
+/// <c>PubSubStore</c>.
+/// </summary>
 public sealed class SubscriberGrain([PersistentState("received")] IPersistentState<List<string>> received)
     : Reader(received), ISubscriberGrain
 {
     public const string Namespace = "explicit";
 
-    private IAsyncStream<string> Stream =>
-        this.GetStreamProvider(Hosts.Streams).GetStream<string>(Namespace, this.GetPrimaryKeyString());
+    private IAsyncStream<string> Stream => this.GetStreamProvider(this.GetPrimaryKeyString().Split('.')[0])
+        .GetStream<string>(Namespace, this.GetPrimaryKeyString());
 
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
