@@ -101,6 +101,21 @@ public sealed class CasPaxosOptions
     /// <summary>True if a verification repairs the copies that it can repair. Default true.</summary>
     public bool VerifyRepairs { get; set; } = true;
 
+    /// <summary>The folder for scheduled backups. One of the silos that have it makes each. Default none.</summary>
+    public string? BackupDirectory { get; set; }
+
+    /// <summary>Time between two scheduled backups. Default 1 day; 1 s to 7 days.</summary>
+    public TimeSpan BackupInterval { get; set; } = TimeSpan.FromDays(1);
+
+    /// <summary>How many scheduled backups a folder keeps. Default 7; 1 to 10,000.</summary>
+    public int BackupsKept { get; set; } = 7;
+
+    /// <summary>Most registers that a scheduled backup reads in a second. Default 5,000; 1 or more.</summary>
+    public int BackupRate { get; set; } = 5_000;
+
+    /// <summary>The <see cref="BackupDirectory"/> without white space around it; null for none.</summary>
+    internal string? BackupFolder => string.IsNullOrWhiteSpace(BackupDirectory) ? null : BackupDirectory.Trim();
+
     /// <summary>
     /// Rules for callers from outside the cluster, by Orleans or HTTP: who may use the service, and for what; the same
     /// on every silo. Default none: everybody who reaches a silo can read and change all registers that are not
