@@ -71,6 +71,8 @@ internal sealed class Store : IDisposable
             epoch => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax)),
             static reason => new StoreException(reason),
             TimeProvider.System);
+        Shrinker = new StoreShrinker(this, _log);
+        Shrinker.Start();
     }
 
     /// <summary>The path of the file.</summary>
@@ -98,6 +100,9 @@ internal sealed class Store : IDisposable
 
     /// <summary>Writes the marks of other slots.</summary>
     public HeardMarks Heard { get; }
+
+    /// <summary>Gives unused room back to the disk.</summary>
+    public StoreShrinker Shrinker { get; }
 
     /// <summary>Whether this process may use the store.</summary>
     public StoreHealth Health { get; }
@@ -256,6 +261,7 @@ internal sealed class Store : IDisposable
     public void Dispose()
     {
         Snapshots.Dispose();
+        Shrinker.Dispose();
         _readers.Dispose();
         _scanners.Dispose();
         _writer.Dispose();

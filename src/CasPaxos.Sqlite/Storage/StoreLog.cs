@@ -73,7 +73,16 @@ internal sealed class StoreLog(
     /// </summary>
     public void Shorten()
     {
-        if (files.LogBytes >= options.LogBytesMax / 4 && Interlocked.Exchange(ref _underWay, 1) == 0)
+        if (files.LogBytes >= options.LogBytesMax / 4)
+        {
+            ShortenNow();
+        }
+    }
+
+    /// <summary>Starts the background task, unless it runs. Any thread may call it.</summary>
+    public void ShortenNow()
+    {
+        if (Interlocked.Exchange(ref _underWay, 1) == 0)
         {
             _ = Task.Factory.StartNew(
                 MoveBeside, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);

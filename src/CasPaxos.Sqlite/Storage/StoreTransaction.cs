@@ -87,6 +87,11 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>True if all that the transaction has seen so far is durable.</summary>
     public bool IsClean => !_isWriting && !HasChanges;
 
+    /// <summary>
+    /// Makes the commit move so many recent rows, and begin a generation if none is left. It must be writing.
+    /// </summary>
+    public int HurriedRows { get; set; }
+
     private bool ChangesFloors => _raisesFloors || _promises.Ceiling != Recent.Ceiling;
 
     /// <summary>Sets the floors.</summary>
@@ -164,7 +169,8 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>Makes all changes durable, and shows them to the readers.</summary>
     public void Commit()
     {
-        var (moved, bytes) = HasChanges ? WriteChanges() : (_moved, 0);
+        var (moved, bytes) = HasChanges ? WriteChanges() : (Move(HurriedRows), 0);
+        var isHurried = HurriedRows > 0;
         if (_isWriting)
         {
             _session.Commit();
@@ -175,7 +181,7 @@ internal sealed class StoreTransaction : IDisposable
         Mark.Commit();
         End();
         (_moved, _bytes) = (moved, _bytes + bytes);
-        if (_bytes >= _generationBytes && _moved == _old.Length)
+        if ((isHurried || _bytes >= _generationBytes) && _moved == _old.Length)
         {
             BeginGeneration();
         }
@@ -212,7 +218,7 @@ internal sealed class StoreTransaction : IDisposable
     {
         _changes.Clear();
         _direct.Clear();
-        (_isWriting, _raisesFloors) = (false, false);
+        (_isWriting, _raisesFloors, HurriedRows) = (false, false, 0);
         _session.RollBack();
     }
 
@@ -232,9 +238,9 @@ internal sealed class StoreTransaction : IDisposable
 
         // Rows that change again need not move. So the move begins when the young generation is half full. With twice
         // as many rows as were written, it ends when that generation is full.
-        if (_bytes + bytes >= _generationBytes / 2)
+        if (_bytes + bytes >= _generationBytes / 2 || HurriedRows > 0)
         {
-            moved = Move(Math.Max(2 * _changes.Count, bytes / BytesPerMove));
+            moved = Move(HurriedRows + Math.Max(2 * _changes.Count, bytes / BytesPerMove));
         }
 
         foreach (var (key, row) in _direct)

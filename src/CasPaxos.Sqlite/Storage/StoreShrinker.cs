@@ -1,0 +1,167 @@
+using System.Diagnostics;
+using System.Globalization;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Sqlite.Files;
+
+namespace CasPaxos.Sqlite.Storage;
+
+/// <summary>
+/// Gives the unused room of a store's file back to the disk, while the store serves. Each step is a short job of the
+/// writer, and changes no row. So a crash at any step loses nothing.
+/// </summary>
+internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
+{
+    /// <summary>Less is not worth the writes: the recent rows alone take and free so much again and again.</summary>
+    private const long GainMin = 8 * 1024 * 1024;
+
+    /// <summary>The file is cut after so many bytes, because to cut a lot at once delays the syncs of a disk.</summary>
+    private const long CutBytes = 16 * 1024 * 1024;
+
+    private const long StepBytes = 1024 * 1024;
+    private const int StepRowsMax = 128;
+    private const int Samples = 200;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(3);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
+
+#pragma warning disable CA2213 // It has no timer, and the loop still uses it.
+    private readonly CancellationTokenSource _end = new();
+#pragma warning restore CA2213
+    private bool _wasWasteful;
+    private long _generation;
+
+    private long FileBytes => new FileInfo(store.Path).Length;
+
+    public void Start()
+    {
+        using var detached = ExecutionContext.SuppressFlow(); // The loop outlives the caller that opens the store.
+        _ = Task.Run(RunAsync);
+    }
+
+    /// <summary>Ends the looks. A step that waits for the writer may still run, and does no harm.</summary>
+    public void Dispose() => _end.Cancel();
+
+    /// <summary>
+    /// Shrinks the file if a quarter of it is unused, and was so at the previous look too. A store that soon needs its
+    /// room again would otherwise shrink and grow all the time.
+    /// </summary>
+    /// <exception cref="StoreException">The store cannot be used.</exception>
+    public async Task LookAsync()
+    {
+        if (FileBytes is var size && size <= GainMin)
+        {
+            return;
+        }
+
+        // A busy store moves its recent rows by itself, and should not wait while they are copied.
+        var recent = store.Recent.View([]);
+        (var isQuiet, _generation) = (recent.Generation == _generation, recent.Generation);
+        recent = isQuiet ? store.Recent.View(new ScanRequest(Epoch: 0, Prefix: "", After: null, Limit: 1)) : recent;
+        var (used, outdated) = await store.ReadAsync(
+            session => (UsedBytes(session.Connection), EstimateOutdated(session.Connection, recent)));
+        var isWasteful = size - used + outdated >= Math.Max(GainMin, size / 4);
+        (var shrinks, _wasWasteful) = (isWasteful && _wasWasteful, isWasteful);
+        if (shrinks)
+        {
+            await MoveRecentAsync(recent, outdated);
+            await FreeAsync();
+        }
+    }
+
+    private static long UsedBytes(Connection connection) =>
+        BytesOf(connection, "page_count") - BytesOf(connection, "freelist_count");
+
+    private static long BytesOf(Connection connection, string pages) =>
+        LogFormat.PageBytes * long.Parse(connection.Ask($"PRAGMA {pages}")!, CultureInfo.InvariantCulture);
+
+    /// <summary>Estimates how much smaller the tables become when the recent rows move into them.</summary>
+    private static long EstimateOutdated(Connection connection, RecentView recent)
+    {
+        var rows = recent.Rows.ToArray();
+        Random.Shared.Shuffle(rows);
+        var sample = rows[..Math.Min(Samples, rows.Length)];
+        var bytes = sample.Sum(row => StoredBytes(row.Key) - (row.Value?.Value.Length ?? 0));
+        return bytes <= 0 ? 0 : bytes * rows.Length / sample.Length;
+
+        // SQLite knows the length of a value without reading it.
+        long StoredBytes(RegisterKey key) => long.Parse(
+            connection.Ask($"""
+                SELECT iif(typeof(r.value) = 'integer',
+                    (SELECT length(large.value) FROM large WHERE large.id = r.value), length(r.value))
+                FROM register AS r WHERE key = x'{Convert.ToHexString(key.ToUtf8())}'
+                """) ?? "0",
+            CultureInfo.InvariantCulture);
+    }
+
+    /// <returns>True if there is more to free.</returns>
+    private static bool Free(Connection connection, out long fileBytes)
+    {
+        var (began, before) = (Stopwatch.GetTimestamp(), BytesOf(connection, "page_count"));
+        do
+        {
+            connection.Execute("PRAGMA incremental_vacuum(16)");
+            fileBytes = BytesOf(connection, "page_count");
+        }
+        while (HasMore() && before - fileBytes < StepBytes && Stopwatch.GetElapsedTime(began) < StepTime);
+
+        return HasMore();
+
+        bool HasMore() => BytesOf(connection, "freelist_count") > StepBytes;
+    }
+
+    private async Task RunAsync()
+    {
+        while (!_end.IsCancellationRequested)
+        {
+            try
+            {
+                await Task.Delay(Interval, _end.Token);
+                await LookAsync();
+            }
+            catch (Exception failure) when (failure
+                is StoreException or IOException or OperationCanceledException or ObjectDisposedException)
+            {
+                // The store reports its own failures, and the next look begins again.
+            }
+        }
+    }
+
+    /// <summary>
+    /// Only further changes move recent rows. In a quiet store, a small tombstone would leave the large row of its
+    /// register in the table for good.
+    /// </summary>
+    private async Task MoveRecentAsync(RecentView recent, long outdated)
+    {
+        if (outdated < StepBytes)
+        {
+            return;
+        }
+
+        var rows = (int)Math.Clamp(4 * StepBytes * recent.Rows.Count / outdated, 1, StepRowsMax);
+        while (store.Recent.View([]).Generation < recent.Generation + 2)
+        {
+            await StepAsync(transaction => transaction.HurriedRows = rows);
+        }
+    }
+
+    /// <summary>Moves the last pages into free ones. The file ends earlier when it has got all of its log.</summary>
+    private async Task FreeAsync()
+    {
+        for (var (hasMore, cut) = (true, FileBytes); hasMore;)
+        {
+            (hasMore, var bytes) = await StepAsync(static step => (Free(step.Connection, out var left), left));
+            if (!hasMore || cut - bytes >= CutBytes)
+            {
+                log.ShortenNow();
+                cut = bytes;
+            }
+        }
+    }
+
+    private async Task<T> StepAsync<T>(Func<StoreTransaction, T> step)
+    {
+        await Task.Delay(Pause, _end.Token);
+        return await store.WriteAsync(step);
+    }
+}
