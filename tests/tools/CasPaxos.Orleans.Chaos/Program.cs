@@ -18,6 +18,12 @@ if (args is [MovingSilo.Command, .. var settings])
     return 0;
 }
 
+if (args is [EventSilo.Command])
+{
+    await EventSilo.RunAsync();
+    return 0;
+}
+
 var minutes = new Option<double>("--minutes")
 {
     Description = "The duration of the load.",
@@ -141,6 +147,7 @@ var moveIn = new Command(
 };
 moveIn.SetAction(async parsed => await MoveRun.RunAsync(parsed.GetValue(source), parsed.GetValue(seed)) ? 0 : 1);
 root.Add(moveIn);
+root.Add(EventRun.CreateCommand(seed));
 return await root.Parse(args).InvokeAsync();
 
 bool IsSkipped(ParseResult parsed)
