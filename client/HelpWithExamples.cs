@@ -117,15 +117,27 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
             """,
         ["export"] = "  caspaxos export baskets.jsonl --prefix basket/",
         ["import"] = "  caspaxos import monday.jsonl.gz --prefix basket/ --overwrite --dry-run",
-        ["backup"] = "  caspaxos backup monday.jsonl.gz --rate 10000",
-        ["restore"] = "  caspaxos restore monday.jsonl.gz --direct http://new0:7070",
+        ["backup"] =
+            """
+              caspaxos backup monday.jsonl.gz --one-moment
+              caspaxos backup - | gzip | age -r "$KEY" > monday.age
+            """,
+        ["restore"] =
+            """
+              caspaxos restore monday.jsonl.gz --init --direct "http://new0:7070|http://new1:7070|http://new2:7070"
+              age -d -i key monday.age | caspaxos restore - --direct http://new0:7070
+            """,
         ["salvage"] = "  caspaxos salvage saved.jsonl --from /var/lib/caspaxos",
         ["migrate"] =
             """
               caspaxos migrate --dry-run --direct "$DB0" --direct "$DB1" --direct "$DB2"
               caspaxos migrate --direct "$DB0" --direct "$DB1" --direct "$DB2"
             """,
-        ["check"] = "  caspaxos check perf --directory /var/lib/caspaxos --peer db1:7070 --peer db2:7070",
+        ["check"] =
+            """
+              caspaxos check perf --directory /var/lib/caspaxos --peer db1:7070 --peer db2:7070
+              caspaxos check backup monday.jsonl.gz
+            """,
         ["context"] =
             """
               caspaxos context

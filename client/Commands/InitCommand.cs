@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Client;
@@ -9,7 +10,10 @@ namespace CasPaxos.Client;
 /// </summary>
 internal static class InitCommand
 {
+    private const int WaitSecondsDefault = 60;
     private const int WaitSecondsMax = 86_400;
+    private const string TooFew =
+        "It takes three slots to survive the loss of one. 'caspaxos cluster add' adds a slot.";
 
     private static readonly Option<bool> Resume = new("--resume")
     {
@@ -20,7 +24,7 @@ internal static class InitCommand
     {
         Description = $"Longest wait for nodes and databases that are still starting; 0 to {WaitSecondsMax}.",
         HelpName = "SECONDS",
-        DefaultValueFactory = static _ => 60,
+        DefaultValueFactory = static _ => WaitSecondsDefault,
     };
 
     public static Command Create() => CommandLineProgram.Of(
@@ -30,6 +34,36 @@ internal static class InitCommand
         RunAsync,
         Resume, Wait);
 
+    /// <summary>
+    /// Makes a cluster whose silos wait for a restore. Does nothing if an earlier run has made it, so that an
+    /// interrupted restore can be repeated with the same command line.
+    /// </summary>
+    public static async Task PrepareRestoreAsync(CommandContext context)
+    {
+        var settings = context.Settings as ConnectionSettings.Direct ?? throw CommandFailedException.Usage(
+            "--init needs --direct with every slot of the new cluster.");
+        var stores = DirectService.Find(settings);
+        try
+        {
+            var found = (await ClusterSlots.ProbeAsync(stores, context.Token)).Select(static slot => slot.Identity);
+            if (found.Select(static identity => identity?.Complete).OfType<bool>().Distinct().ToList() is [true])
+            {
+                return;
+            }
+        }
+        finally
+        {
+            OpenedCluster.Close(stores);
+        }
+
+        var init = new ClusterInit(null, null, Resume: true, settings.AllowSharedServer)
+        {
+            ClusterId = RestoreState.NewClusterId(),
+        };
+        var (made, warnings) = await MakeAsync(context, ReadSlots(context), init, WaitSecondsDefault, "");
+        context.Printer.Note(string.Join('\n', Describe(made, warnings)));
+    }
+
     private static async Task<int> RunAsync(CommandContext context)
     {
         var settings = ReadSlots(context);
@@ -37,23 +71,38 @@ internal static class InitCommand
             ? wait
             : throw CommandFailedException.Usage($"--wait must be 0 to {WaitSecondsMax} seconds.");
         var init = new ClusterInit(null, null, context.Get(Resume), settings.AllowSharedServer);
+        var (made, warnings) = await MakeAsync(context, settings, init, seconds, $" with {Resume.Name}");
+        return context.Finish(
+            ExitCodes.Applied,
+            new { made.ClusterId, made.Epoch, made.PrepareQuorum, made.AcceptQuorum, made.Members, warnings },
+            Describe(made, warnings));
+    }
+
+    /// <param name="context">The command.</param>
+    /// <param name="settings">All slots.</param>
+    /// <param name="init">The options.</param>
+    /// <param name="seconds">The longest wait for slots that are starting.</param>
+    /// <param name="resume">What the advice to run the command again must add.</param>
+    private static async Task<(Configuration Made, string[] Warnings)> MakeAsync(
+        CommandContext context, ConnectionSettings.Direct settings, ClusterInit init, int seconds, string resume)
+    {
         var stores = DirectService.Find(settings);
         try
         {
-            var (made, warnings) = await InitWait.RunAsync(
+            var (made, shared) = await InitWait.RunAsync(
                 () => ClusterSlots.InitializeAsync(stores, init, context.Token),
                 TimeSpan.FromSeconds(seconds),
                 reason => context.Printer.Note($"Waiting, for {seconds} s at most. {reason}"),
                 context.Token);
-            return Report(context, made, warnings);
+            return (made, made.AcceptQuorum < made.Slots ? [.. shared] : [.. shared, TooFew]);
         }
         catch (ClusterException refused)
         {
-            throw Explain(refused);
+            throw Explain(refused, resume);
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
         {
-            throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Run it again with --resume.");
+            throw new CommandFailedException(ExitCodes.Interrupted, $"Interrupted. Run it again{resume}.");
         }
         finally
         {
@@ -79,26 +128,18 @@ internal static class InitCommand
             "their settings, or the connection string of its database."),
     };
 
-    private static int Report(CommandContext context, Configuration made, IEnumerable<string> shared)
-    {
-        string[] warnings = made.AcceptQuorum < made.Slots
-            ? [.. shared]
-            : [.. shared, "It takes three slots to survive the loss of one. 'caspaxos cluster add' adds a slot."];
-        return context.Finish(
-            ExitCodes.Applied,
-            new { made.ClusterId, made.Epoch, made.PrepareQuorum, made.AcceptQuorum, made.Members, warnings },
-            [
-                $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must " +
-                $"promise, {made.AcceptQuorum} must accept.",
-                .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}"),
-                .. warnings.Select(static warning => $"Warning: {warning}"),
-            ]);
-    }
+    private static string[] Describe(Configuration made, IEnumerable<string> warnings) =>
+    [
+        $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must " +
+        $"promise, {made.AcceptQuorum} must accept.",
+        .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}"),
+        .. warnings.Select(static warning => $"Warning: {warning}"),
+    ];
 
-    private static CommandFailedException Explain(ClusterException refused)
+    private static CommandFailedException Explain(ClusterException refused, string resume)
     {
         var message = refused.Message
-            .Replace("the option Resume", Resume.Name, StringComparison.Ordinal)
+            .Replace(" with the option Resume", resume, StringComparison.Ordinal)
             .Replace("set the option AllowSharedServer", "add --allow-shared-server", StringComparison.Ordinal);
         return refused switch
         {

@@ -9,6 +9,9 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
 {
     private const int SecretLengthMin = 32; // Nodes accept no shorter secret.
 
+    /// <summary>Enough for the largest value that a silo can allow. A tool must read whatever a cluster has.</summary>
+    private const int FrameBytesMax = 128 * 1024 * 1024;
+
     /// <summary>True for an address of a node. No connection string begins in this way.</summary>
     public static bool IsAddress(string text) => text.StartsWith("http://", StringComparison.OrdinalIgnoreCase)
         || text.StartsWith("https://", StringComparison.OrdinalIgnoreCase);
@@ -60,6 +63,7 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
             // One node that hangs must not use up the whole timeout. A user who sets a long one may have slow nodes.
             ConnectTimeout = Longer(usual.ConnectTimeout, timeout / 2),
             AnswerTimeout = Longer(usual.AnswerTimeout, timeout / 4),
+            FrameBytesMax = FrameBytesMax,
         });
     }
 

@@ -38,13 +38,14 @@ internal static class CheckCommand
         Description = "Lets a file system pass that a node uses only with AllowAnyFileSystem.",
     };
 
-    public static Command Create() => new("check", "Checks whether this machine is fit for a slot.")
+    public static Command Create() => new("check", "Checks whether this machine is fit for a slot, or checks a backup.")
     {
         CommandLineProgram.Of(
             "perf",
             "Measures the syncs of a disk and the round trips to other machines. Exit code 9 if one of them fails.",
             RunAsync,
             Folder, Peer, Seconds, SyncMax, RoundTripMax, AnyFileSystem),
+        CheckFileCommand.Create(),
     };
 
     private static Option<double> Number(string name, string description, double usual) =>

@@ -132,6 +132,9 @@ internal sealed class ExportFile : IDisposable
 /// <summary>Opens files that the user has named.</summary>
 internal static class UserFiles
 {
+    /// <summary>The name that stands for standard input or output.</summary>
+    public const string Standard = "-";
+
     /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
     public static FileStream Open(string path, FileStreamOptions options)
     {

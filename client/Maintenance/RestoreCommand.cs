@@ -8,9 +8,22 @@ namespace CasPaxos.Client;
 /// <summary>The commands that write the registers of a file into a cluster: import and restore.</summary>
 internal static class RestoreCommand
 {
-    private static readonly Argument<string> Source = new("FILE")
+    private const string Refused = "Refused, nothing was changed.";
+
+    /// <summary>The greatest limit that a silo can have.</summary>
+    private const int ValueBytesMost = 64 * 1024 * 1024;
+
+    private static readonly Option<bool> Init = new("--init")
     {
-        Description = "A file that export, backup or salvage has written.",
+        Description = "First makes a new cluster of the empty slots, in place of init. Name all of them with " +
+            "--direct. Silos wait from then on until the restore is complete.",
+    };
+
+    private static readonly Option<int> ValueBytesMax = new("--value-bytes-max")
+    {
+        Description = "Refuses a file with a larger value in one piece.",
+        HelpName = "BYTES",
+        DefaultValueFactory = static _ => ValueBytesMost,
     };
 
     private static readonly Option<bool> DryRun = new("--dry-run")
@@ -39,34 +52,34 @@ internal static class RestoreCommand
         "Creates the registers of a file in this or another cluster. A register with another value keeps it, and is " +
         "reported with exit code 9. Locks, Orleans' membership and the grain directory are left out. Needs --direct.",
         context => RunAsync(context, isRestore: false),
-        Source, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, IgnoreFileTime,
-        ImportCommand.ValueBytesMax);
+        ExportSource.Argument, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, IgnoreFileTime,
+        ValueBytesMax);
 
     public static Command Restore() => CommandLineProgram.Of(
         "restore",
-        "Imports a whole backup into a new, empty cluster, and refuses any other cluster. Needs --direct.",
+        "Imports a whole backup into a new, empty cluster, and refuses any other cluster. Silos do not start until " +
+        "it is complete; repeat it if it is interrupted. Needs --direct.",
         context => RunAsync(context, isRestore: true),
-        Source, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ImportCommand.ValueBytesMax);
+        ExportSource.Argument, Init, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax);
 
     private static async Task<int> RunAsync(CommandContext context, bool isRestore)
     {
-        var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses)
-        {
-            IsRestore = isRestore,
-            Keep = MembershipRecord.KeepInRestore,
-            Prefix = context.Get(Job.Prefix) ?? "",
-            After = Job.ReadAfter(context),
-            Overwrite = context.Get(Overwrite),
-            DryRun = context.Get(DryRun),
-            AcceptLoss = context.Get(AcceptLoss),
-            IgnoreFileTime = context.Get(IgnoreFileTime),
-        };
+        var options = ReadOptions(context, isRestore);
         var pace = Job.ReadPace(context, options.DryRun ? "compared" : "imported");
-        await using var file = UserFiles.Open(context.Get(Source), new FileStreamOptions());
-        await using var service = file.CanSeek
-            ? await context.ConnectDirectAsync(new ChangeCatalog(ImportCommand.ReadValueBytesMax(context)))
-            : throw CommandFailedException.Usage("FILE must not be a pipe, because it is checked before it is used.");
-        var importer = await CheckAsync(Importer.CheckAsync(service.Client, file, options, context.Token));
+        var limits = context.Get(ValueBytesMax) is > 0 and <= ValueBytesMost and var bytes
+            ? new ChangeCatalog(bytes)
+            : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
+        await using var file = await ExportSource.OpenAsync(context);
+        var survey = ExportSource.Survey(file, options.Wants, Refused, context.Token);
+        if (context.Get(Init))
+        {
+            await (options.FindRefusal(survey, limits) is { } refusal
+                ? throw new CommandFailedException(ExitCodes.Refused, $"{Refused} {refusal}")
+                : InitCommand.PrepareRestoreAsync(context));
+        }
+
+        await using var service = await context.ConnectDirectAsync(limits);
+        var importer = await CheckAsync(Importer.CheckAsync(service.Client, file, survey, options, context.Token));
         var summary = importer.Summary;
         try
         {
@@ -85,14 +98,41 @@ internal static class RestoreCommand
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
+        return Report(context, summary);
+    }
+
+    private static ImportOptions ReadOptions(CommandContext context, bool isRestore) =>
+        context.Get(Init) && context.Get(DryRun)
+            ? throw CommandFailedException.Usage(
+                "--dry-run needs a cluster, so leave --init out. 'caspaxos check backup' checks a file without one.")
+            : new(Job.Operator, ReservedKeys.OfProcesses)
+            {
+                IsRestore = isRestore,
+                Keep = new RestoredMembership().Keep,
+                Prefix = context.Get(Job.Prefix) ?? "",
+                After = Job.ReadAfter(context),
+                Overwrite = context.Get(Overwrite),
+                DryRun = context.Get(DryRun),
+                AcceptLoss = context.Get(AcceptLoss),
+                IgnoreFileTime = context.Get(IgnoreFileTime),
+            };
+
+    private static int Report(CommandContext context, ImportSummary summary)
+    {
+        if (summary.MetSilos)
+        {
+            context.Printer.Note(
+                "Warning: the application's silos had joined before the restore. Restart those that still run, " +
+                "because their grains may have missed their states. With --init, silos wait for the restore.");
+        }
+
         var counts = summary.Counts.Where(static one => one is not { Key: ImportResult.Fenced, Value: 0 });
         return context.Finish(
             summary.Problems == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             summary,
             [
-                $"The {Job.NameOf(summary.File.Kind)} of cluster {summary.File.ClusterId} began at " +
-                $"{summary.File.Began:u}.",
-                (options.DryRun ? "Nothing was changed. Without --dry-run: " : "Registers: ")
+                ExportSource.Describe(summary.File),
+                (summary.DryRun ? "Nothing was changed. Without --dry-run: " : "Registers: ")
                 + string.Join(", ", counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + ".",
             ]);
     }
@@ -103,11 +143,9 @@ internal static class RestoreCommand
         {
             return await check;
         }
-        catch (Exception wrong) when (wrong is InvalidDataException or InvalidOperationException)
+        catch (InvalidOperationException wrong)
         {
-            throw new CommandFailedException(
-                wrong is InvalidDataException ? ExitCodes.Usage : ExitCodes.Refused,
-                $"Refused, nothing was changed. {wrong.Message}");
+            throw new CommandFailedException(ExitCodes.Refused, $"{Refused} {wrong.Message}");
         }
     }
 }

@@ -89,7 +89,7 @@ internal sealed class MaintenanceApi(
         var options = new ImportOptions(HttpAccess.CallerOf(context).Name ?? "HTTP", ReservedKeys.OfProcesses)
         {
             IsRestore = isRestore,
-            Keep = MembershipRecord.KeepInRestore,
+            Keep = new RestoredMembership().Keep,
             Prefix = Admit(context, AccessRights.Write),
             After = ReadKey(context, "after"),
             Overwrite = QueryReader.Flag(request, "overwrite"),

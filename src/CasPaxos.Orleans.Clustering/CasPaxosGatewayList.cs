@@ -18,7 +18,7 @@ internal sealed class CasPaxosGatewayList(
     private readonly RegisterKey _table = new MembershipKeys(cluster.Value).Table;
 
     public override Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken = default) =>
-        _host.StartAsync(cancellationToken);
+        _host.OpenAsync(cancellationToken);
 
     public void Dispose() => _host.Dispose();
 

@@ -31,6 +31,7 @@ internal partial class CasPaxosMembershipTable(
     private readonly MembershipKeys _keys = new(cluster);
     private SiloAddress? _self = silo;
     private MembershipRecord _seen = MembershipRecord.Empty;
+    private int? _restored;
 
     /// <summary>
     /// True if this silo uses Orleans' own grain directory, false if it uses that in registers. It joins only silos
@@ -66,14 +67,18 @@ internal partial class CasPaxosMembershipTable(
             : new MembershipTableData(version);
     }
 
-    public Task<bool> InsertRowAsync(
-        MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken = default) =>
-        TryChangeAsync(
+    /// <remarks>After a restore, the version jumps above those of the old cluster.</remarks>
+    public async Task<bool> InsertRowAsync(
+        MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken = default)
+    {
+        _restored ??= RestoredMembership.VersionOf(
+            (await registers.ReadAsync(RestoredMembership.Key, timeout, cancellationToken)).Payload);
+        var version = Math.Max(tableVersion.Version, _restored.Value + 1);
+        return await TryChangeAsync(
             tableVersion,
-            table => table.Find(entry.SiloAddress) is null
-                ? Admit(table, entry).Insert(entry, tableVersion.Version)
-                : null,
+            table => table.Find(entry.SiloAddress) is null ? Admit(table, entry).Insert(entry, version) : null,
             cancellationToken);
+    }
 
     public async Task<bool> UpdateRowAsync(
         MembershipEntry entry,

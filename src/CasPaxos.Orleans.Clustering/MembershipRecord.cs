@@ -77,11 +77,11 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
     /// Returns what a restore keeps of a register: of a table its version and its directory, without the silos. Null
     /// for any other register.
     /// </summary>
-    public static byte[]? KeepInRestore(RegisterKey key, ReadOnlyMemory<byte> value)
+    public static MembershipRecord? KeepInRestore(RegisterKey key, ReadOnlyMemory<byte> value)
     {
         try
         {
-            return MembershipKeys.IsTable(key) ? (Decode(key, value) with { Rows = [] }).Encode() : null;
+            return MembershipKeys.IsTable(key) ? Decode(key, value) with { Rows = [] } : null;
         }
         catch (InvalidDataException)
         {

@@ -32,6 +32,7 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     {
         (Options, Services, _logger) = (options, services, logger);
         _registers = new(options.Connect ?? (() => new DirectRegisters(this, options)));
+        Restore = new RestoreGate(this);
         var (collection, erasure) = (new LoggedCollection(options, logger), new LoggedErasure(logger));
         _erasing = new PeriodicSweep(options.EraseInterval, IsSweeper, async stop =>
         {
@@ -51,6 +52,8 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
 
     /// <summary>Erases deleted registers while the silo is active.</summary>
     public PeriodicSweep Erasing => _erasing;
+
+    public RestoreGate Restore { get; }
 
     /// <summary>False while the silo is starting.</summary>
     public bool IsOpen => _view is not null;
@@ -108,8 +111,15 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
         _erasing.Participate(lifecycle, $"CasPaxos {Options.Name}, erasing");
     }
 
-    /// <summary>Waits until the slots are open, or throws the exception that the options make.</summary>
+    /// <summary>Opens the slots for a silo, and waits until no restore is under way.</summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
+    {
+        await OpenAsync(cancellationToken);
+        await Restore.PassAsync(cancellationToken);
+    }
+
+    /// <summary>Waits until the slots are open, or throws the exception that the options make.</summary>
+    public async Task OpenAsync(CancellationToken cancellationToken)
     {
         if (await TryOpenAsync(Options.StartTimeout, cancellationToken) is { } failure)
         {

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -21,5 +22,7 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
         services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active
             ? ServiceHealth.Of(await services.GetRequiredService<ServiceReporter>()
                 .StatusAsync(HealthLooks.SlotPatience, cancellationToken))
-            : new RegisterHealth(HasQuorum: false, [], "The silo is not an active member of the cluster.");
+            : new RegisterHealth(HasQuorum: false, [], services.GetRequiredService<RegisterHost>().Restore.IsWaiting
+                ? "The silo waits for the end of a restore."
+                : "The silo is not an active member of the cluster.");
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Changes;
+
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>What an import does.</summary>
@@ -29,15 +31,27 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     public bool IgnoreFileTime { get; init; }
 
     /// <summary>
-    /// Returns the part of a left-out register that a restore creates, unless the register exists; null for none.
+    /// Returns the registers that a restore creates in place of a left-out one, unless they exist. The last value of a
+    /// key counts.
     /// </summary>
-    public Func<RegisterKey, ReadOnlyMemory<byte>, byte[]?>? Keep { get; init; }
+    public Func<RegisterKey, ReadOnlyMemory<byte>, IEnumerable<(RegisterKey Key, byte[] Value)>>? Keep { get; init; }
 
     /// <summary>True if the options include a register.</summary>
     public bool Wants(RegisterKey key) => !(key <= After)
         && !SystemKeys.Contains(key)
         && key.Text.StartsWith(Prefix, StringComparison.Ordinal)
         && !LeftOut.Any(prefix => key.Text.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>Says why no cluster with these limits may get a file; null if one may.</summary>
+    public string? FindRefusal(ExportSurvey file, ChangeCatalog limits) =>
+        file.Largest.Bytes > limits.PayloadBytesMax
+            ? $"The value of '{file.Largest.Key}' has {file.Largest.Bytes} bytes, but the limit is " +
+                $"{limits.PayloadBytesMax}. Raise ValueBytesMax (--value-bytes-max)."
+        : file.Header.Kind == ExportKind.Salvage && !AcceptLoss
+            ? $"The file is from a salvage. {file.Header.Note} To use it all the same, add --accept-loss."
+        : IsRestore && file.Header.Prefix.Length > 0
+            ? $"The file contains only the keys that begin with '{file.Header.Prefix}'. Use import."
+        : null;
 }
 
 /// <summary>What an import has done with a register of its file.</summary>
@@ -72,6 +86,9 @@ internal sealed record ImportSummary(ExportHeader File, bool DryRun)
 {
     /// <summary>All registers up to this key are done; null if none is.</summary>
     public string? After { get; set; }
+
+    /// <summary>True if silos of the file's Orleans cluster had joined before the restore began.</summary>
+    public bool MetSilos { get; set; }
 
     public Dictionary<ImportResult, long> Counts { get; } =
         Enum.GetValues<ImportResult>().ToDictionary(static result => result, static _ => 0L);

@@ -16,9 +16,6 @@ internal sealed class Importer
     /// <summary>Leaves room for 30,000 changes in each second of a year, before JSON readers round versions.</summary>
     private const long FloorMax = ExportReader.VersionMax - 1_000_000_000_000;
 
-    /// <summary>Leaves far more room, so that an import cannot spoil the backups of a cluster in use.</summary>
-    private const long ImportedMax = ExportReader.VersionMax / 2;
-
     private const int PageBytesMax = 4 * 1024 * 1024;
 
     private readonly RegisterClient _registers;
@@ -26,33 +23,15 @@ internal sealed class Importer
     private readonly Dictionary<RegisterKey, byte[]> _kept = [];
     private readonly Stream _file;
     private readonly ImportOptions _options;
+    private readonly ExportSurvey _survey;
     private readonly string _name;
-    private readonly long _versionMax;
-    private readonly long _total;
 
-    private Importer(RegisterClient registers, Stream file, ImportOptions options, CancellationToken cancellationToken)
+    private Importer(RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options)
     {
         (_registers, _history, _file, _options) = (registers, new(registers, new MembershipOptions()), file, options);
-        using var reader = new ExportReader(file);
-        (Summary, _versionMax) = (new(reader.Header, options.DryRun), reader.Header.VersionFloor);
-        while (reader.Read() is { } line)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-
-            // Callers can make a token up. No lock has given one that is impossibly high.
-            var token = line.Fence is null ? 0 : FencingToken.Parse(line.Fence).Number;
-            _versionMax = Math.Max(_versionMax, Math.Max(line.Version ?? 0, token <= ImportedMax ? token : 0));
-            _total += IsWanted(line.Key!) ? 1 : 0;
-            if (line.Value?.Length > registers.Catalog.PayloadBytesMax && IsWanted(line.Key!))
-            {
-                throw new InvalidOperationException(
-                    $"The value of '{line.Key}' has {line.Value.Value.Length} bytes, but the limit is " +
-                    $"{registers.Catalog.PayloadBytesMax}. Raise ValueBytesMax (--value-bytes-max).");
-            }
-        }
-
-        _name = $"{(options.IsRestore ? "restore" : "import")} of file {reader.Tally.Trailer.Sha256[..16]} from " +
-            $"cluster {reader.Header.ClusterId}";
+        (_survey, Summary) = (survey, new(survey.Header, options.DryRun));
+        _name = $"{(options.IsRestore ? "restore" : "import")} of file {survey.Trailer.Sha256[..16]} from " +
+            $"cluster {survey.Header.ClusterId}";
     }
 
     public ImportSummary Summary { get; }
@@ -60,7 +39,7 @@ internal sealed class Importer
     /// <summary>True if the file is from this cluster, whose versions have only risen since.</summary>
     private bool IsOwn => Summary.File.ClusterId == _registers.Configuration.ClusterId;
 
-    private string Begun => $"begun: {_name}";
+    private string Begun => $"begun: {_name}{(_options.IsRestore ? RestoreState.SilosWait : "")}";
 
     private string Finished => $"finished: {_name}";
 
@@ -72,13 +51,17 @@ internal sealed class Importer
     /// <exception cref="InvalidDataException">The file is damaged, or not complete.</exception>
     /// <exception cref="InvalidOperationException">The file must not be imported into this cluster.</exception>
     /// <exception cref="RegisterException">Too few slots answer.</exception>
+    public static Task<Importer> CheckAsync(
+        RegisterClient registers, Stream file, ImportOptions options, CancellationToken cancellationToken) =>
+        CheckAsync(registers, file, new(file, options.Wants, cancellationToken), options, cancellationToken);
+
+    /// <summary>Does the same for a file that was surveyed with these options.</summary>
     public static async Task<Importer> CheckAsync(
-        RegisterClient registers, Stream file, ImportOptions options, CancellationToken cancellationToken)
+        RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
     {
-        var importer = new Importer(registers, file, options, cancellationToken);
-        return await importer.FindRefusalAsync(cancellationToken) is { } refusal
-            ? throw new InvalidOperationException(refusal)
-            : importer;
+        var importer = new Importer(registers, file, survey, options);
+        var refusal = options.FindRefusal(survey, registers.Catalog) ?? await importer.FindRefusalAsync(stop);
+        return refusal is null ? importer : throw new InvalidOperationException(refusal);
     }
 
     /// <summary>Imports the registers. After each page, <see cref="Summary"/> contains all results so far.</summary>
@@ -89,7 +72,7 @@ internal sealed class Importer
     {
         var raising = new Lazy<Task<VersionRaiser>>(() => RaiseVersionsAsync(pace, cancellationToken));
         await (IsOwn || _options.DryRun ? RecordAsync(Begun, cancellationToken) : raising.Value);
-        pace.Expect(_total);
+        pace.Expect(_survey.Wanted);
         using var reader = new ExportReader(_file);
         foreach (var page in ReadPages(reader, pace.PageSize))
         {
@@ -105,8 +88,9 @@ internal sealed class Importer
 
         foreach (var (key, part) in _kept)
         {
-            await pace.RetryAsync(
+            var (current, _) = await pace.RetryAsync(
                 () => _registers.Slots.DecideAsync(key, new Change.Create(part), cancellationToken), cancellationToken);
+            Summary.MetSilos |= !current.Payload.Span.SequenceEqual(part);
         }
 
         await RecordAsync(Finished, cancellationToken);
@@ -114,12 +98,7 @@ internal sealed class Importer
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
     {
-        var (file, record) = (Summary.File, await _history.ReadAsync(cancellationToken));
-        if (file.Kind == ExportKind.Salvage && !_options.AcceptLoss)
-        {
-            return $"The file is from a salvage. {file.Note} To use it all the same, add --accept-loss.";
-        }
-
+        var record = await _history.ReadAsync(cancellationToken);
         if (record.Change is not null)
         {
             return "A change of the members is under way. Finish or abort it first.";
@@ -132,10 +111,9 @@ internal sealed class Importer
 
         const string Instead = "Restore into a new cluster, or use import.";
         return !_options.IsRestore ? null
-            : file.Prefix.Length > 0 ? $"The file contains only the keys that begin with '{file.Prefix}'. Use import."
             : IsOwn ? $"The file is from this cluster. {Instead}"
             : record.History.Any(one => one.What == Finished) ? $"The file was already restored here. {Instead}"
-            : record.History.Any(one => one.What == Begun) ? null
+            : record.History.Any(one => one.What.StartsWith($"begun: {_name}", StringComparison.Ordinal)) ? null
             : await FindDataAsync(cancellationToken) is { } key ? $"The cluster has already used '{key}'. {Instead}"
             : null;
     }
@@ -159,22 +137,23 @@ internal sealed class Importer
     }
 
     private long? FindFloor(DateTimeOffset now) =>
-        VersionClock.FindFloor(_versionMax, _options.IgnoreFileTime ? now : Summary.File.Began, now);
+        VersionClock.FindFloor(_survey.VersionMax, _options.IgnoreFileTime ? now : Summary.File.Began, now);
 
     /// <summary>Explains why versions or tokens could repeat or fall; null if they cannot (rule 30).</summary>
     private string? FindRefusal(DateTimeOffset now) => FindFloor(now) switch
     {
-        _ when !_options.IsRestore && _versionMax > ImportedMax =>
-            $"The file has the version {_versionMax}, but an import takes at most {ImportedMax}. Use restore.",
+        _ when !_options.IsRestore && _survey.VersionMax > ExportSurvey.ImportedMax =>
+            $"The file has the version {_survey.VersionMax}, but an import takes at most " +
+            $"{ExportSurvey.ImportedMax}. Use restore.",
         null when now < Summary.File.Began && !_options.IgnoreFileTime =>
             $"The file was begun at {Summary.File.Began:u}, but the clock of this machine shows {now:u}. Fencing " +
             "tokens could repeat. Correct the clock. If the time of the file is wrong, add --ignore-file-time.",
         null =>
-            $"The version {_versionMax} of the file is ahead of the clock of this machine, {now:u}. Fencing tokens " +
-            "could repeat. Correct the clock. If it is right, try again later; the wait is at most a day.",
+            $"The version {_survey.VersionMax} of the file is ahead of the clock of this machine, {now:u}. Fencing " +
+            "tokens could repeat. Correct the clock. If it is right, try again later; the wait is at most a day.",
         > FloorMax and var floor =>
             $"Versions would continue at {floor}, but the limit is {FloorMax}. Check the clock of this machine, " +
-            $"{now:u}, and the greatest version of the file, {_versionMax}.",
+            $"{now:u}, and the greatest version of the file, {_survey.VersionMax}.",
         _ => null,
     };
 
@@ -204,12 +183,7 @@ internal sealed class Importer
             if (!IsWanted(line.Key!))
             {
                 Summary.Counts[ImportResult.Skipped]++;
-                if (_options is { IsRestore: true, DryRun: false } && line.Value is { } value
-                    && _options.Keep?.Invoke(new RegisterKey(line.Key!), value) is { } part)
-                {
-                    _kept[new RegisterKey(line.Key!)] = part;
-                }
-
+                Keep(line);
                 continue;
             }
 
@@ -225,6 +199,17 @@ internal sealed class Importer
         if (page.Count > 0)
         {
             yield return page;
+        }
+    }
+
+    private void Keep(ExportLine line)
+    {
+        if (_options is { IsRestore: true, DryRun: false, Keep: { } keep } && line.Value is { } value)
+        {
+            foreach (var (key, kept) in keep(new RegisterKey(line.Key!), value))
+            {
+                _kept[key] = kept;
+            }
         }
     }
 

@@ -11,11 +11,12 @@ internal static class ClusterDecisions
     /// Makes the configuration of a new cluster. A slot without a chosen incarnation gets a random one.
     /// </summary>
     /// <exception cref="ArgumentException">A quorum, the number of slots or an address is invalid.</exception>
-    public static Configuration Plan(IReadOnlyList<ISlotStore> stores, int? prepareQuorum, int? acceptQuorum)
+    public static Configuration Plan(
+        IReadOnlyList<ISlotStore> stores, int? prepareQuorum, int? acceptQuorum, Guid? clusterId = null)
     {
         var majority = (stores.Count / 2) + 1;
         return new Configuration(
-            Guid.NewGuid(),
+            clusterId ?? Guid.NewGuid(),
             FirstEpoch,
             stores.Select(store => new Member(store.Incarnation ?? Guid.NewGuid(), store.Address)),
             prepareQuorum ?? majority,

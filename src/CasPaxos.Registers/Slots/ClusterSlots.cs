@@ -8,7 +8,11 @@ namespace CasPaxos.Registers.Slots;
 /// <param name="AcceptQuorum">How many slots must accept; null for the smallest majority.</param>
 /// <param name="Resume">True to finish an interrupted init, with the configuration that it began with.</param>
 /// <param name="AllowSharedServer">True to allow several slots on one server, with a warning.</param>
-internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool Resume, bool AllowSharedServer);
+internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool Resume, bool AllowSharedServer)
+{
+    /// <summary>The id of the new cluster; null for a random one.</summary>
+    public Guid? ClusterId { get; init; }
+}
 
 /// <summary>
 /// The operations on all slots of a cluster: it is initialised once, and opened by every process that uses it.
@@ -26,7 +30,7 @@ internal static class ClusterSlots
     public static async Task<(Configuration Configuration, ImmutableArray<string> Warnings)> InitializeAsync(
         IReadOnlyList<ISlotStore> stores, ClusterInit init, CancellationToken cancellationToken)
     {
-        var planned = ClusterDecisions.Plan(stores, init.PrepareQuorum, init.AcceptQuorum);
+        var planned = ClusterDecisions.Plan(stores, init.PrepareQuorum, init.AcceptQuorum, init.ClusterId);
         var slots = await ProbeAsync(stores, cancellationToken);
         var warnings = ClusterDecisions.FindSharedServers(slots, init.AllowSharedServer);
         var configuration = ClusterDecisions.Resume(slots, init.Resume) ?? planned;

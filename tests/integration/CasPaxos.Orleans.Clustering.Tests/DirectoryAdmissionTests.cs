@@ -32,7 +32,7 @@ public sealed class DirectoryAdmissionTests(RegisterDatabases databases)
         var silo = Make.Silo(SiloStatus.Active);
         var table = MembershipRecord.Empty.Admit(usesOrleans)!.Insert(silo, version: 7).Encode();
 
-        Assert.Equal(expected, Encoding.UTF8.GetString(MembershipRecord.KeepInRestore(keys.Table, table)!));
+        Assert.Equal(expected, Encoding.UTF8.GetString(MembershipRecord.KeepInRestore(keys.Table, table)!.Encode()));
         Assert.Null(MembershipRecord.KeepInRestore(keys.AliveOf(silo.SiloAddress), table));
         Assert.Null(MembershipRecord.KeepInRestore(keys.Table, "no table"u8.ToArray()));
     }

@@ -1,0 +1,36 @@
+using System.CommandLine;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Client;
+
+/// <summary>Checks a file as a restore does. It needs no cluster.</summary>
+internal static class CheckFileCommand
+{
+    public static Command Create() => CommandLineProgram.Of(
+        "backup",
+        "Reads a whole file of backup, export or salvage, and says what it is. Needs no cluster. Exit code 1 if it " +
+        "is damaged or cut off, 9 if it lacks registers.",
+        RunAsync,
+        ExportSource.Argument);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        await using var file = await ExportSource.OpenAsync(context);
+        var survey = ExportSource.Survey(file, wants: null, "The file cannot be restored.", context.Token);
+        var (header, lacking) = (survey.Header, survey.UnreadableCount);
+        return context.Finish(
+            lacking == 0 ? ExitCodes.Applied : ExitCodes.Problems,
+            Documents.Join(
+                new { file = header, largestValueBytes = survey.Largest.Bytes },
+                survey.Trailer with { Unreadable = lacking }),
+            [
+                .. survey.Unreadable.Select(static one =>
+                    $"unreadable\t{ShellText.Escape(one.Key.Text)}\t{ShellText.Escape(one.Problem)}"),
+                ExportSource.Describe(header)
+                + (header.Prefix is "" ? "" : $" It has only the prefix '{ShellText.Escape(header.Prefix)}'."),
+                $"Its checksum is right. Registers: {survey.Trailer.Registers:N0}."
+                + (lacking == 0 ? "" : $" UNREADABLE: {lacking:N0}."),
+                header.Note,
+            ]);
+    }
+}
