@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite;
 
@@ -12,12 +13,30 @@ internal static class ExportCommand
 
     private static readonly Argument<string> Target = new("FILE")
     {
-        Description = "The new file of JSON lines. It is packed if its name ends with .gz.",
+        Description = "The new file of JSON lines. It is packed if its name ends with .gz. With -, the lines go to " +
+            "standard output, and all messages to standard error.",
     };
 
     private static readonly Option<bool> Resume = new("--resume")
     {
         Description = "Continues the file FILE.partial, which an interrupted run has left.",
+    };
+
+    private static readonly Option<bool> OneMoment = new("--one-moment")
+    {
+        Description = "Fails if the file cannot show one moment. Otherwise it is then a listing, with a warning.",
+    };
+
+    private static readonly Option<bool> Listing = new("--listing")
+    {
+        Description = "Reads one register after the other, as export does. The file does not show one moment.",
+    };
+
+    private static readonly Option<int?> BackupRate = new("--rate")
+    {
+        Description = "Most registers in a second. Each 4 KiB of values count as one more.",
+        HelpName = "N",
+        DefaultValueFactory = static _ => Registers.Maintenance.Backup.RateDefault,
     };
 
     private static readonly Option<string[]> From = new("--from")
@@ -27,18 +46,22 @@ internal static class ExportCommand
         HelpName = "STORE",
     };
 
+    /// <summary>Writes a file to its end, after the lines of an earlier run, and returns its header.</summary>
+    private delegate Task<ExportHeader> Fill(ExportWriter writer, ExportHeader? earlier);
+
     public static Command Export() => CommandLineProgram.Of(
         "export",
         "Writes registers into a file while the cluster is in use. Each value is that of a linearizable read, but " +
         "the file does not show one moment. Exit code 9 if registers cannot be read. Needs --direct.",
-        context => ExportAsync(context, ExportKind.Export),
+        ExportAsync,
         Target, Job.Prefix, Job.Rate, Resume);
 
     public static Command Backup() => CommandLineProgram.Of(
         "backup",
-        "Exports all registers together with the configuration, for a restore into a new cluster. Needs --direct.",
-        context => ExportAsync(context, ExportKind.Backup),
-        Target, Job.Rate, Resume);
+        "Writes all registers as they were at one moment, while the cluster is in use, for a restore into a new " +
+        "cluster. Exit code 9 if registers cannot be read. Needs --direct.",
+        BackUpAsync,
+        Target, OneMoment, Listing, BackupRate, Resume);
 
     public static Command Salvage() => CommandLineProgram.Of(
         "salvage",
@@ -47,18 +70,40 @@ internal static class ExportCommand
         SalvageAsync,
         Target, From, Job.Prefix, Job.After, Job.Rate, Resume);
 
-    private static async Task<int> ExportAsync(CommandContext context, ExportKind kind)
+    private static async Task<int> ExportAsync(CommandContext context)
     {
         var (prefix, pace) = (context.Get(Job.Prefix) ?? "", Job.ReadPace(context, "exported"));
+        var output = FindOutput(context);
         await using var service = await context.ConnectDirectAsync();
-        var header = await Exporter.DescribeAsync(service.Client, kind, prefix, context.Token);
+        var header = await Exporter.DescribeAsync(service.Client, ExportKind.Export, prefix, context.Token);
+        return await WriteAsync(context, output, header, Copy(
+            context, header, pace, after => Exporter.ReadAsync(service.Client, prefix, after, pace)));
+    }
+
+    private static async Task<int> BackUpAsync(CommandContext context)
+    {
+        var (pace, output) = (Job.ReadPace(context, "exported", BackupRate), FindOutput(context));
+        var mode = (context.Get(OneMoment), context.Get(Listing)) switch
+        {
+            (true, true) => throw CommandFailedException.Usage("Give --one-moment or --listing, not both."),
+            (true, false) => BackupMode.OneMoment,
+            (false, true) => BackupMode.Listing,
+            _ => BackupMode.Best,
+        };
+        await using var service = await context.ConnectDirectAsync();
+        var header = await Exporter.DescribeAsync(service.Client, ExportKind.Backup, prefix: "", context.Token);
+        var backup = new Backup(service.Client, mode, pace, warning => context.Printer.Note($"Warning: {warning}"))
+        {
+            MayBeResumed = output is null,
+        };
         return await WriteAsync(
-            context, header, pace, after => Exporter.ReadAsync(service.Client, prefix, after, pace));
+            context, output, header, (writer, earlier) => backup.WriteAsync(writer, header, earlier, context.Token));
     }
 
     private static async Task<int> SalvageAsync(CommandContext context)
     {
         var (prefix, pace) = (context.Get(Job.Prefix) ?? "", Job.ReadPace(context, "salvaged"));
+        var output = FindOutput(context);
         var sources = context.Get(From) is [_, ..] given ? given
             : Environment.GetEnvironmentVariable(FromVariable) is { Length: > 0 } list ? ConnectionText.Split(list)
             : throw CommandFailedException.Usage("--from is missing. Name the store of a surviving slot.");
@@ -77,12 +122,9 @@ internal static class ExportCommand
             }
 
             var header = salvage.Describe(prefix, TimeProvider.System.GetUtcNow());
-            return await WriteAsync(
-                context,
-                header,
-                pace,
-                after => salvage.ReadAsync(prefix, after ?? Job.ReadAfter(context), pace),
-                salvage.Damage);
+            var fill = Copy(
+                context, header, pace, after => salvage.ReadAsync(prefix, after ?? Job.ReadAfter(context), pace));
+            return await WriteAsync(context, output, header, fill, salvage.Damage);
         }
         finally
         {
@@ -99,46 +141,63 @@ internal static class ExportCommand
             "--from is neither a directory nor a connection string. For a node, stop its silo, and name its data " +
             "directory.");
 
-    private static async Task<int> WriteAsync(
+    /// <returns>Standard output; null if the command writes a file.</returns>
+    private static Stream? FindOutput(CommandContext context) =>
+        context.Get(Target) != UserFiles.Standard ? null
+        : context.Printer.TakeOutput() is var output && !context.Get(Resume) ? output
+        : throw CommandFailedException.Usage("--resume needs a file, because standard output cannot be continued.");
+
+    private static Fill Copy(
         CommandContext context,
         ExportHeader header,
         Pace pace,
-        Func<RegisterKey?, IAsyncEnumerable<IReadOnlyList<ExportLine>>> readAfter,
-        IReadOnlyList<string>? damage = null)
+        Func<RegisterKey?, IAsyncEnumerable<IReadOnlyList<ExportLine>>> readAfter) => async (writer, _) =>
+    {
+        await writer.BeginAsync(header, context.Token);
+        await writer.FinishAsync(readAfter(writer.Tally.Last), pace, context.Token);
+        return header;
+    };
+
+    private static async Task<int> WriteAsync(
+        CommandContext context, Stream? output, ExportHeader header, Fill fill, IReadOnlyList<string>? damage = null)
     {
         var path = context.Get(Target);
-        using var file = new ExportFile(path, header, context.Get(Resume));
+        using var file = output is null ? new ExportFile(path, header, context.Get(Resume)) : null;
+        using var tally = new ExportTally();
+        var writer = file?.Writer ?? new ExportWriter(output!, tally);
+        writer.OnUnreadable =
+            line => context.Printer.Note($"Unreadable: {ShellText.Escape(line.Key!)}: {line.Unreadable}");
         try
         {
-            await file.Writer.BeginAsync(header, context.Token);
-            await file.Writer.FinishAsync(readAfter(file.Tally.Last).Select(Warn), pace, context.Token);
-            await file.CompleteAsync(context.Token);
+            header = await fill(writer, file?.Earlier);
+            await (file?.CompleteAsync(context.Token) ?? Task.CompletedTask);
         }
-        catch (Exception failure)
+        catch (CutException impossible) when (writer.Tally.Bytes == 0)
         {
-            throw Job.Stopped(context, failure, Resume.Name);
+            throw new CommandFailedException(
+                impossible.Problem is CutProblem.TooFewStores or CutProblem.TooSlow
+                    ? ExitCodes.Unavailable
+                    : ExitCodes.Refused,
+                $"Nothing was written, because the backup cannot show one moment. {impossible.Message}\n" +
+                $"Without {OneMoment.Name}, the file is a listing.");
+        }
+        catch (Exception failure) when (failure is not OutputFailedException)
+        {
+            throw Job.Stopped(context, failure, file is null ? null : Resume.Name);
         }
 
-        var end = file.Tally.Trailer;
+        var end = writer.Tally.Trailer;
         var unreadable = end.Unreadable == 0 ? "" : $" UNREADABLE: {end.Unreadable:N0}; the file names them.";
         return context.Finish(
             end.Unreadable == 0 && damage is null or [] ? ExitCodes.Applied : ExitCodes.Problems,
             Documents.Join(
-                new { file = path, header.ClusterId, header.Note }, end, damage is null ? new { } : new { damage }),
+                new { file = path, header.ClusterId, header.OneMoment, header.Moment, header.Note },
+                end,
+                damage is null ? new { } : new { damage }),
             [
-                $"Wrote {path}. Registers: {end.Registers:N0}.{unreadable}",
+                $"Wrote {(file is null ? "to standard output" : path)}. Registers: {end.Registers:N0}.{unreadable}",
                 .. (damage ?? []).Select(static one => $"DAMAGED: {ShellText.Escape(one)}"),
                 header.Note,
             ]);
-
-        IReadOnlyList<ExportLine> Warn(IReadOnlyList<ExportLine> page)
-        {
-            foreach (var line in page.Where(static line => line.Unreadable is not null))
-            {
-                context.Printer.Note($"Unreadable: {ShellText.Escape(line.Key!)}: {line.Unreadable}");
-            }
-
-            return page;
-        }
     }
 }

@@ -29,12 +29,19 @@ internal sealed class ExportFile : IDisposable
         Tally = _earlier?.Tally ?? new ExportTally();
         _partial.SetLength(Tally.Bytes);
         _partial.Position = Tally.Bytes;
-        Writer = new ExportWriter(_partial, Tally);
+        Writer = new ExportWriter(_partial, Tally, () =>
+        {
+            _partial.SetLength(0);
+            return _partial;
+        });
     }
 
     public ExportTally Tally { get; }
 
     public ExportWriter Writer { get; }
+
+    /// <summary>The header of the lines that an earlier run has written; null if none are kept.</summary>
+    public ExportHeader? Earlier => _earlier?.Header;
 
     /// <summary>Gives the file its name.</summary>
     public async Task CompleteAsync(CancellationToken cancellationToken)
@@ -60,9 +67,14 @@ internal sealed class ExportFile : IDisposable
 
     public void Dispose()
     {
+        var isEmpty = _partial.CanSeek && _partial.Length == 0;
         _earlier?.Dispose();
         Tally.Dispose();
         _partial.Dispose();
+        if (isEmpty)
+        {
+            File.Delete(_partial.Name);
+        }
     }
 
     private static FileStream Open(string path)

@@ -33,13 +33,15 @@ internal static class Job
     /// <summary>Returns a pace that prints the progress on standard error.</summary>
     /// <param name="context">The command.</param>
     /// <param name="done">What happens to the registers, such as "verified".</param>
-    public static Pace ReadPace(CommandContext context, string done) => context.Get(Rate) is not < 1 and var rate
-        ? new Pace(TimeProvider.System, rate, progress =>
-        {
-            context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
-            return Task.CompletedTask;
-        })
-        : throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.");
+    /// <param name="option">The option with the rate; null for <see cref="Rate"/>.</param>
+    public static Pace ReadPace(CommandContext context, string done, Option<int?>? option = null) =>
+        context.Get(option ?? Rate) is var rate && rate is not < 1
+            ? new Pace(TimeProvider.System, rate, progress =>
+            {
+                context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
+                return Task.CompletedTask;
+            })
+            : throw CommandFailedException.Usage($"--rate is {rate}, but must be 1 or more.");
 
     /// <summary>Returns a line of progress.</summary>
     public static string Describe(JobProgress progress, string done) =>
@@ -66,6 +68,7 @@ internal static class Job
             ? new CommandFailedException(ExitCodes.Interrupted, $"Interrupted. {advice}")
             : new CommandFailedException(
                 failure is Registers.RegisterException or Registers.Acceptors.AcceptorUnavailableException
+                    or Registers.Cuts.CutException
                     ? withoutQuorum
                     : ExitCodes.Failed,
                 $"The command has stopped before its end. {CommandRunner.Sentence(failure)}\n{advice}");

@@ -18,9 +18,19 @@ internal sealed class Printer : IDisposable
 
     private readonly StandardOutput _output = new();
     private readonly ProgressBar _bar = new();
+    private Stream? _results;
 
     /// <summary>True if results are printed as JSON.</summary>
     public bool Json { get; init; }
+
+    private Stream Results => _results ?? _output;
+
+    /// <summary>Returns standard output for data. All results go to standard error from now on.</summary>
+    public Stream TakeOutput()
+    {
+        _results ??= Console.OpenStandardError();
+        return _output;
+    }
 
     /// <summary>Prints a line of the result.</summary>
     public void Line(string text) => Raw(Encoding.UTF8.GetBytes(text + "\n"));
@@ -49,10 +59,10 @@ internal sealed class Printer : IDisposable
     public void Raw(ReadOnlyMemory<byte> bytes)
     {
         _bar.Erase();
-        _output.Write(bytes.Span);
+        Results.Write(bytes.Span);
         if (!Console.IsOutputRedirected && !bytes.Span.EndsWith("\n"u8))
         {
-            _output.Write("\n"u8);
+            Results.Write("\n"u8);
         }
     }
 
@@ -68,12 +78,12 @@ internal sealed class Printer : IDisposable
         }
 
         _bar.Erase();
-        _output.Write(buffer.WrittenSpan);
-        _output.Write("\n"u8);
+        Results.Write(buffer.WrittenSpan);
+        Results.Write("\n"u8);
     }
 
     /// <summary>Creates a JSON writer that streams to standard output.</summary>
-    public Utf8JsonWriter Stream() => new(_output, Relaxed);
+    public Utf8JsonWriter Stream() => new(Results, Relaxed);
 
     /// <summary>Prints a message to standard error. If this fails, the message is lost.</summary>
     /// <param name="text">The message. Passwords of connection strings in it are masked.</param>
@@ -100,5 +110,9 @@ internal sealed class Printer : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _output.Dispose();
+    public void Dispose()
+    {
+        _output.Dispose();
+        _results?.Dispose();
+    }
 }

@@ -2,6 +2,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.WebUtilities;
@@ -12,8 +13,12 @@ namespace CasPaxos.Silo;
 /// The tools of an operator over HTTP. They need the right <see cref="AccessRights.Admin"/>. Those that show or change
 /// registers also need the right to read or write them. A job runs as long as its request.
 /// </summary>
-internal sealed class MaintenanceApi(
-    SiloRegisters registers, ServiceReporter reporter, HttpAccess access, AuditLog audit)
+internal sealed partial class MaintenanceApi(
+    SiloRegisters registers,
+    ServiceReporter reporter,
+    HttpAccess access,
+    AuditLog audit,
+    ILogger<MaintenanceApi> logger)
 {
     private const string JsonLines = "application/x-ndjson";
     private const int BodyInMemoryMax = 1024 * 1024;
@@ -25,8 +30,8 @@ internal sealed class MaintenanceApi(
         routes.MapGet("/cluster/status", access.ForAdmins(ShowAsync));
         routes.MapGet("/cluster/inspect", access.ForAdmins(InspectAsync));
         routes.MapPost("/cluster/verify", access.ForAdmins(VerifyAsync));
-        routes.MapGet("/cluster/export", access.ForAdmins(context => ExportAsync(context, ExportKind.Export)));
-        routes.MapGet("/cluster/backup", access.ForAdmins(context => ExportAsync(context, ExportKind.Backup)));
+        routes.MapGet("/cluster/export", access.ForAdmins(ExportAsync));
+        routes.MapGet("/cluster/backup", access.ForAdmins(BackUpAsync));
         routes.MapPost("/cluster/import", access.ForAdmins(context => ImportAsync(context, isRestore: false)));
         routes.MapPost("/cluster/restore", access.ForAdmins(context => ImportAsync(context, isRestore: true)));
     }
@@ -69,16 +74,43 @@ internal sealed class MaintenanceApi(
         await WriteLineAsync(context, new { result = report });
     }
 
-    private async Task ExportAsync(HttpContext context, ExportKind kind)
+    private async Task ExportAsync(HttpContext context)
     {
-        QueryReader.Allow(context.Request, kind == ExportKind.Backup ? ["rate"] : ["prefix", "rate"]);
+        QueryReader.Allow(context.Request, "prefix", "rate");
         var (prefix, pace, stop) = (Admit(context, AccessRights.Read), ReadPace(context), context.RequestAborted);
-        var header = await Exporter.DescribeAsync(Client, kind, prefix, stop);
+        var header = await Exporter.DescribeAsync(Client, ExportKind.Export, prefix, stop);
         using var tally = new ExportTally();
         var writer = new ExportWriter(context.Response.Body, tally);
         context.Response.ContentType = JsonLines;
         await writer.BeginAsync(header, stop);
         await writer.FinishAsync(Exporter.ReadAsync(Client, prefix, after: null, pace, stop), pace, stop);
+    }
+
+    private async Task BackUpAsync(HttpContext context)
+    {
+        var (request, stop) = (context.Request, context.RequestAborted);
+        QueryReader.Allow(request, "rate", "oneMoment", "listing");
+        var mode = (QueryReader.Flag(request, "oneMoment"), QueryReader.Flag(request, "listing")) switch
+        {
+            (true, true) => throw new BadRequestException("Give oneMoment or listing, not both."),
+            (true, false) => BackupMode.OneMoment,
+            (false, true) => BackupMode.Listing,
+            _ => BackupMode.Best,
+        };
+        Admit(context, AccessRights.Read);
+        var backup = new Backup(
+            Client, mode, ReadPace(context, usual: Backup.RateDefault), warning => LogBackup(logger, warning));
+        var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
+        using var tally = new ExportTally();
+        context.Response.ContentType = JsonLines;
+        try
+        {
+            await backup.WriteAsync(new ExportWriter(context.Response.Body, tally), header, earlier: null, stop);
+        }
+        catch (CutException impossible) when (tally.Bytes == 0)
+        {
+            await RefuseAsync(context, $"The backup cannot show one moment. {impossible.Message}");
+        }
     }
 
     private async Task ImportAsync(HttpContext context, bool isRestore)
@@ -109,8 +141,7 @@ internal sealed class MaintenanceApi(
         }
         catch (Exception wrong) when (wrong is InvalidDataException or InvalidOperationException)
         {
-            await Answers.WriteAsync(
-                context, StatusCodes.Status422UnprocessableEntity, new { error = "refused", message = wrong.Message });
+            await RefuseAsync(context, wrong.Message);
             return;
         }
 
@@ -135,12 +166,15 @@ internal sealed class MaintenanceApi(
         return prefix;
     }
 
-    private Pace ReadPace(HttpContext context, Func<JobProgress, Task>? report = null) => new(
+    private Pace ReadPace(HttpContext context, Func<JobProgress, Task>? report = null, int? usual = null) => new(
         Client.Time,
         QueryReader.Number(context.Request, "rate", absent: 0, min: 1, int.MaxValue) is > 0 and var rate
             ? (int)rate
-            : null,
+            : usual,
         report);
+
+    private static async Task RefuseAsync(HttpContext context, string message) => await Answers.WriteAsync(
+        context, StatusCodes.Status422UnprocessableEntity, new { error = "refused", message });
 
     private static RegisterKey? ReadKey(HttpContext context, string name)
     {
@@ -159,4 +193,7 @@ internal sealed class MaintenanceApi(
         context.Response.ContentType ??= JsonLines;
         await context.Response.Body.WriteAsync(Documents.Write(document), context.RequestAborted);
     }
+
+    [LoggerMessage(2785, LogLevel.Warning, "A backup over HTTP: {Warning}")]
+    private static partial void LogBackup(ILogger logger, string warning);
 }

@@ -12,7 +12,7 @@ internal enum ExportKind
     /// <summary>By linearizable reads.</summary>
     Export,
 
-    /// <summary>The same for all registers, with the configuration.</summary>
+    /// <summary>All registers with the configuration: at one moment, or by linearizable reads.</summary>
     Backup,
 
     /// <summary>From slots that are no quorum.</summary>
@@ -38,10 +38,22 @@ internal sealed record ExportHeader(
 {
     public const int FormatNow = 1;
 
+    /// <summary>The moment that all lines show; null for a listing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Moment { get; init; }
+
+    /// <summary>Names the snapshots of that moment, so that an interrupted backup can go on.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Cut { get; init; }
+
+    public bool OneMoment => Moment is not null;
+
     /// <summary>What a reader must know about the file.</summary>
     public string Note => Kind == ExportKind.Salvage
         ? "NOT AGREED: no quorum has confirmed these values. Acknowledged changes may be missing, deleted registers " +
             "may be present, and changes that were never acknowledged may be included."
+        : Moment is { } moment
+            ? $"The file shows one moment, {moment:u}: a state that a power failure could have left."
         : "Each register has a value that it had during the export. The registers were read one after the other, so " +
             "the file does not show one moment.";
 }
@@ -75,6 +87,10 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public ExportTrailer? End { get; init; }
 
+    /// <summary>The size of the value.</summary>
+    [JsonIgnore]
+    public int Bytes => Value?.Length ?? 0;
+
     public static ExportLine Of(RegisterKey key, ETag etag, ReadOnlyMemory<byte> value, FencingToken? fence = null)
     {
         var line = new ExportLine { Key = key.Text, Etag = etag.ToString(), Fence = fence?.ToString() };
@@ -86,7 +102,14 @@ internal sealed record ExportLine
 /// <param name="Registers">The registers with a value or a fence.</param>
 /// <param name="Unreadable">The registers without one.</param>
 /// <param name="Sha256">The SHA-256 of all earlier lines, in hexadecimal digits.</param>
-internal sealed record ExportTrailer(long Registers, long Unreadable, string Sha256);
+internal sealed record ExportTrailer(long Registers, long Unreadable, string Sha256)
+{
+    /// <summary>
+    /// Confirms the moment in the header. An earlier release would continue an interrupted file as a listing.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OneMoment { get; init; }
+}
 
 /// <summary>Sums up the lines of an export, for its writer and for its reader.</summary>
 internal sealed class ExportTally : IDisposable
@@ -115,6 +138,13 @@ internal sealed class ExportTally : IDisposable
             Last = new RegisterKey(line.Key!);
             _ = line is { Value: null, Fence: null } ? _unreadable++ : _registers++;
         }
+    }
+
+    /// <summary>Forgets all lines.</summary>
+    public void Reset()
+    {
+        _hash.GetHashAndReset();
+        (_registers, _unreadable, Bytes, Last) = (0, 0, 0, null);
     }
 
     public void Dispose() => _hash.Dispose();

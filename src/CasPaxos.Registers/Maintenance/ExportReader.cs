@@ -28,7 +28,8 @@ internal sealed class ExportReader : IDisposable
         Tally.Add(bytes, line: null);
     }
 
-    public ExportHeader Header { get; }
+    /// <summary>After the last line, it has a moment only if the trailer confirms that.</summary>
+    public ExportHeader Header { get; private set; }
 
     /// <summary>The valid lines so far, without the trailer.</summary>
     public ExportTally Tally { get; } = new();
@@ -47,7 +48,8 @@ internal sealed class ExportReader : IDisposable
         var line = Parse<ExportLine>(bytes);
         if (line.End is { } trailer)
         {
-            return trailer != Tally.Trailer
+            Header = trailer.OneMoment ? Header : Header with { Moment = null, Cut = null };
+            return trailer with { OneMoment = false } != Tally.Trailer
                 ? throw Wrong("its checksum does not match the lines before it. They were edited, or are damaged")
                 : !_lines.Read().IsEmpty ? throw Wrong("it follows the trailer, which must be the last line")
                 : null;

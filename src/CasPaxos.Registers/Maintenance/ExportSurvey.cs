@@ -17,7 +17,7 @@ internal sealed class ExportSurvey
     public ExportSurvey(Stream file, Func<RegisterKey, bool>? wants, CancellationToken cancellationToken)
     {
         using var reader = new ExportReader(file);
-        (Header, VersionMax) = (reader.Header, reader.Header.VersionFloor);
+        VersionMax = reader.Header.VersionFloor;
         while (reader.Read() is { } line)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -28,7 +28,7 @@ internal sealed class ExportSurvey
             Add(line, wants ?? (static _ => true));
         }
 
-        Trailer = reader.Tally.Trailer;
+        (Header, Trailer) = (reader.Header, reader.Tally.Trailer);
     }
 
     public ExportHeader Header { get; }

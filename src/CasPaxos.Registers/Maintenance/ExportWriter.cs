@@ -5,8 +5,18 @@ namespace CasPaxos.Registers.Maintenance;
 /// <summary>Writes an export to a stream, which it does not close.</summary>
 /// <param name="stream">The stream.</param>
 /// <param name="tally">The lines that the stream already contains.</param>
-internal sealed class ExportWriter(Stream stream, ExportTally tally)
+/// <param name="restart">Discards what was written, and returns an empty stream; null if that is impossible.</param>
+internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream>? restart = null)
 {
+    private Stream _stream = stream;
+
+    public ExportTally Tally => tally;
+
+    public bool CanRestart => restart is not null;
+
+    /// <summary>Gets each line of a register that could not be read.</summary>
+    public Action<ExportLine>? OnUnreadable { get; set; }
+
     /// <summary>Writes the header, unless an earlier run has done so.</summary>
     public async Task BeginAsync(ExportHeader header, CancellationToken cancellationToken)
     {
@@ -14,13 +24,28 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally)
         {
             var bytes = Documents.Write(header);
             tally.Add(bytes, line: null);
-            await stream.WriteAsync(bytes, cancellationToken);
+            await _stream.WriteAsync(bytes, cancellationToken);
         }
+    }
+
+    /// <summary>Writes the header in place of all lines so far.</summary>
+    public Task RestartAsync(ExportHeader header, CancellationToken cancellationToken)
+    {
+        if (tally.Bytes > 0)
+        {
+            _stream = restart?.Invoke() ?? throw new InvalidOperationException("The stream cannot begin again.");
+            tally.Reset();
+        }
+
+        return BeginAsync(header, cancellationToken);
     }
 
     /// <summary>Writes pages of registers, and then the trailer.</summary>
     public async Task FinishAsync(
-        IAsyncEnumerable<IReadOnlyList<ExportLine>> pages, Pace pace, CancellationToken cancellationToken)
+        IAsyncEnumerable<IReadOnlyList<ExportLine>> pages,
+        Pace pace,
+        CancellationToken cancellationToken,
+        bool isOneMoment = false)
     {
         var buffer = new ArrayBufferWriter<byte>();
         await foreach (var page in pages.WithCancellation(cancellationToken))
@@ -31,13 +56,15 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally)
                 var bytes = Documents.Write(line);
                 tally.Add(bytes, line);
                 buffer.Write(bytes);
+                (line.Unreadable is null ? null : OnUnreadable)?.Invoke(line);
             }
 
-            await stream.WriteAsync(buffer.WrittenMemory, cancellationToken);
-            await stream.FlushAsync(cancellationToken);
-            await pace.AddAsync(page.Count, page.Sum(static line => line.Value?.Length ?? 0L), cancellationToken);
+            await _stream.WriteAsync(buffer.WrittenMemory, cancellationToken);
+            await _stream.FlushAsync(cancellationToken);
+            await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), cancellationToken);
         }
 
-        await stream.WriteAsync(Documents.Write(new ExportLine { End = tally.Trailer }), cancellationToken);
+        var end = new ExportLine { End = tally.Trailer with { OneMoment = isOneMoment } };
+        await _stream.WriteAsync(Documents.Write(end), cancellationToken);
     }
 }

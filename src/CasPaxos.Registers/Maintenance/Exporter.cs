@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Membership;
 
 namespace CasPaxos.Registers.Maintenance;
 
-/// <summary>Reads the registers of a cluster for an export. Each value is that of a linearizable read.</summary>
+/// <summary>Reads the registers of a cluster for an export: from a cut, or each by a linearizable read.</summary>
 internal static class Exporter
 {
     /// <exception cref="RegisterException">Too few slots answer.</exception>
@@ -38,13 +39,37 @@ internal static class Exporter
         do
         {
             var page = await pace.RetryAsync(() => registers.ListAsync(query, cancellationToken), cancellationToken);
-            var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value, one.Fence));
-            yield return page.Unreadable.Count == 0 ? [.. lines] : [.. lines
-                .Concat(page.Unreadable.Select(
-                    static one => new ExportLine { Key = one.Key.Text, Unreadable = one.Problem }))
-                .OrderBy(static line => new RegisterKey(line.Key!))];
+            yield return [.. LinesOf(page)];
             query = query with { After = page.Next };
         }
         while (query.After is not null);
+    }
+
+    /// <summary>Returns the registers of a cut after a key, page by page.</summary>
+    /// <exception cref="CutException">The cut has expired, or too few stores answer.</exception>
+    public static async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(
+        RegisterClient registers,
+        Cut cut,
+        RegisterKey? after,
+        Pace pace,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await using var counting = pace.Count(registers, new ListQuery("") { After = after });
+        do
+        {
+            var page = await cut.ReadAsync(after, pace.PageSize, cancellationToken);
+            yield return [.. LinesOf(page).Where(static line => !SystemKeys.Contains(line.Key!))];
+            after = page.Next;
+        }
+        while (after is not null);
+    }
+
+    private static IEnumerable<ExportLine> LinesOf(RegisterPage page)
+    {
+        var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value, one.Fence));
+        return page.Unreadable.Count == 0 ? lines : lines
+            .Concat(page.Unreadable.Select(
+                static one => new ExportLine { Key = one.Key.Text, Unreadable = one.Problem }))
+            .OrderBy(static line => new RegisterKey(line.Key!));
     }
 }
