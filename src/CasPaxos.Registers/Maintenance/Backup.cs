@@ -89,7 +89,7 @@ internal sealed class Backup(RegisterClient registers, BackupMode mode, Pace pac
         cut?.IsKept = MayBeResumed;
         var pages = cut is null
             ? Exporter.ReadAsync(registers, prefix: "", writer.Tally.Last, pace, cancellationToken)
-            : Exporter.ReadAsync(registers, cut, writer.Tally.Last, pace, cancellationToken);
+            : Exporter.ReadAsync(registers, cut, writer.Tally.LastLine, pace, cancellationToken);
         await writer.FinishAsync(pages, pace, cancellationToken, isOneMoment: cut is not null);
         cut?.IsKept = false;
     }

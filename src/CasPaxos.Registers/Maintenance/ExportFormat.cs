@@ -1,10 +1,12 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
 
 // An export is a file of JSON lines: a header, one line for each register in the order of the keys, and a trailer.
+// The parts of large values and logs are outside this order. They come before their roots, and may be repeated.
 
 /// <summary>How a file was made.</summary>
 internal enum ExportKind
@@ -76,6 +78,13 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public ReadOnlyMemory<byte>? Value { get; init; }
 
+    /// <summary>
+    /// The value of a part. Earlier releases refuse such a line. They would skip one with a <see cref="Value"/>, and
+    /// restore its root without it.
+    /// </summary>
+    [JsonIgnore(Condition = IfSet)]
+    public ReadOnlyMemory<byte>? Part { get; init; }
+
     /// <summary>The fence of the register. A deleted register has a line only if it has one (rule 26).</summary>
     [JsonIgnore(Condition = IfSet)]
     public string? Fence { get; init; }
@@ -89,10 +98,24 @@ internal sealed record ExportLine
 
     /// <summary>The size of the value.</summary>
     [JsonIgnore]
-    public int Bytes => Value?.Length ?? 0;
+    public int Bytes => (Value ?? Part)?.Length ?? 0;
+
+    [JsonIgnore]
+    public bool IsOfPart => PartKeys.Contains(Key!);
+
+    /// <summary>The register itself; for a part, its root. An unreadable part may show only its beginning.</summary>
+    /// <exception cref="FormatException">The line is no valid part.</exception>
+    [JsonIgnore]
+    public RegisterKey Owner => Part is { } bytes ? PartKeys.RootOf(new RegisterKey(Key!), bytes.Span)
+        : new(PartKeys.FindRootBeginning(Key!) is [_, ..] root ? root : Key!);
 
     public static ExportLine Of(RegisterKey key, ETag etag, ReadOnlyMemory<byte> value, FencingToken? fence = null)
     {
+        if (PartKeys.Contains(key.Text))
+        {
+            return new ExportLine { Key = key.Text, Part = value };
+        }
+
         var line = new ExportLine { Key = key.Text, Etag = etag.ToString(), Fence = fence?.ToString() };
         return etag.IsAbsent ? line : line with { Version = etag.Version, Value = value };
     }
@@ -109,6 +132,10 @@ internal sealed record ExportTrailer(long Registers, long Unreadable, string Sha
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OneMoment { get; init; }
+
+    /// <summary>The lines with a part. They do not count as registers.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Parts { get; init; }
 }
 
 /// <summary>Sums up the lines of an export, for its writer and for its reader.</summary>
@@ -118,14 +145,19 @@ internal sealed class ExportTally : IDisposable
 
     private long _registers;
     private long _unreadable;
+    private long _parts;
 
     /// <summary>The size of the lines so far.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The last key so far; null if there is none.</summary>
+    /// <summary>The last key so far, except those of parts; null if there is none.</summary>
     public RegisterKey? Last { get; private set; }
 
-    public ExportTrailer Trailer => new(_registers, _unreadable, Convert.ToHexStringLower(_hash.GetCurrentHash()));
+    /// <summary>The key of the last line, also that of a part.</summary>
+    public RegisterKey? LastLine { get; private set; }
+
+    public ExportTrailer Trailer =>
+        new(_registers, _unreadable, Convert.ToHexStringLower(_hash.GetCurrentHash())) { Parts = _parts };
 
     /// <param name="bytes">The line, with its line break.</param>
     /// <param name="line">Its register; null for the header.</param>
@@ -135,8 +167,9 @@ internal sealed class ExportTally : IDisposable
         Bytes += bytes.Length;
         if (line is not null)
         {
-            Last = new RegisterKey(line.Key!);
-            _ = line is { Value: null, Fence: null } ? _unreadable++ : _registers++;
+            LastLine = new RegisterKey(line.Key!);
+            Last = line.IsOfPart ? Last : LastLine;
+            _ = line.Part is not null ? _parts++ : line is { Value: null, Fence: null } ? _unreadable++ : _registers++;
         }
     }
 
@@ -144,7 +177,7 @@ internal sealed class ExportTally : IDisposable
     public void Reset()
     {
         _hash.GetHashAndReset();
-        (_registers, _unreadable, Bytes, Last) = (0, 0, 0, null);
+        (_registers, _unreadable, _parts, Bytes, Last, LastLine) = (0, 0, 0, 0, null, null);
     }
 
     public void Dispose() => _hash.Dispose();

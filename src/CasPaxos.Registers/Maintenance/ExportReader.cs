@@ -55,11 +55,8 @@ internal sealed class ExportReader : IDisposable
                 : null;
         }
 
-        if (line is not ({ Value: not null, Version: > 0 and <= VersionMax } or { Unreadable: not null, Value: null }
-                or { Fence: not null, Value: null })
-            || (line.Fence is not null && !FencingToken.TryParse(line.Fence, out _))
-            || !RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(line.Key ?? ""), out var key)
-            || key <= Tally.Last)
+        if (!RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(line.Key ?? ""), out var key)
+            || !(line.IsOfPart ? IsPart(line) : IsRegister(line) && !(key <= Tally.Last)))
         {
             throw Wrong($"it needs a key above the one before, a value, and a version from 1 to {VersionMax}");
         }
@@ -72,6 +69,24 @@ internal sealed class ExportReader : IDisposable
     {
         _lines.Dispose();
         Tally.Dispose();
+    }
+
+    private static bool IsRegister(ExportLine line) => line.Part is null
+        && line is { Value: not null, Version: > 0 and <= VersionMax } or { Unreadable: not null, Value: null }
+            or { Fence: not null, Value: null }
+        && (line.Fence is null || FencingToken.TryParse(line.Fence, out _));
+
+    private static bool IsPart(ExportLine line)
+    {
+        try
+        {
+            _ = line.Owner;
+            return line is { Value: null, Fence: null } && (line.Part is null) != (line.Unreadable is null);
+        }
+        catch (Exception failure) when (failure is FormatException or ArgumentException)
+        {
+            return false;
+        }
     }
 
     private T Parse<T>(ReadOnlySpan<byte> bytes)

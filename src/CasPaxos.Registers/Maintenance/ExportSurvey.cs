@@ -1,3 +1,5 @@
+using CasPaxos.Roots;
+
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>What a reading of a whole export has found. It needs no cluster.</summary>
@@ -9,6 +11,8 @@ internal sealed class ExportSurvey
     private const int NamedMax = 100;
 
     private readonly List<UnreadableRegister> _unreadable = [];
+    private readonly Dictionary<(Guid Id, long Block), ulong> _parts = []; // A bit for each of 64 indexes.
+    private readonly Dictionary<RegisterKey, Manifest> _torn = [];
 
     /// <param name="file">A stream that can seek.</param>
     /// <param name="wants">Selects the registers that are of interest; null for all.</param>
@@ -28,6 +32,12 @@ internal sealed class ExportSurvey
             Add(line, wants ?? (static _ => true));
         }
 
+        foreach (var (key, _) in _torn.Where(root => HasAll(root.Value)).ToList())
+        {
+            _torn.Remove(key); // Its key comes before those of parts.
+        }
+
+        _torn.Keys.ToList().ForEach(key => AddUnreadable(key, "The file lacks some of its parts."));
         (Header, Trailer) = (reader.Header, reader.Tally.Trailer);
     }
 
@@ -50,17 +60,47 @@ internal sealed class ExportSurvey
     /// <summary>The first of them.</summary>
     public IReadOnlyList<UnreadableRegister> Unreadable => _unreadable;
 
+    /// <summary>True if a wanted line has a root or a part.</summary>
+    public bool HasRoots { get; private set; }
+
+    /// <summary>True for a large value whose parts are not all in the file.</summary>
+    public bool IsTorn(RegisterKey key) => _torn.ContainsKey(key);
+
     private void Add(ExportLine line, Func<RegisterKey, bool> wants)
     {
         var key = new RegisterKey(line.Key!);
-        if (!wants(key))
+        if (!wants(line.IsOfPart ? line.Owner : key))
         {
             return;
         }
 
         Wanted++;
+        HasRoots |= line.IsOfPart || Root.IsRoot(line.Value.GetValueOrDefault().Span);
         Largest = line.Value is { Length: var bytes } && bytes > Largest.Bytes ? (line.Key, bytes) : Largest;
-        if (line.Unreadable is { } problem && UnreadableCount++ < NamedMax)
+        if (line.Unreadable is { } problem)
+        {
+            AddUnreadable(key, problem);
+        }
+        else if (PartKeys.TryParse(key, out var part, out _))
+        {
+            _parts[(part.Id, part.Index / 64)] = BitsOf(part) | BitOf(part);
+        }
+        else if (line.Value is { } value && RootImport.ManifestOf(value) is { } manifest && !HasAll(manifest))
+        {
+            _torn[key] = manifest;
+        }
+    }
+
+    private static ulong BitOf(PartId part) => 1UL << (int)(part.Index % 64);
+
+    private ulong BitsOf(PartId part) => _parts.GetValueOrDefault((part.Id, part.Index / 64));
+
+    private bool HasAll(Manifest manifest) => Enumerable.Range(0, manifest.Count)
+        .Select(number => manifest.Chunk(number).Part).All(part => (BitsOf(part) & BitOf(part)) != 0);
+
+    private void AddUnreadable(RegisterKey key, string problem)
+    {
+        if (UnreadableCount++ < NamedMax)
         {
             _unreadable.Add(new UnreadableRegister(key, problem));
         }

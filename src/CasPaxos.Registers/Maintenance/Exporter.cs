@@ -24,7 +24,7 @@ internal static class Exporter
             kind == ExportKind.Backup ? Documents.Read<JsonElement>(ConfigurationCodec.Encode(record)) : null);
     }
 
-    /// <summary>Returns the registers with a prefix after a key, page by page.</summary>
+    /// <summary>Returns the registers with a prefix after a key, with their parts, page by page.</summary>
     /// <inheritdoc cref="RegisterClient.ListAsync" path="/exception"/>
     public static async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(
         RegisterClient registers,
@@ -39,7 +39,25 @@ internal static class Exporter
         do
         {
             var page = await pace.RetryAsync(() => registers.ListAsync(query, cancellationToken), cancellationToken);
-            yield return [.. LinesOf(page)];
+            var plain = new List<ExportLine>();
+            foreach (var line in LinesOf(page))
+            {
+                if (RootListing.RootOf(line) is null)
+                {
+                    plain.Add(line);
+                    continue;
+                }
+
+                yield return plain;
+                plain = [];
+                var root = new RootListing(registers, pace, new RegisterKey(line.Key!));
+                await foreach (var lines in root.ReadAsync(line, cancellationToken))
+                {
+                    yield return lines;
+                }
+            }
+
+            yield return plain;
             query = query with { After = page.Next };
         }
         while (query.After is not null);
@@ -58,7 +76,7 @@ internal static class Exporter
         do
         {
             var page = await cut.ReadAsync(after, pace.PageSize, cancellationToken);
-            yield return [.. LinesOf(page).Where(static line => !SystemKeys.Contains(line.Key!))];
+            yield return [.. LinesOf(page).Where(static line => !SystemKeys.IsOwn(line.Key!))];
             after = page.Next;
         }
         while (after is not null);

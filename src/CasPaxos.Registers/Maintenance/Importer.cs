@@ -25,6 +25,7 @@ internal sealed class Importer
     private readonly ImportOptions _options;
     private readonly ExportSurvey _survey;
     private readonly string _name;
+    private readonly RootImport? _roots;
 
     private Importer(RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options)
     {
@@ -32,6 +33,9 @@ internal sealed class Importer
         (_survey, Summary) = (survey, new(survey.Header, options.DryRun));
         _name = $"{(options.IsRestore ? "restore" : "import")} of file {survey.Trailer.Sha256[..16]} from " +
             $"cluster {survey.Header.ClusterId}";
+        _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
+            ? null
+            : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
     }
 
     public ImportSummary Summary { get; }
@@ -73,17 +77,20 @@ internal sealed class Importer
         var raising = new Lazy<Task<VersionRaiser>>(() => RaiseVersionsAsync(pace, cancellationToken));
         await (IsOwn || _options.DryRun ? RecordAsync(Begun, cancellationToken) : raising.Value);
         pace.Expect(_survey.Wanted);
+        await StepAsync(roots => roots.BeginAsync(Summary.File.Kind == ExportKind.Salvage, cancellationToken));
         using var reader = new ExportReader(_file);
         foreach (var page in ReadPages(reader, pace.PageSize))
         {
-            var results = await Task.WhenAll(page.Select(async line => new ImportProblem(
-                line.Key!,
-                await pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken))));
+            await Task.WhenAll(page.Where(static line => line.Part is not null)
+                .Select(line => StepAsync(roots => roots.WriteAsync(line, cancellationToken))));
+            var results = await Task.WhenAll(page.Where(static line => line.Part is null).Select(
+                async line => new ImportProblem(line.Key!, await pace.RetryAsync(
+                    () => ImportAsync(line, raising, cancellationToken), cancellationToken))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
-            Summary.After = page[^1].Key;
+            Summary.After = page.FindLast(static line => !line.IsOfPart)?.Key ?? Summary.After;
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);
-            await pace.AddAsync(page.Count, page.Sum(static line => line.Value?.Length ?? 0L), cancellationToken);
+            await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), cancellationToken);
         }
 
         foreach (var (key, part) in _kept)
@@ -93,7 +100,11 @@ internal sealed class Importer
             Summary.MetSilos |= !current.Payload.Span.SequenceEqual(part);
         }
 
+        await StepAsync(roots => roots.EndAsync(cancellationToken));
         await RecordAsync(Finished, cancellationToken);
+
+        Task StepAsync(Func<RootImport, Task> step) =>
+            _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
     }
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
@@ -107,6 +118,11 @@ internal sealed class Importer
         if (!IsOwn && FindRefusal(_registers.Time.GetUtcNow()) is { } refusal)
         {
             return refusal;
+        }
+
+        if (_roots is not null && _survey.HasRoots && await _roots.FindRefusalAsync(cancellationToken) is { } unfit)
+        {
+            return $"The file has large values or logs. {unfit}";
         }
 
         const string Instead = "Restore into a new cluster, or use import.";
@@ -126,7 +142,7 @@ internal sealed class Importer
             var page = await _registers.Lister.ScanAsync(
                 query, _registers.Configuration.All, isPatient: false, cancellationToken);
             var used = page.Rows.FirstOrDefault(
-                rows => IsWanted(rows.Key.Text) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
+                rows => _options.Wants(rows.Key) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
             if (used is not null || page.Next is null)
             {
                 return used?.Key;
@@ -173,22 +189,20 @@ internal sealed class Importer
         ? Task.CompletedTask
         : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation);
 
-    private bool IsWanted(string text) => _options.Wants(new RegisterKey(text));
-
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)
     {
         var (page, bytes) = (new List<ExportLine>(), 0L);
         while (reader.Read() is { } line)
         {
-            if (!IsWanted(line.Key!))
+            if (!_options.Wants(line.Owner))
             {
-                Summary.Counts[ImportResult.Skipped]++;
+                Summary.Counts[ImportResult.Skipped] += line.IsOfPart ? 0 : 1;
                 Keep(line);
                 continue;
             }
 
             page.Add(line);
-            bytes += line.Value?.Length ?? 0;
+            bytes += line.Bytes;
             if (page.Count == size || bytes >= PageBytesMax)
             {
                 yield return page;
@@ -216,18 +230,18 @@ internal sealed class Importer
     private async Task<ImportResult> ImportAsync(
         ExportLine line, Lazy<Task<VersionRaiser>> raising, CancellationToken cancellationToken)
     {
-        if (line is { Value: null, Fence: null })
+        var (key, fence) = (new RegisterKey(line.Key!), line.Fence is null ? null : FencingToken.Parse(line.Fence));
+        if (line is { Value: null, Fence: null } || _survey.IsTorn(key))
         {
             return ImportResult.Unreadable;
         }
 
-        var (key, fence) = (new RegisterKey(line.Key!), line.Fence is null ? null : FencingToken.Parse(line.Fence));
         if (fence is not null && await IsHeldBelowAsync(fence, raising, cancellationToken))
         {
             return ImportResult.Conflict;
         }
 
-        var (result, before, after) = await WriteAsync(key, line.Value, fence, cancellationToken);
+        var (result, before, after) = await WriteAsync(key, RootImport.ContentOf(line.Value), fence, cancellationToken);
 
         // If the cluster is behind its own file, all its stores were put back to an earlier state.
         if (!_options.DryRun && (raising.IsValueCreated || before < line.Version))
@@ -256,6 +270,12 @@ internal sealed class Importer
             (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (IsOwn || found.Current.Exists));
         fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // No fence is ever lowered.
         var (result, change) = Plan(found.Current, value, raisesFence: fence != found.Fence);
+        if (change is Change.CompareAndSwap && !_options.DryRun && RootImport.IsLog(value!.Value))
+        {
+            await TryAsync(new Change.Delete(found.Current.ETag)); // If that is refused, so is the creation.
+            change = new Change.Create(value.Value);
+        }
+
         return result == ImportResult.Unchanged && isRemoved ? (ImportResult.Conflict, version, version)
             : change is null || _options.DryRun ? (result, version, version)
             : await TryAsync(change) is not null ? (result, version, version + 1)
@@ -292,10 +312,14 @@ internal sealed class Importer
     /// <param name="wanted">The value in the file; null if it has only a fence. An import deletes nothing.</param>
     /// <param name="raisesFence">True if the file has a greater fence.</param>
     private (ImportResult Result, Change? Change) Plan(
-        Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence) =>
-        wanted is not { } value || (current.Exists && current.Payload.Span.SequenceEqual(value.Span))
+        Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence)
+    {
+        var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
+        return wanted is not { } value || content?.Span.SequenceEqual(value.Span) == true
             ? raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null)
             : !current.Exists ? (ImportResult.Created, new Change.Create(value))
+            : content is null ? (ImportResult.Created, new Change.CompareAndSwap(current.ETag, value))
             : _options.Overwrite ? (ImportResult.Overwritten, new Change.CompareAndSwap(current.ETag, value))
             : (ImportResult.Conflict, null);
+    }
 }

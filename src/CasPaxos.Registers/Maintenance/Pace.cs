@@ -82,6 +82,15 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         }
     }
 
+    /// <inheritdoc cref="RetryAsync{T}"/>
+    public Task RetryAsync(Func<Task> step, CancellationToken cancellationToken) => RetryAsync(
+        async () =>
+        {
+            await step();
+            return true;
+        },
+        cancellationToken);
+
     private async Task CountAsync(RegisterClient registers, ListQuery query, CancellationToken cancellationToken)
     {
         var pace = new Pace(time, rate < int.MaxValue / CountingSpeed ? rate * CountingSpeed : null);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
 
@@ -80,12 +81,26 @@ internal sealed class Salvage
         prefix,
         _configuration.Floors.Version);
 
-    /// <summary>Returns the registers with a prefix after a key, page by page.</summary>
+    /// <summary>Returns the registers with a prefix after a key, page by page. Their parts come first.</summary>
     /// <remarks>If a store fails, an unreadable register marks the place, and the other stores go on.</remarks>
-    public async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(
-        string prefix, RegisterKey? after, Pace pace, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAsync(string prefix, RegisterKey? after, Pace pace)
     {
         pace.Expect(prefix.Length == 0 && after is null ? _stores.Max(static store => store.RowsEstimate) : 0);
+        var afterPart = after is { } key && PartKeys.Contains(key.Text) ? after : null;
+        return ScanAsync(PartKeys.PrefixOf(prefix), afterPart, pace, IsWanted)
+            .Concat(ScanAsync(prefix, after, pace, static line => !SystemKeys.Contains(line.Key!)));
+
+        bool IsWanted(ExportLine part) =>
+            part.Owner.Text.StartsWith(prefix, StringComparison.Ordinal) && !(part.Owner <= after);
+    }
+
+    private async IAsyncEnumerable<IReadOnlyList<ExportLine>> ScanAsync(
+        string prefix,
+        RegisterKey? after,
+        Pace pace,
+        Func<ExportLine, bool> isWanted,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
         for (var stores = _stores.ToList(); stores.Count > 0;)
         {
             var request = new ScanRequest(Epoch: 0, prefix, after, pace.PageSize) { WithValues = true };
@@ -103,12 +118,13 @@ internal sealed class Salvage
 
             var pages = await Task.WhenAll(scans);
             var page = new FoundPage(_configuration, SlotSet.First(pages.Length), pages.Index().ToDictionary());
-            yield return [.. page.Rows.Where(static rows => !SystemKeys.Contains(rows.Key))
-                .Select(Choose).OfType<ExportLine>()];
-            if ((after = page.Next) is null)
+            yield return [.. page.Rows.Select(Choose).OfType<ExportLine>().Where(isWanted)];
+            if (page.Next is not { } next)
             {
                 break;
             }
+
+            after = PartKeys.Contains(next.Text) && !PartKeys.Contains(prefix) ? PartKeys.End : next;
         }
     }
 
