@@ -106,3 +106,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost a lock. Look for pauses of its process."
+      - alert: CasPaxosBackupOverdue
+        expr: min by (job) (caspaxos_backup_age_seconds) > 2 * max by (job) (caspaxos_backup_interval_seconds) + 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The last good backup is {{ $value | humanizeDuration }} old. Look for log event 2783."
+      - alert: CasPaxosBackupFails
+        expr: caspaxos_backup_failures_total > 0 unless caspaxos_backup_failures_total == caspaxos_backup_failures_total offset 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 has the reason."

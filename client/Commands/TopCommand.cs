@@ -68,6 +68,7 @@ internal static class TopCommand
     [
         Cell(cluster.Summary, cluster.IsHealthy),
         .. cluster.StopNote is { } note ? new[] { Cell(note, cluster.MayStop) } : [],
+        .. cluster.Backup is { } backup ? new[] { Cell(backup, !backup.NeedsAttention) } : [],
         .. cluster.Change is { } change ? new[] { Cell(Overview.Describe(change)) } : [],
         TableOf(SlotView.Columns, cluster.Slots.Select(static Text[] (slot) =>
             [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. slot.Figures().Select(one => Cell(one))])),

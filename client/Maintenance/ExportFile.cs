@@ -99,7 +99,7 @@ internal sealed class ExportFile : IDisposable
         file.Flush(flushToDisk: true);
         file.Dispose();
         File.Move(file.Name, _path);
-        Sqlite.Storage.StorePlace.Sync(Path.GetDirectoryName(file.Name)!);
+        FolderSync.Sync(Path.GetDirectoryName(file.Name)!);
     }
 
     /// <summary>Reads the valid lines of the earlier run; null if they are damaged.</summary>

@@ -32,6 +32,9 @@ internal sealed record ReadinessReport(
     /// <summary>What needs attention soon: the disks and certificates of nodes, and those of this silo.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The scheduled backups; null if this silo has no schedule.</summary>
+    public BackupHealth? Backup { get; init; }
+
     /// <summary>The part for callers without rights: it contains no messages of databases or sockets.</summary>
     public ReadinessReport WithoutPlaces() => this with
     {
@@ -47,10 +50,7 @@ internal sealed record ReadinessReport(
     {
         var now = TimeProvider.System.GetUtcNow();
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
-        var service = report.Entries.Values
-            .Select(entry => entry.Data.GetValueOrDefault(ServiceHealth.ServiceName))
-            .OfType<RegisterHealth>()
-            .FirstOrDefault();
+        var (service, backup) = (Find(ServiceHealth.ServiceName), Find(BackupHealth.Name)?.Backup);
         var problem = string.Join(' ', problems.Select(entry => entry.Description));
         return new ReadinessReport(
             report.Status != HealthStatus.Unhealthy,
@@ -61,12 +61,17 @@ internal sealed record ReadinessReport(
             service?.Epoch,
             service?.Slots)
         {
+            Backup = backup,
             Warnings =
             [
                 .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
-                    .Append(certificate?.FindWarning(now)).OfType<string>(),
+                    .Append(certificate?.FindWarning(now))
+                    .Append(backup is { NeedsAttention: true } ? $"{backup}" : null).OfType<string>(),
             ],
         };
+
+        RegisterHealth? Find(string name) => report.Entries.Values
+            .Select(entry => entry.Data.GetValueOrDefault(name)).OfType<RegisterHealth>().FirstOrDefault();
     }
 
     private string? FindPublicProblem()
@@ -79,6 +84,7 @@ internal sealed record ReadinessReport(
         var lost = (Slots ?? []).Where(slot => !slot.Reachable)
             .Select(slot => $"Slot {slot.Slot}: {PublicProblems.NotServing}").ToList();
         return lost.Count > 0 ? string.Join(' ', lost)
+            : Ready && Backup is { IsOverdue: true } ? $"{Backup}"
             : Ready || Slots is [_, ..] ? StoreProblem
             : PublicProblems.NoQuorum;
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
@@ -66,6 +67,7 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
             errors.AboveZero(options.VerifyInterval, TimeSpan.FromDays(30), nameof(options.VerifyInterval));
         }
 
+        BackupSettings.Check(options, errors);
         return errors.Build();
     }
 

@@ -18,9 +18,13 @@ public sealed record RegisterHealth(
 {
     /// <summary>
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
-    /// operations.
+    /// operations. In the entry <c>backup</c>, true if a backup is overdue.
     /// </summary>
-    public bool IsDegraded => HasQuorum && Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null);
+    public bool IsDegraded => HasQuorum
+        && (Backup?.IsOverdue == true || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
+
+    /// <summary>In the entry <c>backup</c>, the state of the scheduled backups; otherwise null.</summary>
+    public BackupHealth? Backup { get; init; }
 
     /// <summary>True in the entry <c>store</c> if the store of this node does not serve.</summary>
     public bool OwnStoreFails { get; init; }
@@ -32,7 +36,7 @@ public sealed record RegisterHealth(
     public bool MayStop => HasQuorum && StopObstacle is null;
 
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? string.Join(' ', Slots
+    public override string ToString() => Problem ?? Backup?.ToString() ?? string.Join(' ', Slots
         .Select(slot => slot.Reachable
             ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
             : $"Slot {slot.Slot}: {slot.Problem}")

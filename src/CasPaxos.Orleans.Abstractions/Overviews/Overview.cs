@@ -28,6 +28,9 @@ internal sealed record Overview(
     /// <summary>Why no node may stop; null if one may.</summary>
     public string? StopObstacle { get; init; }
 
+    /// <summary>The scheduled backups; null if the silo that answered has no schedule.</summary>
+    public BackupHealth? Backup { get; init; }
+
     public bool IsHealthy => Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
         && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
 

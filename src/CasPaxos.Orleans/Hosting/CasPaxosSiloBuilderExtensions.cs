@@ -3,6 +3,7 @@ using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
@@ -81,6 +82,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloCluster>());
         SiloHealth.AddTo(services);
+        BackupSettings.AddTo(services);
         AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();
         ServiceGrains.AddTo(services);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers;
@@ -25,6 +26,7 @@ internal sealed class ClusterMonitor(
     ServiceReporter reporter,
     SiloVersions versions,
     ClientKeys keys,
+    BackupWatch backups,
     IClusterMembershipService membership,
     ILocalSiloDetails self)
 {
@@ -130,6 +132,7 @@ internal sealed class ClusterMonitor(
         {
             MayStop = obstacle is null,
             StopObstacle = obstacle,
+            Backup = backups.Health,
         };
     }
 

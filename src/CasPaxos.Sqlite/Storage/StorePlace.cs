@@ -55,8 +55,19 @@ internal static class StorePlace
         }
     }
 
-    /// <inheritdoc cref="FolderSync.Sync(string)"/>
-    public static void Sync(string folder) => FolderSync.Sync(folder);
+    /// <summary>Makes the names of the files in a folder durable.</summary>
+    /// <exception cref="StoreException">The folder could not be synced.</exception>
+    public static void Sync(string folder)
+    {
+        try
+        {
+            Registers.Maintenance.FolderSync.Sync(folder);
+        }
+        catch (IOException failure)
+        {
+            throw new StoreException(failure.Message, failure);
+        }
+    }
 
     /// <summary>Returns the free space, in bytes; 0 if unknown.</summary>
     public static long FreeBytes(string folder) => OperatingSystem.IsWindows()

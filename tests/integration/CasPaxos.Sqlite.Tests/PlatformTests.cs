@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Storage;
 using SQLitePCL;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;

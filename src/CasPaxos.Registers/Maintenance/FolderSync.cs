@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
+using System.Text;
 
-namespace CasPaxos.Sqlite.Storage;
+namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>Makes the names of the files in a folder durable. .NET cannot open a folder.</summary>
-internal static partial class FolderSync
+internal static class FolderSync
 {
     // These numbers of errors are the same on Linux and macOS.
     private const int Interrupted = 4; // EINTR
@@ -13,7 +14,7 @@ internal static partial class FolderSync
     private const int FullSync = 51; // F_FULLFSYNC
 
     /// <summary>Syncs a folder.</summary>
-    /// <exception cref="StoreException">The folder could not be synced.</exception>
+    /// <exception cref="IOException">The folder could not be synced.</exception>
     public static void Sync(string folder)
     {
         if (OperatingSystem.IsWindows())
@@ -24,7 +25,7 @@ internal static partial class FolderSync
         // Read only, and O_CLOEXEC: a process that the application starts meanwhile must not inherit the folder.
         var flags = OperatingSystem.IsMacOS() ? 0x100_0000 : OperatingSystem.IsLinux() ? 0x8_0000 : 0;
         var file = -1;
-        var error = Repeat(() => ErrorOf(file = Open(folder, flags)));
+        var error = Repeat(() => ErrorOf(file = Open(Encoding.UTF8.GetBytes($"{folder}\0"), flags)));
         if (error == 0)
         {
             error = Sync(
@@ -34,8 +35,8 @@ internal static partial class FolderSync
 
         if (error != 0)
         {
-            throw new StoreException(
-                $"the folder {folder} could not be synced to the disk: {Marshal.GetPInvokeErrorMessage(error)}.");
+            throw new IOException(
+                $"The folder {folder} could not be synced to the disk: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
     }
 
@@ -68,16 +69,16 @@ internal static partial class FolderSync
 
     private static int ErrorOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
 
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Open(string path, int flags);
+    [DllImport("libc", EntryPoint = "open", SetLastError = true)]
+    private static extern int Open(byte[] path, int flags);
 
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int Flush(int file);
+    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static extern int Flush(int file);
 
     /// <remarks>Only for commands without an argument: on Apple's processors, .NET cannot pass one.</remarks>
-    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(int file, int command);
+    [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static extern int Control(int file, int command);
 
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int file);
+    [DllImport("libc", EntryPoint = "close")]
+    private static extern int Close(int file);
 }

@@ -1,0 +1,25 @@
+namespace CasPaxos.Orleans.Health;
+
+/// <summary>The state of the scheduled backups of a cluster.</summary>
+/// <param name="LastGood">When the last good backup began; null if there is none yet.</param>
+/// <param name="Age">The time since then; without one, the time since the first attempt.</param>
+/// <param name="OneMoment">True if that backup shows one moment.</param>
+/// <param name="IsOverdue">True if it is older than two intervals and a minute.</param>
+public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool OneMoment, bool IsOverdue)
+{
+    /// <summary>The name of the entry in the data of the health check.</summary>
+    internal const string Name = "backup";
+
+    /// <summary>True if the last attempt gave no good backup.</summary>
+    public bool LastAttemptFailed { get; init; }
+
+    internal bool NeedsAttention => IsOverdue || LastAttemptFailed;
+
+    /// <summary>Describes the state. The text names no places.</summary>
+    public override string ToString() =>
+        (LastGood is { } at
+            ? $"The last good backup is {Age:c} old, from {at:u}{(OneMoment ? "" : ", and is a listing")}."
+            : $"There is no good backup yet, after {Age:c}.")
+        + (IsOverdue ? " The next one is overdue." : "")
+        + (LastAttemptFailed ? " The last attempt failed; log event 2783 says why." : "");
+}

@@ -1,0 +1,146 @@
+using System.Globalization;
+using System.IO.Compression;
+using System.Text.RegularExpressions;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Backups;
+
+/// <summary>
+/// The scheduled backups of one cluster in a folder, which other silos, clusters and people may use too. A file gets
+/// its name only when it is synced and checked.
+/// </summary>
+internal sealed class BackupFolder(string folder, Guid cluster)
+{
+    private const string Listing = "-listing";
+    private const string Incomplete = "-incomplete";
+
+    private readonly string _prefix = $"caspaxos-{cluster.ToString()[..8]}-";
+
+    /// <summary>Says why this process cannot keep backups in a folder; null if it can. Creates the folder.</summary>
+    public static string? FindProblem(string folder)
+    {
+        try
+        {
+            Directory.CreateDirectory(folder);
+            File.Create(Path.Combine(folder, $".caspaxos-{Guid.NewGuid():n}"), 1, FileOptions.DeleteOnClose).Dispose();
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return failure.Message;
+        }
+    }
+
+    /// <summary>Writes a backup, reads it again, and gives it its name.</summary>
+    /// <param name="run">Names the file until then.</param>
+    /// <param name="write">Writes the lines.</param>
+    /// <param name="cancellationToken">Stops, and removes the file.</param>
+    public async Task<(string Path, ExportSurvey Content)> WriteAsync(
+        Guid run, Func<ExportWriter, Task> write, CancellationToken cancellationToken)
+    {
+        Directory.CreateDirectory(folder);
+        var partial = PartialOf(run);
+        try
+        {
+            ExportSurvey content;
+            await using (var file = Create(partial))
+            {
+                await PackAsync(file, write);
+                content = await Task.Factory.StartNew(
+                    () =>
+                    {
+                        file.Flush(flushToDisk: true);
+                        return new ExportSurvey(file, wants: null, cancellationToken);
+                    },
+                    cancellationToken,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default);
+            }
+
+            var kind = content.UnreadableCount > 0 ? Incomplete : content.Header.OneMoment ? "" : Listing;
+            var time = content.Header.Began.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+            var path = Path.Combine(folder, $"{_prefix}{time}{kind}.jsonl.gz");
+            File.Move(partial, path);
+            FolderSync.Sync(folder);
+            return (path, content);
+        }
+        finally
+        {
+            File.Delete(partial);
+        }
+    }
+
+    /// <summary>
+    /// Deletes all but the newest backups. The newest complete one and the newest of one moment stay too, so that a
+    /// run of worse files never replaces them.
+    /// </summary>
+    /// <param name="latest">The file that was just written. It is the newest, whatever the clocks were.</param>
+    /// <param name="kept">How many stay.</param>
+    public void Prune(string latest, int kept)
+    {
+        var files = Find($@"\d{{8}}T\d{{6}}Z({Listing}|{Incomplete})?\.jsonl\.gz").Where(IsOwn)
+            .OrderByDescending(path => path == latest).ThenByDescending(static path => path, StringComparer.Ordinal)
+            .ToList();
+        var complete = files.FindAll(static path => !path.EndsWith($"{Incomplete}.jsonl.gz", StringComparison.Ordinal));
+        var moment = complete.Find(static path => !path.EndsWith($"{Listing}.jsonl.gz", StringComparison.Ordinal));
+        foreach (var path in files.Skip(kept).Where(path => path != complete.FirstOrDefault() && path != moment))
+        {
+            File.Delete(path);
+        }
+    }
+
+    /// <summary>Returns the files of backups that are being written, or whose silos have died.</summary>
+    public List<string> FindPartial() => Directory.Exists(folder) ? [.. Find(@"[0-9a-f]{32}\.partial")] : [];
+
+    public string PartialOf(Guid run) => Path.Combine(folder, $"{_prefix}{run:n}.partial");
+
+    private static FileStream Create(string path)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        return new FileStream(path, options);
+    }
+
+    private static async Task PackAsync(FileStream file, Func<ExportWriter, Task> write)
+    {
+        using var tally = new ExportTally();
+        var packer = NewPacker();
+        try
+        {
+            await write(new ExportWriter(packer, tally, () =>
+            {
+                packer.Dispose();
+                file.SetLength(0);
+                return packer = NewPacker();
+            }));
+        }
+        finally
+        {
+            await packer.DisposeAsync();
+        }
+
+        GZipStream NewPacker() => new(file, CompressionLevel.Fastest, leaveOpen: true);
+    }
+
+    private IEnumerable<string> Find(string pattern) => Directory.GetFiles(folder, $"{_prefix}*")
+        .Where(path => Regex.IsMatch(Path.GetFileName(path), $@"^{_prefix}{pattern}\z"));
+
+    /// <summary>A name alone does not show that this cluster has written a file.</summary>
+    private bool IsOwn(string path)
+    {
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
+            using var reader = new ExportReader(file);
+            return reader.Header.Kind == ExportKind.Backup && reader.Header.ClusterId == cluster;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            return false;
+        }
+    }
+}
