@@ -13,12 +13,13 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
 
     private const int Registers = 10_000;
 
-    private SiloProcessCluster? _new;
+    private readonly TemporaryFolder _folder = new("caspaxos-drill-");
+    private SiloProcess? _new;
 
     public SiloProcessCluster Silos => silos;
 
-    /// <summary>The cluster for the latest restore.</summary>
-    public SiloProcessCluster New => _new!;
+    /// <summary>The empty node for the latest restore.</summary>
+    public Uri NewNode { get; private set; } = null!;
 
     public static async Task<Drill> StartAsync(bool withDatabases)
     {
@@ -52,7 +53,7 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
             ("replace --slot 1 --with http", () => EmptyNodeAsync(1)),
             ("replace --slot 1 --with \"Host", LoseDatabaseAsync),
             ("move-to embedded", () => EmptyNodeAsync(2)),
-            ("caspaxos backup", () => PutManyAsync()),
+            ("caspaxos backup /", () => PutManyAsync()),
             ("--overwrite --dry-run", () => PutAsync(["basket/ada"], "a mistake")),
             ("caspaxos salvage", LoseMajorityAsync),
             ("caspaxos restore", StartNewAsync),
@@ -67,6 +68,8 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
         {
             await part.DisposeAsync();
         }
+
+        _folder.Dispose();
     }
 
     private async Task MissRegistersAsync()
@@ -100,7 +103,10 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     private async Task StartNewAsync()
     {
         await (_new?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _new = await SiloProcessCluster.StartNodesAsync(new() { Silos = 1 }, slots: 1);
+        NewNode = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        var settings = SiloProcessCluster.CommonSettings(0)
+            .Concat(TestNodes.SettingsOf([NewNode], node: 0, _folder.PathOf($"{NewNode.Port}")));
+        _new = SiloProcess.Start(settings.ToDictionary(), _folder.PathOf($"{NewNode.Port}.log"));
     }
 
     private Task PutManyAsync() => PutAsync(Enumerable.Range(0, Registers).Select(i => $"order/{i}"), "an order");

@@ -109,7 +109,7 @@ internal sealed class PageReader : IAsyncDisposable
             shell,
             [
                 .. OfDrill(drill),
-                new Filling("new0:7070", () => drill.New.Nodes[0].Authority),
+                new Filling("new0:7070", () => drill.NewNode.Authority),
                 new Filling("/backups", () => shell.Folder.FullName),
                 new Filling("/var/lib/caspaxos", () => drill.Silos.DataDirectoryOf(0)),
             ],
