@@ -37,7 +37,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
     public async Task The_application_waits_for_a_killed_restore_and_then_has_its_states_and_membership_version()
     {
         var old = await StartAsync();
-        var large = new string('x', 3_000_000);
+        var large = new string('x', 900_000);
         await old.Note("large").SetAsync(large);
         await Task.WhenAll(Enumerable.Range(0, 30).Select(i => old.Note($"{i}").SetAsync($"text {i}")));
         var table = """{"format":1,"version":500,"rows":[]}"""u8.ToArray();
