@@ -279,6 +279,7 @@ internal sealed class Database
             if (_store != store || _durable[i] != _running[i])
             {
                 var before = store.Of(_durable[i] != _running[i] && _lost.Remove(i, out var lost) ? lost : _durable[i]);
+                before = _durable[i] != _running[i] ? Memory?.Before(i, before) ?? before : before;
                 Snapshots?.Save(i, _durable[i], _running[i]);
                 _durable[i] = _running[i];
                 _world.Invariants.Stored(Index, i, before, Stored(i));

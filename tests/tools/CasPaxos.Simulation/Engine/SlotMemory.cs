@@ -34,6 +34,7 @@ internal sealed class SlotMemory
     private readonly MemoryPlan _plan;
     private readonly Ballot[] _promised; // By register. Only the invariant sees it, and no crash loses it.
     private readonly Ballot[] _refused; // The same for the greatest accept that was refused (rule 22).
+    private readonly Dictionary<int, Ballot> _exact = []; // Promised above the floor, for registers without a row.
     private readonly List<(int Register, AcceptorRequest Request, Decision Decision)> _open = [];
     private PromiseMemory _memory;
 
@@ -57,8 +58,23 @@ internal sealed class SlotMemory
     {
         var decision = _memory.Decide(_world.Keys[register], state, request, _world.Events.Now + _plan.ClockAhead);
         _open.Add((register, request, decision));
+        if ((request, decision) is (AcceptorRequest.Prepare(_, var ballot), (AcceptorReply.Promised, null))
+            && state.Row is null && ballot > state.Floor)
+        {
+            _exact.TryAdd(register, ballot);
+        }
+
         return decision;
     }
+
+    /// <summary>
+    /// Returns the state from which a row has changed. A promise for a register without a row counts like a row, even
+    /// if the erasure of another register has raised the floor since (rule 3).
+    /// </summary>
+    public AcceptorState Before(int register, AcceptorState stored) =>
+        _exact.Remove(register, out var ballot) && stored.Row is null && ballot < stored.Floor
+            ? stored with { Row = new AcceptorRow(ballot, Ballot.Zero, default) }
+            : stored;
 
     public void Commit()
     {
@@ -79,6 +95,7 @@ internal sealed class SlotMemory
     {
         _world.Statistics.Add(Count.MemoriesLost);
         _memory = Open();
+        _exact.Clear();
         _open.Clear();
     }
 
