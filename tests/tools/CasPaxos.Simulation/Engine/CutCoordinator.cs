@@ -3,8 +3,8 @@ using CasPaxos.Cuts;
 namespace CasPaxos.Simulation;
 
 /// <summary>
-/// One attempt to take a cut and to read it. Its messages are lost, delayed and repeated. It releases at any time after
-/// it has a quorum, pauses, and dies. It may have an old configuration, and leaves all refusals to the stores.
+/// One attempt to take a cut and to read it. Its messages are lost, delayed and repeated. It releases at any time,
+/// pauses, and dies. It may have an old configuration, and leaves all refusals to the stores.
 /// </summary>
 internal sealed class CutCoordinator
 {
@@ -17,6 +17,8 @@ internal sealed class CutCoordinator
     private readonly long _began;
     private readonly long _step; // About the longest time of a round without faults.
     private readonly double _faults;
+    private readonly long[] _lags; // By slot: how much longer each request to it takes.
+    private readonly bool _isHasty; // It releases after the first answer.
     private bool _isReleasing;
     private bool _isReading;
     private bool _isOver;
@@ -26,6 +28,8 @@ internal sealed class CutCoordinator
         (_world, _configuration, _attempt) = (world, configuration, new CutAttempt(configuration));
         (_began, _step) = (world.Cuts!.Now, (2 * world.Scenario.LatencyMax) + world.Scenario.WriteMax);
         _faults = world.Random.Pick([0, 0.1, 0.3]);
+        _lags = [.. configuration.Members.Select(_ => Random.Chance(0.4) ? Random.NextInt64(10 * _step) : 0)];
+        _isHasty = Random.Chance(0.3);
     }
 
     private SimulationRandom Random => _world.Random;
@@ -56,20 +60,20 @@ internal sealed class CutCoordinator
             }
         }
 
-        _world.Events.After(8 * _step, () =>
+        _world.Events.After(15 * _step, () =>
         {
             if (!_isReleasing)
             {
                 End();
             }
         });
-        _world.Events.After(60 * _step, End);
+        _world.Events.After(100 * _step, End);
     }
 
     private void OnHeld(int slot)
     {
         _attempt.OnHeld(slot);
-        if (_attempt.IsHeld && !_isReleasing)
+        if ((_attempt.IsHeld || _isHasty) && !_isReleasing)
         {
             _isReleasing = true;
             _world.Events.After(Random.NextDelay(0, Random.Chance(_faults) ? 10 * _step : _step), Release);
@@ -100,7 +104,7 @@ internal sealed class CutCoordinator
         if (_attempt.IsComplete && !_isReading)
         {
             _isReading = true;
-            _world.Events.After(Random.NextDelay(0, 30 * _step), () => Read(after: null));
+            _world.Events.After(Random.NextDelay(0, 10 * _step), () => Read(after: null));
         }
     }
 
@@ -112,13 +116,19 @@ internal sealed class CutCoordinator
         var wanted = Random.Between(Math.Min(_configuration.PrepareQuorum, counted), counted);
         foreach (var slot in _attempt.Counted)
         {
-            Send(slot, (store, snapshot) => store.Read(snapshot, after, limit, page => Carry(() =>
+            Send(slot, (store, snapshot) =>
             {
-                if (pages.Count < wanted && pages.TryAdd(slot, page) && pages.Count == wanted)
-                {
-                    Combine(pages);
-                }
-            })));
+                store.Release(snapshot); // Renews it.
+                store.Read(snapshot, after, limit, page => Carry(() => OnPage(slot, page)));
+            });
+        }
+
+        void OnPage(int slot, CutPage page)
+        {
+            if (pages.Count < wanted && pages.TryAdd(slot, page) && pages.Count == wanted)
+            {
+                Combine(pages);
+            }
         }
     }
 
@@ -154,13 +164,13 @@ internal sealed class CutCoordinator
     private void Send(int slot, Action<StoreSnapshots, StoreSnapshots.Snapshot> request)
     {
         var (store, snapshot) = _opened[slot];
-        Carry(() =>
+        _world.Events.After(_isReading ? 0 : _lags[slot], () => Carry(() =>
         {
             if (store.Has(snapshot))
             {
                 request(store, snapshot);
             }
-        });
+        }));
     }
 
     private void Carry(Action arrive)

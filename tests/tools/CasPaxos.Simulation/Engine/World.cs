@@ -21,6 +21,11 @@ internal sealed class World
     {
         Random = new SimulationRandom(seed);
         Scenario = ScenarioDrawing.Draw(seed, Random);
+        if (seed >= CutJudge.FirstSeed && Scenario.Registers is { Length: < 3 } few)
+        {
+            Scenario = Scenario with { Registers = [few[0], few[^1], few[0]] }; // One register cannot be torn.
+        }
+
         Trace = new Trace(Events, traced);
         Keys =
         [

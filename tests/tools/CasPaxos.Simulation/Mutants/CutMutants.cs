@@ -22,7 +22,8 @@ internal static class CutMutants
         Of(
             "expired-hold-counts",
             "A store ends its hold by itself, and does not admit it.",
-            new Patch(Hold, Expiry, "StopsChanges ? Stage.Kept : _stage")),
+            new Patch(Hold, Expiry, "StopsChanges ? Stage.Kept : _stage"))
+            with { From = CutJudge.FirstSeed + 300 },
         Of(
             "late-hold-counts",
             "A hold counts although its answer arrives after the first release was sent.",
@@ -30,12 +31,13 @@ internal static class CutMutants
         Of(
             "hold-repeated",
             "A store takes a repeated hold, and begins its snapshot again.",
-            new Patch(Hold, "if (_stage != Stage.Ready)", "if (_stage == Stage.Holding)")),
+            new Patch(Hold, "if (_stage != Stage.Ready)", "if (_stage == Stage.Holding)"))
+            with { From = CutJudge.FirstSeed + 1150 },
         Of(
             "cut-of-an-old-epoch",
             "A store holds for a coordinator with an older configuration.",
             new Patch(Hold, "state.Epoch != epoch ?", "state.Epoch < epoch ?"))
-            with { Reconfigures = true },
+            with { Reconfigures = true, From = CutJudge.FirstSeed + 800 },
         Of(
             "cut-while-joint",
             "During a change of the members, any slots count, also a half-filled new one.",
@@ -78,7 +80,8 @@ internal static class CutMutants
         Of(
             "erasure-not-saved",
             "A store does not save a row that it erases.",
-            new Patch(Hold, Changed, $"after is not null && {Changed}")),
+            new Patch(Hold, Changed, $"after is not null && {Changed}"))
+            with { From = CutJudge.FirstSeed + 3100 },
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
