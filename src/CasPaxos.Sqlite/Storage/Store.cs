@@ -65,8 +65,8 @@ internal sealed class Store : IDisposable
                 : new StoreException(refusal, failure) { Code = _files.Damage is null ? 0 : raw.SQLITE_CORRUPT };
         }
 
-        _readers = new StoreReaders(Open, ReadersMax);
-        _scanners = new StoreReaders(Open, most: 1);
+        _readers = new StoreReaders(Open, ReadersMax, options.WaitingMax);
+        _scanners = new StoreReaders(Open, most: 1, options.WaitingMax);
         Snapshots = new SnapshotSet(
             epoch => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax)),
             static reason => new StoreException(reason),

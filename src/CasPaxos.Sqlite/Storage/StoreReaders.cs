@@ -14,13 +14,15 @@ internal sealed class StoreReaders : IDisposable
     private readonly Func<StoreSession> _open;
     private readonly BlockingCollection<IRead> _waiting = [];
     private readonly Thread[] _threads;
+    private readonly int _waitingMax;
 
     /// <summary>Starts the threads. Each opens its connection at its first read.</summary>
     /// <param name="open">Opens a connection.</param>
     /// <param name="most">The greatest number of concurrent reads. Further ones wait.</param>
-    public StoreReaders(Func<StoreSession> open, int most)
+    /// <param name="waitingMax">About the greatest number of waiting reads. Further ones are refused.</param>
+    public StoreReaders(Func<StoreSession> open, int most, int waitingMax)
     {
-        _open = open;
+        (_open, _waitingMax) = (open, waitingMax);
         _threads = new Thread[most];
         for (var i = 0; i < most; i++)
         {
@@ -37,9 +39,15 @@ internal sealed class StoreReaders : IDisposable
     }
 
     /// <summary>Reads as soon as a connection is free.</summary>
-    /// <exception cref="StoreException">The read failed, or the store was closed.</exception>
+    /// <exception cref="StoreException">The read failed, too many wait, or the store was closed.</exception>
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read)
     {
+        if (_waiting.Count >= _waitingMax)
+        {
+            return Task.FromException<T>(
+                new StoreException($"{_waitingMax} reads already wait for its disk, which is the limit."));
+        }
+
         var waiting = new Read<T>(read);
         try
         {
