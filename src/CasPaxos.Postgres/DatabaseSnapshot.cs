@@ -60,8 +60,8 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
     public static SnapshotSet NewSet(
         SharedConnections connections, string place, Guid incarnation, PostgresAcceptorOptions options) => new(
         epoch => OpenAsync(connections, place, incarnation, epoch, options),
-        _ => new AcceptorUnavailableException(
-            $"{place}: its snapshot has ended. In a database, it ends with the process that took it.",
+        reason => new AcceptorUnavailableException(
+            $"{place}: {reason} In a database, it also ends with the process that took it.",
             mayHaveTakenEffect: false),
         TimeProvider.System);
 

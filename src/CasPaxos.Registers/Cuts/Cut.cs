@@ -21,6 +21,7 @@ internal sealed class Cut : IAsyncDisposable
     private readonly CutSlot[] _counted;
     private readonly List<CutSlot> _order; // The first prepare quorum is read. The others stand in.
     private readonly ITimer _renewal;
+    private int _wasRead; // Since the last renewal.
     private bool _isDisposed;
 
     internal Cut(RegisterClient registers, Configuration configuration, DateTimeOffset moment, List<CutSlot> counted)
@@ -30,7 +31,7 @@ internal sealed class Cut : IAsyncDisposable
         var snapshots = counted.ToDictionary(static slot => slot.Slot, static slot => slot.Snapshot);
         Id = new CutId(configuration.Epoch, moment, snapshots).ToString();
         var interval = SnapshotSet.IdleMax / 10;
-        _renewal = registers.Time.CreateTimer(state => _ = RenewAsync(default), state: null, interval, interval);
+        _renewal = registers.Time.CreateTimer(_ => RenewIfRead(), state: null, interval, interval);
     }
 
     /// <summary>Names the cut for <see cref="AttachAsync"/>. It is no secret.</summary>
@@ -89,6 +90,7 @@ internal sealed class Cut : IAsyncDisposable
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, RegisterPage.Max);
+        Volatile.Write(ref _wasRead, 1);
         for (var attempt = 1; ; attempt++)
         {
             if (await TryReadAsync(after, limit, isLast: attempt == AttemptsMax, cancellationToken) is { } page)
@@ -186,6 +188,18 @@ internal sealed class Cut : IAsyncDisposable
                 PagePatience,
                 cancellationToken);
             return answer;
+        }
+    }
+
+    /// <summary>
+    /// Keeps the snapshots that stand in. A cut that nobody reads must expire, because a snapshot stops the vacuum of a
+    /// database.
+    /// </summary>
+    private void RenewIfRead()
+    {
+        if (Interlocked.Exchange(ref _wasRead, 0) == 1)
+        {
+            _ = RenewAsync(CancellationToken.None);
         }
     }
 

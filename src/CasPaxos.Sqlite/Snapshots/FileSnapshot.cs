@@ -51,15 +51,35 @@ internal sealed class FileSnapshot : IStoreSnapshot
         var page = await _store.ScanAsync(request);
         var live = new CutPage(
             [.. page.Rows.Select(static row => new CutRow(row.Key, row.AcceptedBallot, row.Value))], page.Complete);
-        CutPage saved;
-        lock (_gate)
-        {
-            saved = _hold.IsKept
-                ? _saved.Read(after, live.Complete ? null : live.Rows[^1].Key, limit)
-                : throw new StoreException(_end);
-        }
 
-        return CutPage.Overlay(live, saved);
+        // A row that is saved between two steps has changed after the live page was read, which therefore has it too.
+        var (saved, bytes) = (new List<CutRow>(), 0L);
+        while (true)
+        {
+            CutPage step;
+            lock (_gate)
+            {
+                step = _hold.IsKept ? _saved.Read(after) : throw new StoreException(_end);
+            }
+
+            foreach (var row in step.Rows)
+            {
+                saved.Add(row);
+                (after, bytes) = (row.Key, bytes + row.Value.Length);
+                if (saved.Count == limit || bytes >= ScanRequest.ValueBytesMax
+                    || (!live.Complete && row.Key >= live.Rows[^1].Key))
+                {
+                    return CutPage.Overlay(live, new CutPage(saved, Complete: false));
+                }
+            }
+
+            if (step.Complete)
+            {
+                return CutPage.Overlay(live, new CutPage(saved, Complete: true));
+            }
+
+            await Task.Yield(); // The lock is not fair, and the writer must get it.
+        }
     }
 
     /// <summary>Saves the row of a key before its first change. A failure ends the snapshot, not the write.</summary>

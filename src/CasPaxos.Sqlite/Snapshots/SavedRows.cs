@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite.Snapshots;
@@ -18,6 +17,9 @@ internal sealed class SavedRows : IDisposable
 
     /// <summary>The free space is measured again after so many bytes.</summary>
     private const int MeasureBytes = 1024 * 1024;
+
+    private const int ReadRowsMax = 100;
+    private const int ReadBytesMax = 256 * 1024;
 
     private readonly string _path;
     private readonly long _bytesMax;
@@ -106,8 +108,8 @@ internal sealed class SavedRows : IDisposable
         _add.Bind(1, key).Bind(2, accepted.Counter).Bind(3, accepted.Proposer.Value).Bind(4, value.Span).Run();
     }
 
-    /// <summary>Reads a page. It ends with the first row after <paramref name="through"/>, if not earlier.</summary>
-    public CutPage Read(RegisterKey? after, RegisterKey? through, int limit)
+    /// <summary>Reads a few rows, because the writer of the store may wait meanwhile.</summary>
+    public CutPage Read(RegisterKey? after)
     {
         var (rows, bytes) = (new List<CutRow>(), 0L);
         _scan.Bind(1, (after?.ToUtf8() ?? []).AsSpan());
@@ -115,8 +117,7 @@ internal sealed class SavedRows : IDisposable
         {
             while (_scan.Step())
             {
-                if (rows.Count == limit || bytes >= ScanRequest.ValueBytesMax
-                    || (rows is [.., var last] && last.Key > through))
+                if (rows.Count == ReadRowsMax || bytes >= ReadBytesMax)
                 {
                     return new CutPage(rows, Complete: false);
                 }
