@@ -28,6 +28,14 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos get photo > photo.jpg
               caspaxos get leader --sealed              after its owner died: stops its unfinished changes
             """,
+        ["log"] =
+            """
+              caspaxos log append orders "order 1"
+              caspaxos log append orders --file orders.txt --lines --at 1     only if the next index is 1
+              caspaxos log read orders --from 1 --json
+              caspaxos log follow orders
+              caspaxos log trim orders --before 1
+            """,
         ["move-in"] =
             """
               caspaxos move-in status --count           also counts the states in the registers

@@ -41,6 +41,19 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         RegisterKey root, IReadOnlyCollection<Guid> abandoned, CancellationToken cancellationToken) =>
         await RunAsync(new Pass(PartKeys.StemOf(root), abandoned, IsOld: null), cancellationToken);
 
+    /// <summary>
+    /// Collects only a range that a writer has released, and so passes no tombstones of earlier trims.
+    /// </summary>
+    public Task<CollectionCounts> CollectAsync(RegisterKey root, PartRange range, CancellationToken cancellationToken)
+    {
+        var pass = new Pass($"{PartKeys.StemOf(root)}{range.Id:N}/", Abandoned: [], IsOld: null)
+        {
+            After = range.First > 0 ? PartKeys.Of(root, new(range.Id, range.First - 1)) : null,
+            Through = PartKeys.Of(root, new(range.Id, range.Last)),
+        };
+        return RunAsync(pass, cancellationToken);
+    }
+
     /// <summary>Collects the parts of all roots with a prefix, and ends uploads that stand still.</summary>
     /// <param name="rootPrefix">Empty for all.</param>
     /// <param name="uploadAge">How long earlier sweeps of this collector must have seen an upload unchanged.</param>
@@ -66,7 +79,7 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
     private async Task<CollectionCounts> RunAsync(Pass pass, CancellationToken cancellationToken)
     {
         var counts = default(CollectionCounts);
-        var query = new ListQuery(pass.Prefix);
+        var query = new ListQuery(pass.Prefix) { After = pass.After, Through = pass.Through };
         do
         {
             var page = await parts.Registers.ListAsync(query, cancellationToken);
@@ -199,7 +212,12 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
     /// <param name="Prefix">The beginning of the parts' keys.</param>
     /// <param name="Abandoned">Pending uploads that are garbage.</param>
     /// <param name="IsOld">Tells by its last part whether an upload is to be ended; null in a writer's pass.</param>
-    private sealed record Pass(string Prefix, IReadOnlyCollection<Guid> Abandoned, Func<RegisterKey, bool>? IsOld);
+    private sealed record Pass(string Prefix, IReadOnlyCollection<Guid> Abandoned, Func<RegisterKey, bool>? IsOld)
+    {
+        public RegisterKey? After { get; init; }
+
+        public RegisterKey? Through { get; init; }
+    }
 
     private readonly record struct Found(RegisterKey Key, ETag ETag, PartId Part, RegisterKey? Root);
 }
