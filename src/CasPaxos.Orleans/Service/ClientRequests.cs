@@ -64,6 +64,11 @@ internal sealed class ClientRequests(
         }
     }
 
+    /// <summary>Writes a change to the audit log, if the caller has a name.</summary>
+    public Task<OutcomeMessage> AuditIfNamedAsync(
+        Caller caller, RegisterKey key, OperationMessage operation, Task<OutcomeMessage> execution) =>
+        caller.Name is null || !audit.IsOn ? execution : AuditAsync(caller, key, operation, execution);
+
     private AnswersMessage ToMessage(AnswerMessage[] answers) =>
         new(_silo, membership.GetActiveSilos().Length, answers);
 
@@ -78,9 +83,9 @@ internal sealed class ClientRequests(
             RequestVerb.Locate => registers.LocateAsync(key, cancellation),
             RequestVerb.ReadPossiblyStale => registers.ReadSeenAsync(key, cancellation),
             RequestVerb.Execute or RequestVerb.ExecuteFenced when operation is not null =>
-                isRead || caller.Name is null || !audit.IsOn
+                isRead
                 ? registers.ExecuteAsync(key, operation, cancellation)
-                : AuditAsync(caller, key, operation, registers.ExecuteAsync(key, operation, cancellation)),
+                : AuditIfNamedAsync(caller, key, operation, registers.ExecuteAsync(key, operation, cancellation)),
             _ => throw new ArgumentException($"The request {request.Verb} is unknown or incomplete."),
         };
     }

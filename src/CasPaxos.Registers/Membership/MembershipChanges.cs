@@ -3,6 +3,7 @@ using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -255,6 +256,13 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         if (result == RewriteResult.Damaged && mayLose && options.AcceptLoss is { } report)
         {
             report(key);
+
+            // Any register may be a root, which would go back and condemn its newer parts (rule 36).
+            if (!SystemKeys.Contains(key))
+            {
+                await registers.Parts.RestAsync(PartStore.Loss, cancellationToken);
+            }
+
             result = await TryRewriteAsync(key, joint, acceptsLoss: true, cancellationToken);
         }
 

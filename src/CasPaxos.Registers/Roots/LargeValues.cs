@@ -29,9 +29,9 @@ internal static class LargeValues
     public static async Task<Outcome> TryReadAsync(
         IRegisterClient registers, RegisterKey key, Snapshot found, CancellationToken cancellationToken)
     {
-        var stored = Open(key, found);
         for (var reads = 0; reads < ReadsMax; reads++)
         {
+            var stored = Open(key, found);
             if (stored.Manifest is not { } manifest)
             {
                 return new Outcome.Applied(stored.ETag, new Snapshot(stored.ETag, stored.Inline));
@@ -43,22 +43,28 @@ internal static class LargeValues
                 return new Outcome.Applied(stored.ETag, new Snapshot(stored.ETag, blob));
             }
 
-            // A part is missing. That is damage only if the root still names it.
+            // A part is missing. That is damage only if the root is unchanged.
             var outcome = failure ?? await registers.GetAsync(key, cancellationToken);
             if (outcome is not Outcome.Applied again)
             {
                 return outcome;
             }
 
-            stored = Open(key, again.Current);
-            if (stored.Manifest == manifest)
-            {
-                throw PartStore.Damage(key, "a part is missing");
-            }
+            found = again.Current.ETag != found.ETag ? again.Current : throw PartStore.Damage(key, "a part is missing");
         }
 
         return new Outcome.Unavailable($"The value was replaced {ReadsMax} times while its parts were read.");
     }
+
+    /// <summary>Returns the outcome of a read, with the whole value if it is in parts.</summary>
+    public static async Task<Outcome> CompleteAsync(
+        IRegisterClient registers, RegisterKey key, Outcome read, CancellationToken cancellationToken) =>
+        read is not Outcome.Applied applied || !Root.IsRoot(applied.Current.Payload.Span) ? read
+        : await TryReadAsync(registers, key, applied.Current, cancellationToken) switch
+        {
+            Outcome.Applied whole => applied with { ETag = whole.ETag, Current = whole.Current },
+            var failure => failure,
+        };
 
     /// <summary>Replaces a value of any size if it has an ETag, as a compare-and-swap does.</summary>
     /// <returns>The outcome. It has the ETag that writers expect, but not a value that is in parts.</returns>
@@ -96,6 +102,21 @@ internal static class LargeValues
         }
 
         return new Change.CompareAndSwap(register.ETag, LargeValue.Encode(manifest, shown: etag));
+    }
+
+    /// <summary>
+    /// Returns the ETag that a register shows if it is the intact root of a value above <see cref="InlineBytes"/>.
+    /// </summary>
+    public static ETag? FindLargeETag(Snapshot register)
+    {
+        try
+        {
+            return LargeValue.Open(register) is { Manifest.Length: > InlineBytes } stored ? stored.ETag : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
     }
 
     /// <inheritdoc cref="LargeValue.Open" path="/summary"/>

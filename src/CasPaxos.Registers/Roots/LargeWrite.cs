@@ -38,22 +38,30 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
         var (own, hasParts) = (expected, isLarge);
         for (var restarts = 0; restarts < RestartsMax; restarts++)
         {
-            var (change, failure) = isLarge ? await UploadAsync(expected, value!.Value)
-                : value is { } inline ? (new Change.CompareAndSwap(own, inline), null)
-                : ((Change?)new Change.Delete(own), (Outcome?)null);
-            if (change is null)
+            var (payload, upload) = (value, default(Guid?));
+            if (isLarge)
             {
-                return (failure!, null);
+                (own, var failure) = await FindRootAsync(expected);
+                upload = LargeValue.UploadId(own, _parts!.NextRandom());
+                var manifest = Manifest.Of(upload.Value, 0, value!.Value.Span);
+                if ((failure ?? await UploadAsync(manifest, value.Value)) is { } stopped)
+                {
+                    return (stopped, null);
+                }
+
+                payload = LargeValue.Encode(manifest);
             }
 
-            var commit = NewOperation(change);
+            var commit = NewOperation(
+                payload is { } bytes ? new Change.CompareAndSwap(own, bytes) : new Change.Delete(own));
             var outcome = await ExecuteAsync(commit);
             if (hasParts)
             {
-                _parts?.CollectSoon(key);
+                var isOver = outcome is Outcome.Unavailable or Outcome.Refused;
+                _parts?.CollectSoon(key, abandoned: isOver ? upload : null, isReplaced: outcome is Outcome.Applied);
             }
 
-            if (!IsFalseConflict(key, outcome, expected))
+            if (!IsFalseConflict(key, outcome, expected) || ((Outcome.Refused)outcome).Current.ETag == own)
             {
                 return (Shown(outcome), commit);
             }
@@ -87,19 +95,13 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
             $"setting ValueBytesMax), and cannot be stored in parts. {refusal}"));
     }
 
-    /// <summary>Uploads a value, and returns the change that commits it, or else the outcome.</summary>
-    private async Task<(Change? Commit, Outcome? Failure)> UploadAsync(ETag expected, ReadOnlyMemory<byte> value)
+    /// <summary>Uploads a value, and returns the failure; null for none.</summary>
+    private async Task<Outcome?> UploadAsync(Manifest manifest, ReadOnlyMemory<byte> value)
     {
-        var (own, failure) = await FindRootAsync(expected);
-        if (failure is not null)
-        {
-            return (null, failure);
-        }
-
-        var manifest = Manifest.Of(LargeValue.UploadId(own, _parts!.NextRandom()), 0, value.Span);
+        Outcome? failure;
         try
         {
-            failure = await _parts.TryUploadAsync(key, manifest, value, cancellationToken);
+            failure = await _parts!.TryUploadAsync(key, manifest, value, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -107,13 +109,12 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
             failure = new Outcome.Unavailable("The caller cancelled.");
         }
 
-        if (failure is null)
+        if (failure is not null)
         {
-            return (new Change.CompareAndSwap(own, LargeValue.Encode(manifest)), null);
+            _parts!.CollectSoon(key, abandoned: manifest.Id);
         }
 
-        _parts.CollectSoon(key, abandoned: manifest.Id);
-        return (null, failure);
+        return failure;
     }
 
     /// <summary>Returns the register's own ETag if it shows the expected one. Creates it if it is absent.</summary>

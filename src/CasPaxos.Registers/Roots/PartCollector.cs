@@ -35,11 +35,25 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
 
     /// <summary>Collects for a writer that has changed one root. It ends no upload of others.</summary>
     /// <param name="root">The root.</param>
-    /// <param name="abandoned">Uploads whose writer has sent no commit, and never will.</param>
+    /// <param name="abandoned">Uploads whose writer knows that they will never be committed.</param>
+    /// <param name="isReplaced">
+    /// True if the writer has just replaced the whole value. Older parts then mean nothing, even after a loss.
+    /// </param>
     /// <param name="cancellationToken">Stops the pass.</param>
     public async Task<CollectionCounts> CollectAsync(
-        RegisterKey root, IReadOnlyCollection<Guid> abandoned, CancellationToken cancellationToken) =>
-        await RunAsync(new Pass(PartKeys.StemOf(root), abandoned, IsOld: null), cancellationToken);
+        RegisterKey root, IReadOnlyCollection<Guid> abandoned, bool isReplaced, CancellationToken cancellationToken)
+    {
+        // A first upload that has failed leaves a root without a value.
+        if (abandoned.Count > 0 && await roots.GetAsync(root, cancellationToken) is Outcome.Applied read
+            && read.Current.Payload.Span.SequenceEqual(LargeValue.Placeholder.Span)
+            && abandoned.Any(id => LargeValue.IsBound(id, read.Current.ETag)))
+        {
+            await TryChangeAsync(root, read, new Change.Delete(read.Current.ETag), cancellationToken);
+        }
+
+        var pass = new Pass(PartKeys.StemOf(root), abandoned, IsOld: null) { IgnoresLoss = isReplaced };
+        return await RunAsync(pass, cancellationToken);
+    }
 
     /// <summary>
     /// Collects only a range that a writer has released, and so passes no tombstones of earlier trims.
@@ -83,10 +97,7 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         do
         {
             var page = await parts.Registers.ListAsync(query, cancellationToken);
-            var rests = page.Registers.Count == 0 ? [] : await parts.RestsAsync(cancellationToken);
-
-            // A writer has just decided what its root is, whatever a loss has done to it.
-            if (rests.FirstOrDefault(reason => pass.IsOld is not null || reason != PartStore.Loss) is { } rest)
+            if (page.Registers.Count > 0 && await FindRestAsync(pass, cancellationToken) is { } rest)
             {
                 return counts with { Rest = rest };
             }
@@ -110,6 +121,9 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         return counts;
     }
 
+    private async Task<string?> FindRestAsync(Pass pass, CancellationToken cancellationToken) =>
+        (await parts.RestsAsync(cancellationToken)).FirstOrDefault(why => why != PartStore.Loss || !pass.IgnoresLoss);
+
     /// <summary>Handles listed parts of one root. Also returns how far the root names those that follow.</summary>
     private async Task<(CollectionCounts Counts, RegisterKey? NamedThrough)> JudgeAsync(
         Pass pass, Found[] listed, CancellationToken cancellationToken)
@@ -124,6 +138,13 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
             Claim.Pending when pass.Abandoned.Contains(found.Part.Id) => Claim.None,
             var claim => claim,
         });
+
+        // A loss may have been accepted between the look at the reasons and the read of the root.
+        if (byClaim[Claim.None].Any() && await FindRestAsync(pass, cancellationToken) is not null)
+        {
+            return (new(0, 0, 0, Skipped: listed.Length), null);
+        }
+
         var counts = await DeleteAsync(byClaim[Claim.None], cancellationToken);
         var uploads = byClaim[Claim.Pending].GroupBy(static found => found.Part.Id).ToList();
         Guid[] old = [.. uploads.Where(one => pass.IsOld?.Invoke(one.Last().Key) == true).Select(one => one.Key)];
@@ -185,16 +206,26 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
     private async Task<bool> CancelAsync(
         RegisterKey root, Outcome.Applied read, Claims claims, Guid[] uploads, CancellationToken cancellationToken)
     {
-        var change = claims.Root is { Kind: not RootKind.Value } header
-            ? new Change.CompareAndSwap(
-                read.Current.ETag, (header with { Pending = header.Pending.RemoveRange(uploads) }).Encode())
-            : await LargeValues.RenewAsync(parts, root, read.Current, cancellationToken);
+        try
+        {
+            var change = claims.Root is { Kind: not RootKind.Value } header
+                ? new Change.CompareAndSwap(
+                    read.Current.ETag, (header with { Pending = header.Pending.RemoveRange(uploads) }).Encode())
+                : await LargeValues.RenewAsync(parts, root, read.Current, cancellationToken);
+            return change is not null && await TryChangeAsync(root, read, change, cancellationToken);
+        }
+        catch (Exception failure) when (failure is InvalidDataException or ArgumentException)
+        {
+            return false; // A root that is damaged, or over a lowered limit, must not stop the sweep.
+        }
+    }
 
-        // The fence's own token neither raises it nor admits a former holder.
-        return change is not null && await roots.ExecuteAsync(
+    /// <summary>The token of the fence itself neither raises it nor admits a former holder.</summary>
+    private async Task<bool> TryChangeAsync(
+        RegisterKey root, Outcome.Applied read, Change change, CancellationToken cancellationToken) =>
+        await roots.ExecuteAsync(
             root, NewOperation(change) with { Token = read.Fence }, timeout: null, cancellationToken)
             is Outcome.Applied;
-    }
 
     private static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
 
@@ -217,6 +248,8 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         public RegisterKey? After { get; init; }
 
         public RegisterKey? Through { get; init; }
+
+        public bool IgnoresLoss { get; init; }
     }
 
     private readonly record struct Found(RegisterKey Key, ETag ETag, PartId Part, RegisterKey? Root);

@@ -184,12 +184,14 @@ internal sealed class PartStore
 
     /// <summary>Deletes the parts that a root no longer claims, and returns their number.</summary>
     public async Task<int> CollectAsync(RegisterKey root, CancellationToken cancellationToken) =>
-        (int)(await Collector.CollectAsync(root, abandoned: [], cancellationToken)).Deleted;
+        (int)(await Collector.CollectAsync(root, abandoned: [], isReplaced: false, cancellationToken)).Deleted;
 
     /// <summary>Does the same as <see cref="CollectAsync"/> in the background. Sweeps find what it leaves.</summary>
     /// <param name="root">A root that the caller has changed.</param>
-    /// <param name="abandoned">An upload of the caller, for which it has sent no commit and never will.</param>
-    public void CollectSoon(RegisterKey root, Guid? abandoned = null) => _prompt.Request(root, abandoned);
+    /// <param name="abandoned">An upload of the caller, whose commit has had no effect and never will.</param>
+    /// <param name="isReplaced">True if the caller has just replaced the whole value.</param>
+    public void CollectSoon(RegisterKey root, Guid? abandoned = null, bool isReplaced = false) =>
+        _prompt.Request(root, abandoned, isReplaced);
 
     /// <summary>Stops all collectors, until <see cref="ResumeAsync"/> is called with the same reason.</summary>
     public Task RestAsync(string reason, CancellationToken cancellationToken) =>

@@ -12,15 +12,16 @@ internal sealed class PromptCollection(PartCollector collector, TimeProvider tim
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<RegisterKey, List<Guid>> _wanted = [];
+    private readonly Dictionary<RegisterKey, (List<Guid> Abandoned, bool IsReplaced)> _wanted = [];
     private ITimer? _timer; // Not null while a pass is due or runs.
 
     /// <inheritdoc cref="PartStore.CollectSoon"/>
-    public void Request(RegisterKey root, Guid? abandoned)
+    public void Request(RegisterKey root, Guid? abandoned, bool isReplaced)
     {
         lock (_gate)
         {
-            var ids = _wanted.TryGetValue(root, out var known) ? known : _wanted[root] = [];
+            var ids = _wanted.GetValueOrDefault(root).Abandoned ?? [];
+            _wanted[root] = (ids, isReplaced);
             if (abandoned is { } id)
             {
                 ids.Add(id);
@@ -39,7 +40,7 @@ internal sealed class PromptCollection(PartCollector collector, TimeProvider tim
 
     private async Task RunAsync()
     {
-        KeyValuePair<RegisterKey, List<Guid>>[] roots;
+        KeyValuePair<RegisterKey, (List<Guid>, bool)>[] roots;
         lock (_gate)
         {
             roots = [.. _wanted];
@@ -58,7 +59,8 @@ internal sealed class PromptCollection(PartCollector collector, TimeProvider tim
         {
             while (Interlocked.Increment(ref next) is var number && number < roots.Length)
             {
-                Task pass = collector.CollectAsync(roots[number].Key, roots[number].Value, CancellationToken.None);
+                var (root, (abandoned, isReplaced)) = roots[number];
+                Task pass = collector.CollectAsync(root, abandoned, isReplaced, CancellationToken.None);
                 await pass.ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             }

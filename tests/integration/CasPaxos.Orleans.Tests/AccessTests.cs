@@ -7,6 +7,8 @@ using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -137,7 +139,41 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         await ExpectAsync(writes, () => client.PutAsync(register, Value));
         await ExpectAsync(writes, () => client.DeleteAsync(register));
 
+        var (parts, id) = (PartStore.Of(client), Guid.NewGuid());
+        await ExpectAsync(writes, () => client.PutAsync(register, new Root(RootKind.Log, [], [id], default).Encode()));
+        await ExpectAsync(writes, () => parts.UploadAsync(register, id, 0, Value, default));
+        await ExpectAsync(reads, () => parts.ReadAsync(register, new(id, 0), default));
+        await ExpectAsync(reads, () => parts.ListAsync(register, PartRange.All(id), 10, withValues: true, default));
+
         Assert.False(service.AcceptorsSawToken);
+    }
+
+    [SkippableFact]
+    public async Task Parts_are_reached_only_through_their_root()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var client = service.ClientOf(GuardedCluster.TokenOf("writer"));
+        var (parts, root, part) = (PartStore.Of(client), new RegisterKey("shop/b"), new PartId(Guid.NewGuid(), 0));
+        await Assert.ThrowsAsync<RegisterGrainUnavailableException>(
+            () => parts.CreateAsync(root, part, Value, default));
+        await client.PutAsync(root, new Root(RootKind.Log, [PartRange.All(part.Id)], [], default).Encode());
+        await parts.CreateAsync(root, part, Value, default);
+
+        Assert.IsType<Outcome.Unavailable>(
+            await parts.Registers.ExecuteAsync(PartKeys.Of(root, part), new Change.Delete(Expected: null)));
+        await ExpectAsync(false, () => parts.Registers.PutAsync(PartKeys.Of(root, part), Value));
+        await ExpectAsync(false, () => client.GetAsync(PartKeys.Of(root, part)));
+        await ExpectAsync(false, () => client.PutAsync(PartKeys.Of(root, part), Value));
+        await ExpectAsync(false, () => client.ListAsync(new ListQuery(PartKeys.StemOf(root))));
+        await ExpectAsync(false, () => parts.Registers.ListAsync(new ListQuery(PartKeys.Prefix)));
+        await ExpectAsync(false, () => parts.Registers.GetAsync(SystemKeys.Verification));
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(() => parts.RestAsync("no admin", default));
+
+        Assert.Null(await parts.FindRefusalAsync(default));
+        Assert.Equal(Value, (await parts.ReadAsync(root, part, default))?.ToArray());
+        await client.DeleteAsync(root);
+        Assert.Equal(1, await parts.CollectAsync(root, default));
+        Assert.Contains(service.Log, line => line.Category == "CasPaxos.Audit" && line.Text.Contains($"{part.Id:N}"));
     }
 
     [SkippableFact]
