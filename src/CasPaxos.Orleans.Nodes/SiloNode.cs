@@ -22,6 +22,9 @@ namespace CasPaxos.Orleans;
 internal sealed partial class SiloNode
     : INodeSlots, ILifecycleParticipant<ISiloLifecycle>, IDisposable, IAsyncDisposable
 {
+    /// <summary>Enough for any value in one piece, also if ValueBytesMax was higher when it was written.</summary>
+    private const int FrameBytesMax = 128 * 1024 * 1024;
+
     private readonly CasPaxosClusterOptions _cluster;
     private readonly IServiceProvider _services;
     private readonly ILoggerFactory _loggers;
@@ -52,7 +55,7 @@ internal sealed partial class SiloNode
                 Secrets = _cluster.ClusterSecrets.Count == 0 ? null : () => [.. options.CurrentValue.ClusterSecrets],
                 Tls = _cluster.Tls,
             },
-            FrameBytesMax = FrameBytesMax(Registers),
+            FrameBytesMax = FrameBytesMax,
             AllowSharedServer = _cluster.AllowSharedServer,
             BatchTimeout = TimeSpan.FromSeconds(10), // A node that has just started is slow under a burst.
         });
@@ -206,13 +209,6 @@ internal sealed partial class SiloNode
             ],
             _services.FindStore),
         new SlotServers(_cluster.AllowSharedServer));
-
-    /// <summary>
-    /// Returns a frame size that is large enough for the largest value with its message, and for batches of small
-    /// values.
-    /// </summary>
-    private static int FrameBytesMax(CasPaxosOptions registers) =>
-        Math.Max(PeerOptions.FrameBytesDefault, 2 * registers.ValueBytesMax);
 
     [LoggerMessage(2030, LogLevel.Information, "Node {Node} serves its slot at {EndPoint}, from {Store}.")]
     private partial void LogServes(string node, string endPoint, string store);

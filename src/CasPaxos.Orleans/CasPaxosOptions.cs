@@ -62,8 +62,17 @@ public sealed class CasPaxosOptions
     /// </summary>
     internal TimeSpan MemberChangeRest { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The largest value, in bytes. Default 1 MiB; 1 to 64 MiB; the same on every silo.</summary>
-    public int ValueBytesMax { get; set; } = ChangeCatalog.PayloadBytesDefault;
+    /// <summary>
+    /// The largest value, in bytes. Default 1 MiB, but unless it is set, grain states may have 64 MiB; 1 to 64 MiB; the
+    /// same on every silo.
+    /// </summary>
+    public int ValueBytesMax
+    {
+        get => ValueLimit.Bytes;
+        set => ValueLimit.Bytes = value;
+    }
+
+    internal ValueLimit ValueLimit { get; } = new();
 
     /// <summary>
     /// The most registers whose proposers a silo keeps in memory. The first change of any other register takes one more

@@ -63,6 +63,7 @@ internal static class ServiceHost
                 OverdueAfter = options.AcceptorTimeout,
             },
             Catalog = () => new ChangeCatalog(options.ValueBytesMax, options.Changes.AsReadOnly()),
+            LargeBytesMax = options.ValueLimit.StateBytes,
             TombstoneAge = options.TombstoneAge,
             EraseInterval = options.EraseInterval,
             FindCaretaker = () => services.GetRequiredService<AcceptorMap>().FindCaretaker(),

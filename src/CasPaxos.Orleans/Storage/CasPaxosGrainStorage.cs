@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -29,6 +31,9 @@ namespace CasPaxos.Orleans.Storage;
 /// If a call is cancelled before it has sent anything, it ends at once. Later, cancelling only ends the wait, since an
 /// accept cannot be revoked. The outcome is then unknown, and the storage remembers the operation before it throws.
 /// </para>
+/// <para>
+/// A state above 1 MiB is stored in parts (rule 35). Only its commit can be in doubt, and is treated like any write.
+/// </para>
 /// </remarks>
 internal sealed partial class CasPaxosGrainStorage(
     string name,
@@ -41,6 +46,9 @@ internal sealed partial class CasPaxosGrainStorage(
 {
     /// <summary>By state object: what this activation knows in addition to the object's ETag.</summary>
     private readonly ConditionalWeakTable<object, Progress> _progress = [];
+
+    /// <summary>The state objects whose register may have parts, which their next change leaves unused.</summary>
+    private readonly ConditionalWeakTable<object, object?> _large = [];
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -95,8 +103,8 @@ internal sealed partial class CasPaxosGrainStorage(
         var progress = await ProgressAsync(call);
         if (progress.InDoubt is { } earlier)
         {
-            progress = await FinalizeAsync(call, progress, earlier);
-            if (AreSame(earlier.Value, value))
+            (progress, var isApplied) = await FinalizeAsync(call, progress, earlier);
+            if (isApplied && AreSame(earlier.Value, value))
             {
                 _progress.Remove(call.Owner);
                 return progress.Reached;
@@ -111,18 +119,30 @@ internal sealed partial class CasPaxosGrainStorage(
             _progress.AddOrUpdate(call.Owner, progress);
         }
 
-        Change change = value is null
-            ? new Change.Delete(progress.Reached)
-            : new Change.CompareAndSwap(progress.Reached, value);
-        var operation = NewOperation(call, change);
-        switch (await ExecuteAsync(call, operation))
+        var (outcome, operation) = (default(Outcome), default(Operation));
+        if (!IsLarge(value))
+        {
+            Change change = value is null
+                ? new Change.Delete(progress.Reached)
+                : new Change.CompareAndSwap(progress.Reached, value);
+            operation = NewOperation(call, change);
+            outcome = await ExecuteAsync(call, operation);
+        }
+
+        if (outcome is null || LargeWrite.IsFalseConflict(call.Key.Register, outcome, progress.Reached))
+        {
+            (outcome, operation) = await ChangeLargeAsync(call, progress.Reached, value);
+        }
+
+        switch (outcome)
         {
             case Outcome.Applied applied:
+                Replaced(call, value);
                 return Done(call, value is null ? ETag.Absent : applied.ETag);
             case Outcome.Refused refused:
                 throw Conflict(call, refused.Current);
             case Outcome.Unknown unknown:
-                var inDoubt = new Try(operation.Retry(unknown.RetryPosition), value);
+                var inDoubt = new Try(operation!.Retry(unknown.RetryPosition), value);
                 _progress.AddOrUpdate(call.Owner, progress with { InDoubt = inDoubt });
                 throw InDoubt(call, unknown.Reason);
             case var other:
@@ -130,8 +150,40 @@ internal sealed partial class CasPaxosGrainStorage(
         }
     }
 
-    /// <summary>Finds out whether an earlier operation was applied, and applies it if not.</summary>
-    private async Task<Progress> FinalizeAsync(Call call, Progress progress, Try earlier)
+    private async Task<(Outcome, Operation?)> ChangeLargeAsync(Call call, ETag expected, byte[]? value)
+    {
+        var write = new LargeWrite(registers, call.Key.Register, call.CancellationToken)
+        {
+            NewOperation = change => NewOperation(call, change),
+            Timeout = registers.Patience(options.TimeLimit),
+        };
+        try
+        {
+            // Not on the grain's scheduler, which would run every step of every part.
+            var (outcome, commit) = await Task.Run(
+                () => write.RunAsync(expected, value is null ? default(ReadOnlyMemory<byte>?) : value));
+            return (Unfenced(call, outcome), commit);
+        }
+        catch (ArgumentException refused)
+        {
+            throw Invalid(call, refused);
+        }
+    }
+
+    private void Replaced(Call call, byte[]? value)
+    {
+        if (IsLarge(value))
+        {
+            _large.AddOrUpdate(call.Owner, null);
+        }
+        else if (_large.TryGetValue(call.Owner, out _) && _large.Remove(call.Owner))
+        {
+            PartStore.Find(registers)?.CollectSoon(call.Key.Register, isReplaced: true);
+        }
+    }
+
+    /// <summary>Finds out whether an earlier operation was applied, and applies it if it still can be.</summary>
+    private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(Call call, Progress progress, Try earlier)
     {
         switch (await ExecuteAsync(call, earlier.Operation))
         {
@@ -143,7 +195,11 @@ internal sealed partial class CasPaxosGrainStorage(
                 progress = progress with { Reached = reached, InDoubt = null };
                 _progress.AddOrUpdate(call.Owner, progress);
                 LogFinalized(name, call.StateName, call.Grain, applied.Recovered);
-                return progress;
+                Replaced(call, earlier.Value);
+                return (progress, true);
+            case var other when LargeWrite.IsFalseConflict(call.Key.Register, other, progress.Reached):
+                _progress.AddOrUpdate(call.Owner, progress with { InDoubt = null });
+                return (progress with { InDoubt = null }, false);
             case Outcome.Refused refused:
                 throw Conflict(call, refused.Current);
             case Outcome.Unknown unknown:
@@ -185,8 +241,18 @@ internal sealed partial class CasPaxosGrainStorage(
             var other => throw Unavailable(call, other),
         };
         call.Fence?.Raised.Add(call.Key.Register);
-        return found;
+        return Root.IsRoot(found.Payload.Span) ? await ReadLargeAsync(call, found) : found;
     }
+
+    private async Task<Snapshot> ReadLargeAsync(Call call, Snapshot root)
+    {
+        _large.AddOrUpdate(call.Owner, null);
+        var outcome = await Task.Run(
+            () => LargeValues.TryReadAsync(registers, call.Key.Register, root, call.CancellationToken));
+        return outcome is Outcome.Applied read ? read.Current : throw Unavailable(call, outcome);
+    }
+
+    private static bool IsLarge(byte[]? value) => value?.Length > LargeValues.InlineBytes;
 
     private static Operation NewOperation(Call call, Change change) =>
         new(new OperationId(Guid.NewGuid()), change) { Token = call.Fence?.Token, IsSoleWriter = true };
@@ -195,14 +261,8 @@ internal sealed partial class CasPaxosGrainStorage(
     {
         try
         {
-            var outcome = await registers.ExecuteAsync(
-                call.Key.Register, operation, registers.Patience(options.TimeLimit), call.CancellationToken);
-            return outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
-                : throw new InconsistentStateException(
-                    $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}. " +
-                    RegisterFencedException.Explanation,
-                    TextOf(fenced.Current.ETag),
-                    call.Held);
+            return Unfenced(call, await registers.ExecuteAsync(
+                call.Key.Register, operation, registers.Patience(options.TimeLimit), call.CancellationToken));
         }
         catch (RegisterCanceledException cancelled)
         {
@@ -210,11 +270,20 @@ internal sealed partial class CasPaxosGrainStorage(
         }
         catch (ArgumentException refused)
         {
-            throw new ArgumentException(
-                $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}: {refused.Message}",
-                refused);
+            throw Invalid(call, refused);
         }
     }
+
+    private static Outcome Unfenced(Call call, Outcome outcome) =>
+        outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
+            : throw new InconsistentStateException(
+                $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}. " +
+                RegisterFencedException.Explanation,
+                TextOf(fenced.Current.ETag),
+                call.Held);
+
+    private static ArgumentException Invalid(Call call, ArgumentException refused) =>
+        new($"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}: {refused.Message}", refused);
 
     private ETag Done(Call call, ETag etag)
     {
@@ -225,6 +294,7 @@ internal sealed partial class CasPaxosGrainStorage(
     private InconsistentStateException Conflict(Call call, Snapshot stored)
     {
         _progress.Remove(call.Owner);
+        stored = stored with { ETag = LargeValues.Open(call.Key.Register, stored).ETag };
         LogConflict(name, call.StateName, call.Grain, call.Held, TextOf(stored.ETag));
         return new InconsistentStateException(
             $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb} by storage '{name}': another " +

@@ -13,6 +13,8 @@ namespace CasPaxos.Orleans.Storage;
 /// </summary>
 public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorageProviderSerializerOptions
 {
+    private readonly ValueLimit _valueLimit = new();
+
     /// <summary>Creates options with the default values.</summary>
     public CasPaxosGrainStorageOptions() => ConnectionsMax = 4;
 
@@ -56,9 +58,14 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
 
     /// <summary>
     /// With databases: the largest state as stored, in bytes. Otherwise the service's
-    /// <see cref="CasPaxosOptions.ValueBytesMax"/> applies. Default 1 MiB; 1 KiB to 64 MiB; the same on every silo.
+    /// <see cref="CasPaxosOptions.ValueBytesMax"/> applies. Default 1 MiB, but unless it is set, states may have 64
+    /// MiB; 1 KiB to 64 MiB; the same on every silo.
     /// </summary>
-    public int ValueBytesMax { get; set; } = ChangeCatalog.PayloadBytesDefault;
+    public int ValueBytesMax
+    {
+        get => _valueLimit.Bytes;
+        set => _valueLimit.Bytes = value;
+    }
 
     /// <summary>
     /// With databases: the most registers whose proposers the silo keeps in memory. The first change of any other
@@ -91,6 +98,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
         {
             Limits = new() { Timeout = Timeout, ProposersMax = ProposersMax, ProposerBytesMax = ProposerBytesMax },
             Catalog = () => new ChangeCatalog(ValueBytesMax),
+            LargeBytesMax = _valueLimit.StateBytes,
             TombstoneAge = TombstoneAge,
             EraseInterval = EraseInterval,
         };

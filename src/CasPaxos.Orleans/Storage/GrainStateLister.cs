@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
@@ -15,7 +17,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
 
     public IAsyncEnumerable<ListedGrain> ListIdsAsync(
         GrainStateQuery query, CancellationToken cancellationToken = default) =>
-        Scan(query, cancellationToken).Select(static row => new ListedGrain
+        Scan(query, withStates: false, cancellationToken).Select(static row => new ListedGrain
         {
             GrainId = row.Grain,
             ETag = row.ETag,
@@ -26,7 +28,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     public IAsyncEnumerable<ListedGrainState<TState>> ListAsync<TState>(
         GrainStateQuery query, CancellationToken cancellationToken = default)
     {
-        var rows = Scan(query, cancellationToken);
+        var rows = Scan(query, withStates: true, cancellationToken);
         var parts = storages(query.StorageName);
         return rows.Select(row => Deserialize<TState>(parts, row));
     }
@@ -42,7 +44,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     }
 
     /// <summary>Checks the query at once, and not only when the enumeration begins.</summary>
-    private IAsyncEnumerable<Row> Scan(GrainStateQuery query, CancellationToken cancellationToken)
+    private IAsyncEnumerable<Row> Scan(GrainStateQuery query, bool withStates, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(query);
         ArgumentOutOfRangeException.ThrowIfLessThan(query.PageSize, 1);
@@ -62,13 +64,14 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             parts.Options.KeyPrefix, parts.ServiceId, type, query.KeyPrefix ?? "", query.StateName);
         var limit = Math.Clamp(query.PageSize + 1, ScanRowsLeast, RegisterPage.Max);
         var queries = range.QueriesAfter(query.After).Select(one => one with { Limit = limit, WithValues = true });
-        return ScanAsync(parts.Registers, range, queries, cancellationToken);
+        return ScanAsync(parts.Registers, range, queries, withStates, cancellationToken);
     }
 
     private static async IAsyncEnumerable<Row> ScanAsync(
         IRegisterClient registers,
         GrainStateRange range,
         IEnumerable<ListQuery> queries,
+        bool withStates,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         foreach (var query in queries)
@@ -77,14 +80,15 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             do
             {
                 var page = await registers.ListAsync(query with { After = after }, cancellationToken);
-                var rows = page.Registers.Select(register => Decode(range, register))
+                var rows = page.Registers.Select(register => Decode(range, register, withStates))
                     .Concat(page.Unreadable.Select(one => Damaged(range, one.Key, new(one.Problem))));
 
                 // In the order of keys, or a cursor could skip a damaged register. A grain type may begin like a hash.
-                foreach (var row in rows.OfType<Row>().OrderBy(static row => row.Key))
+                foreach (var found in rows.OfType<Row>().OrderBy(static row => row.Key))
                 {
                     cancellationToken.ThrowIfCancellationRequested();
-                    if (range.IsHashed(row.Key) == (query.Prefix == range.HashPrefix))
+                    if (range.IsHashed(found.Key) == (query.Prefix == range.HashPrefix)
+                        && await CompleteAsync(registers, range, found, cancellationToken) is { } row)
                     {
                         yield return row;
                     }
@@ -96,7 +100,47 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         }
     }
 
-    private static Row? Decode(GrainStateRange range, ListedRegister register)
+    /// <summary>Reads the parts of a state only when its turn has come, so that a page need not hold many.</summary>
+    private static async ValueTask<Row?> CompleteAsync(
+        IRegisterClient registers, GrainStateRange range, Row row, CancellationToken cancellationToken)
+    {
+        if (row.Root is not { } root)
+        {
+            return row;
+        }
+
+        try
+        {
+            return await LargeValues.ReadAsync(registers, row.Key, root, cancellationToken) is { Exists: true } whole
+                ? DecodeWhole(range, new ListedRegister(row.Key, whole.ETag) { Value = whole.Payload })
+                : null;
+        }
+        catch (InvalidDataException failure)
+        {
+            return Damaged(range, row.Key, failure);
+        }
+    }
+
+    private static Row? Decode(GrainStateRange range, ListedRegister register, bool withStates)
+    {
+        if (!Root.IsRoot(register.Value.Span))
+        {
+            return DecodeWhole(range, register);
+        }
+
+        var (key, root) = (register.Key, new Snapshot(register.ETag, register.Value));
+        if ((range.IsHashed(key) ? default(GrainId) : range.FindGrain(key.Text)) is not { } grain)
+        {
+            return null;
+        }
+
+        // Only the parts have the name of a hashed key, and tell a small value from the marker of a clear.
+        return !withStates && !range.IsHashed(key) && LargeValues.FindLargeETag(root) is { } etag
+            ? new Row(key, grain, etag.ToString(), default, Failure: null)
+            : new Row(key, grain, ETag: null, default, Failure: null) { Root = root };
+    }
+
+    private static Row? DecodeWhole(GrainStateRange range, ListedRegister register)
     {
         try
         {
@@ -146,5 +190,9 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     }
 
     private sealed record Row(
-        RegisterKey Key, GrainId Grain, string? ETag, ReadOnlyMemory<byte> Payload, Exception? Failure);
+        RegisterKey Key, GrainId Grain, string? ETag, ReadOnlyMemory<byte> Payload, Exception? Failure)
+    {
+        /// <summary>The register, if its parts are still to be read.</summary>
+        public Snapshot? Root { get; init; }
+    }
 }

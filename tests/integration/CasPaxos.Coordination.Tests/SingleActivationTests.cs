@@ -57,6 +57,23 @@ public sealed class SingleActivationTests(Silos silos)
     }
 
     [SkippableFact]
+    public async Task A_large_state_is_fenced_too()
+    {
+        Assert.Equal(0, await Grain.SwapNotesAsync(1_100_000));
+        var first = await Grain.TermAsync();
+        SoleGrain.Contexts[first].Deactivate(default);
+        await SoleGrain.Contexts[first].Deactivated;
+        Assert.Equal(1_100_000, await Grain.SwapNotesAsync(1_200_000));
+
+        var name = FencingToken.Parse(first).LockName;
+        await silos.Get<IRegisterClient>(0).WithToken(new(name, long.MaxValue))
+            .ExecuteAsync(new($"{name[8..]}/notes"), new Changes.Change.Fence());
+
+        var refusal = await Assert.ThrowsAsync<InconsistentStateException>(() => Grain.SwapNotesAsync(1_300_000));
+        Assert.Contains("fenced", refusal.Message);
+    }
+
+    [SkippableFact]
     public async Task A_call_is_refused_once_the_lock_is_not_held()
     {
         await SoleGrain.Contexts[await Grain.TermAsync()].GetComponent<LockHandle>()!.ReleaseAsync();
@@ -159,6 +176,9 @@ public interface ISoleGrain : IGrainWithStringKey
 
     /// <summary>Reads the state again before it writes, so that no ETag can stop it.</summary>
     Task<int> AddAsync();
+
+    /// <summary>Reads another state, replaces it by a text of this length, and returns the former length.</summary>
+    Task<int> SwapNotesAsync(int length);
 }
 
 [SingleActivation]
@@ -175,6 +195,16 @@ public sealed class SoleGrain([PersistentState("count")] IPersistentState<int> c
     public Task<string> TermAsync() => Task.FromResult($"{GrainContext.GetFencingToken()}");
 
     public Task<int> CountAsync() => Task.FromResult(count.State);
+
+    public async Task<int> SwapNotesAsync(int length)
+    {
+        var storage = ServiceProvider.GetRequiredService<IGrainStorage>();
+        var box = new GrainState<List<string>>([]);
+        await storage.ReadStateAsync("notes", this.GetGrainId(), box);
+        (var former, box.State) = (box.State!.Sum(static text => text.Length), [new string('x', length)]);
+        await storage.WriteStateAsync("notes", this.GetGrainId(), box);
+        return former;
+    }
 
     public Task HangAsync()
     {

@@ -40,7 +40,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
         await StreamsKeepTheirSubscriptionsAsync();
         await TransactionsMoveAllOrNothingAsync();
         await OfTwoActivationsOneWinsAsync();
-        await TooLargeAsync();
+        await LargeStatesAreStoredAsync();
     }
 
     private async Task OutlivesItsActivationAsync(ITextGrain grain)
@@ -119,16 +119,20 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
         await Assert.ThrowsAsync<InconsistentStateException>(() => left.SetAsync("left again"));
     }
 
-    private async Task TooLargeAsync()
+    private async Task LargeStatesAreStoredAsync()
     {
         var grain = Cluster.Client.GetGrain<IInjectedGrain>("large");
-        await grain.SetAsync(new string('x', 1_000_000));
-        var failure = await Assert.ThrowsAnyAsync<Exception>(() => grain.SetAsync(new string('y', 1_100_000)));
+        foreach (var text in (string[])[new('x', 1_000_000), new('y', 1_100_000), "small"])
+        {
+            await grain.SetAsync(text);
+            await Cluster.DeactivateAsync(grain);
+            Assert.Equal(text, await grain.GetAsync());
+        }
 
-        Assert.Contains("over the limit of 1048576 bytes", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("CasPaxos:ValueBytesMax", failure.Message, StringComparison.Ordinal);
-        await Cluster.DeactivateAsync(grain);
-        Assert.Equal(new string('x', 1_000_000), await grain.GetAsync());
+        var account = Cluster.Client.GetGrain<IAccountGrain>("large");
+        await Cluster.Client.GetGrain<IBankGrain>(0).MoveAsync("ada", "large", 5);
+        await Cluster.DeactivateAsync(account);
+        Assert.Equal(5, await account.GetAsync());
     }
 }
 

@@ -161,11 +161,11 @@ public sealed class KeyTests
         await cluster.ArrivedAsync(client);
         var (etag, before) = (state.ETag, cluster.Acceptors[0].Accepts);
 
-        state.State!.Bytes = new byte[ChangeCatalog.PayloadBytesDefault];
+        state.State!.Bytes = new byte[65 << 20];
         var failure = await Assert.ThrowsAsync<ArgumentException>(() => storage.WriteAsync(grain, state));
         await cluster.ArrivedAsync(client);
 
-        Assert.Contains("limit of 1048576 bytes", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("limit of 64 MiB (67108864 bytes)", failure.Message, StringComparison.Ordinal);
         Assert.Contains(grain.ToString(), failure.Message, StringComparison.Ordinal);
         Assert.Equal((etag, before), (state.ETag, cluster.Acceptors[0].Accepts));
         await storage.WriteAsync(grain, NewStateLike(stored), "small again");

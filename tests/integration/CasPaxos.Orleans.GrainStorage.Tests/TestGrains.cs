@@ -135,6 +135,10 @@ public sealed record Balance
 {
     [Id(0)]
     public int Amount { get; set; }
+
+    /// <summary>Makes the state large.</summary>
+    [Id(1)]
+    public string Notes { get; set; } = "";
 }
 
 [Reentrant]
@@ -149,6 +153,7 @@ internal sealed class AccountGrain([TransactionalState("balance")] ITransactiona
         }
 
         balance.Amount += amount;
+        balance.Notes = this.GetPrimaryKeyString() == "large" ? new string('x', 1_100_000) : "";
     });
 
     public Task<int> GetAsync() => state.PerformRead(balance => balance.Amount);

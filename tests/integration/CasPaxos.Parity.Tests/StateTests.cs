@@ -93,6 +93,21 @@ public abstract class StateTests(SharedCluster shared)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_state_grows_to_twenty_megabytes_and_shrinks_again()
+    {
+        var note = (await shared.GetAsync()).Client.GetGrain<INoteGrain>(Cluster.NewKey());
+        foreach (var bytes in (int[])[10, 15_000_000, 1_000_000, 10])
+        {
+            var text = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(bytes));
+
+            await note.WriteAsync(text);
+
+            Assert.Equal(text, (await StoredAsync(note)).Text);
+        }
+    }
+
+    [SkippableFact]
     public async Task Two_hundred_grains_write_at_once()
     {
         var grains = (await shared.GetAsync()).Client;

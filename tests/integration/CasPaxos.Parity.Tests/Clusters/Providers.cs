@@ -34,7 +34,6 @@ internal sealed class NodeProviders(int count) : IProviders
         $"{Section}ClusterSecrets:0=a secret of silos that are only tests",
         $"{Section}AllowSharedServer=true",
         $"{Section}AllowAnyFileSystem=true",
-        "--CasPaxos:ValueBytesMax=4194304", // A documented difference: by default, a state can have only 1 MiB.
     ];
 
     public string[] SettingsOf(int silo) => silo >= count

@@ -1,0 +1,141 @@
+using CasPaxos.Grpc;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>A grain that makes its own large state, so that no message has to carry it.</summary>
+public interface IBulkGrain : IGrainWithStringKey
+{
+    Task FillAsync(char letter, int length);
+
+    /// <summary>Writes states of one letter each, until its silo dies.</summary>
+    Task RewriteAsync(int length);
+
+    /// <summary>Reads the state from the storage. Returns its distinct letters and its length.</summary>
+    Task<(string Letters, int Length)> ReloadAsync();
+}
+
+/// <summary>Large states on real nodes.</summary>
+[Collection(ClusterTests.Collection)]
+[Trait("Category", "Slow")]
+public sealed class LargeStateTests
+{
+    private const int Mebibyte = 1024 * 1024;
+
+    [Fact]
+    public async Task States_of_64_MiB_are_stored_with_default_settings()
+    {
+        await using var cluster = new InProcessCluster(nodes: 3);
+        await cluster.StartAsync(0, 1, 2);
+        var plain = Bulk(cluster.GrainsOf(0));
+
+        await plain.FillAsync('a', 64 * Mebibyte);
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => plain.FillAsync('b', 65 * Mebibyte));
+
+        Assert.Matches(@"681\d{5} bytes is over the limit of 64 MiB.*ValueBytesMax", failure.Message);
+        Assert.Equal(("a", 64 * Mebibyte), await plain.ReloadAsync());
+        await plain.FillAsync('e', 1);
+        await Eventually.HoldsAsync(async () => await CountPartsAsync(cluster[0]) == 0);
+    }
+
+    [Fact]
+    public async Task A_state_stays_in_one_piece_beside_an_old_silo_and_opens_after_the_limit_is_removed()
+    {
+        await using var cluster = new InProcessCluster(nodes: 2);
+        cluster.Configure = static silo => silo.Configure<CasPaxosOptions>(one => one.ValueBytesMax = 24 * Mebibyte)
+            .Services.AddSingleton<IGrainInterfacePropertiesProvider, OldSilo>();
+        await cluster.StartAsync(0, 1);
+        await Bulk(cluster.GrainsOf(0)).FillAsync('a', 20 * Mebibyte);
+        var failure = await Assert.ThrowsAnyAsync<Exception>(
+            () => Bulk(cluster.GrainsOf(0)).FillAsync('b', 25 * Mebibyte));
+        Assert.Equal(0, await CountPartsAsync(cluster[0]));
+        await cluster.StopAsync(0, 1);
+
+        cluster.Configure = null;
+        await cluster.StartAsync(0, 1);
+
+        Assert.Matches($"over the limit of {24 * Mebibyte} bytes.*ValueBytesMax", failure.Message);
+        Assert.Equal(("a", 20 * Mebibyte), await Bulk(cluster.GrainsOf(0)).ReloadAsync());
+        await Bulk(cluster.GrainsOf(0)).FillAsync('c', 2 * Mebibyte);
+        Assert.Equal(9, await CountPartsAsync(cluster[0]));
+    }
+
+    [Fact]
+    public async Task A_writer_that_is_killed_leaves_a_whole_state_and_no_garbage()
+    {
+        const int Length = 4 * Mebibyte;
+        await using var cluster = new NodeCluster(silos: 1, nodes: 1);
+        cluster.Start(0);
+        await cluster.InitializeAsync();
+        var ended = 0L;
+        for (var kills = 0; kills < 12 && ended == 0; kills++)
+        {
+            await cluster.WaitUntilReadyAsync(0);
+            using var client = (await cluster.ConnectToEachAsync(0))[0];
+            var grain = Bulk(client.Services.GetRequiredService<IGrainFactory>());
+            using var nodes = await GrpcCluster.OpenAsync(
+                cluster.Nodes, new() { Security = new() { Secrets = static () => [InProcessCluster.Secret] } });
+            var direct = new RegisterClient(
+                nodes.Configuration, nodes.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) });
+            ended += (await direct.Parts.Collector.SweepAsync("", TimeSpan.Zero, default)).Cancelled;
+            await (kills == 0 ? grain.FillAsync('a', Length) : Task.CompletedTask);
+
+            var (letters, length) = await grain.ReloadAsync();
+            Assert.Equal((1, Length, 17), (letters.Length, length, await CountPartsAsync(direct)));
+            if (ended == 0)
+            {
+                grain.RewriteAsync(Length).Ignore();
+                await Eventually.HoldsAsync(async () => await CountPartsAsync(direct) % 17 != 0);
+                await cluster.Silos[0].KillAsync();
+                cluster.Start(0);
+            }
+        }
+
+        Assert.True(ended > 0, "No kill has hit an upload.");
+    }
+
+    private static IBulkGrain Bulk(IGrainFactory grains) => grains.GetGrain<IBulkGrain>("bulk");
+
+    private static Task<int> CountPartsAsync(IServiceProvider silo) =>
+        CountPartsAsync(silo.GetRequiredService<IRegisterClient>());
+
+    private static async Task<int> CountPartsAsync(IRegisterClient registers) =>
+        await PartStore.Of(registers).Registers.ListAllAsync(new ListQuery(PartKeys.Prefix)).CountAsync();
+
+    /// <summary>Gives a silo the manifest of one before protocol 4.</summary>
+    private sealed class OldSilo : IGrainInterfacePropertiesProvider
+    {
+        public void Populate(Type interfaceType, GrainInterfaceType type, Dictionary<string, string> properties) =>
+            properties.Remove(ProtocolLabelAttribute.Property);
+    }
+}
+
+/// <summary>Stores a text of one letter.</summary>
+public sealed class BulkGrain([PersistentState("note")] IPersistentState<Note> note) : Grain, IBulkGrain
+{
+    public Task FillAsync(char letter, int length)
+    {
+        note.State.Text = new string(letter, length);
+        return note.WriteStateAsync();
+    }
+
+    public async Task RewriteAsync(int length)
+    {
+        for (var i = 0; ; i++)
+        {
+            await FillAsync((char)('a' + (i % 26)), length);
+        }
+    }
+
+    public async Task<(string Letters, int Length)> ReloadAsync()
+    {
+        await note.ReadStateAsync();
+        var text = note.State.Text;
+        return (text.AsSpan().ContainsAnyExcept(text[0]) ? "mixed" : text[..1], text.Length);
+    }
+}
