@@ -43,7 +43,9 @@ public sealed class DocumentState
     [Id(0)]
     public string Text { get; set; } = "";
 
-    internal static string NewText(int bytes) => Noise.Substring(Random.Shared.Next(Noise.Length - bytes), bytes);
+    internal static string NewText(int bytes) => bytes <= Noise.Length / 2
+        ? Noise.Substring(Random.Shared.Next(Noise.Length - bytes), bytes)
+        : string.Concat(NewText(bytes / 2), NewText(bytes - (bytes / 2)));
 }
 
 internal sealed class DocumentGrain([PersistentState(DocumentState.Name)] IPersistentState<DocumentState> state)

@@ -50,6 +50,13 @@ internal sealed class GrainsBench(JsonLines json)
 
             AddCost("working set of a silo, MB", _applications.Select(one => one.WorkingSetBytes / 1e6));
             AddCost("warnings and errors in the logs, kB", _applications.Select(one => one.LogBytes / 1e3));
+            if (Workloads.Contains(LargeNeighbour.Name))
+            {
+                var results = await LargeNeighbour.MeasureAsync(_applications, TimeSpan.FromSeconds(Seconds));
+                _failed += results[0].Failed;
+                LargeNeighbour.Report(results, AddCost);
+            }
+
             Print();
             return _failed == 0 ? 0 : 1;
         }
@@ -109,7 +116,8 @@ internal sealed class GrainsBench(JsonLines json)
     }
 
     private Task FillAsync(Application application) => Parallel.ForEachAsync(
-        Enumerable.Range(0, Workloads is [Burst] ? 0 : Stored).Select(i => Workload.StoredKey(i)).Chunk(FillChunk),
+        Enumerable.Range(0, Workloads is [Burst or LargeNeighbour.Name] ? 0 : Stored)
+            .Select(i => Workload.StoredKey(i)).Chunk(FillChunk),
         new ParallelOptions { MaxDegreeOfParallelism = 6 },
         async (keys, _) =>
             await application.Grains.GetGrain<IPlainGrain>(keys[0]).FillAsync(keys, Workload.StoredBytes));
@@ -164,7 +172,7 @@ internal sealed class GrainsBench(JsonLines json)
     private static string Row(string title, double[] figures) => Row(
     [
         title,
-        .. figures.Select(figure => figure < 100 ? $"{figure:0.#}" : $"{figure:N0}"),
+        .. figures.Select(figure => figure < 100 ? $"{figure:0.##}" : $"{figure:N0}"),
         .. figures.Skip(1).Select(figure => figure == 0 ? "" : $"{figures[0] / figure:N2}"),
     ]);
 

@@ -10,7 +10,8 @@ internal static class GrainsCommand
 
     public static Command Create(Option<FileInfo?> json)
     {
-        string[] names = [GrainsBench.Burst, .. Workload.All(stored: 1).Select(workload => workload.Name)];
+        string[] names =
+            [GrainsBench.Burst, .. Workload.All(stored: 1).Select(workload => workload.Name), LargeNeighbour.Name];
         var workloads = Several("--workloads", "The workloads.", names).AcceptOnlyFromAmong(names);
         var systems = Several("--systems", "The first is compared with the others.", Enum.GetValues<GrainSystem>());
         var seconds = Number("--seconds", "Measured time of each workload on each system.", standard: 5, least: 1);
