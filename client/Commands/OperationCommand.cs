@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Client;
 
@@ -72,9 +73,13 @@ internal static class OperationCommand
 
             var operation = Fresh(context.Get(isSealed) ? new Change.SealedRead() : new Change.Read());
             await using var service = await context.ConnectAsync();
-            return await ExecuteAsync(context, command.Name, key, operation, token => context.Get(stale)
-                ? service.Registers.ReadPossiblyStaleAsync(key, token)
-                : service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token));
+            return await ExecuteAsync(context, command.Name, key, operation, async token =>
+            {
+                var read = await (context.Get(stale)
+                    ? service.Registers.ReadPossiblyStaleAsync(key, token)
+                    : service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token));
+                return await LargeValues.CompleteAsync(service.Registers, key, read, token);
+            });
         });
         return command;
     }

@@ -41,6 +41,7 @@ internal static class VerifyCommand
             "most slots have no such register. Write it or delete it. Otherwise the next read or sweep decides " +
             "whether it exists.",
         CopyState.Unreadable => "a newer version has written the value. Upgrade this program.",
+        CopyState.Incomplete => "a part of this large value is lost. Import it from a backup, or delete it.",
         _ => "no slot has a newer value.",
     };
 

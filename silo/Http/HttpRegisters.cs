@@ -1,6 +1,7 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Silo;
 
@@ -9,9 +10,13 @@ namespace CasPaxos.Silo;
 /// <see cref="UnauthorizedAccessException"/>. Changes are written to the audit log.
 /// </summary>
 internal sealed class HttpRegisters(
-    IRegisterClient registers, AccessControl access, AuditLog audit, IHttpContextAccessor http) : IRegisterClient
+    IRegisterClient registers, AccessControl access, AuditLog audit, IHttpContextAccessor http)
+    : IRegisterClient, IHasParts
 {
     public TimeProvider Time => registers.Time;
+
+    /// <summary>Only for the parts of a root that the caller has read. No route takes the key of a part.</summary>
+    public PartStore? Parts => PartStore.Find(registers);
 
     private Caller Caller => http.HttpContext?.Features.Get<Caller>()
         ?? throw new InvalidOperationException("The request has no caller: it did not come through HttpAccess.");

@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Silo;
@@ -53,7 +54,8 @@ internal sealed class RegisterApi(
     {
         QueryReader.Allow(context.Request, "read", "stale");
         var conditions = Preconditions.Of(context.Request);
-        var outcome = await ReadAsync(context, key);
+        var outcome = await LargeValues.CompleteAsync(
+            registers, key, await ReadAsync(context, key), context.RequestAborted);
         if (outcome is not Outcome.Applied { Current: var current } read)
         {
             await Answers.FailureAsync(context, outcome, ValueBytesMax);

@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Orleans.Web;
 
@@ -15,6 +16,8 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
 
     /// <summary>Tombstones can fill a scan. A page tries so many scans, each with more rows.</summary>
     private const int ScansMax = 5;
+
+    private const int BeginningBytes = 8 * 1024;
 
     public RegisterClient Client => registers.Client;
 
@@ -56,6 +59,25 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
             Outcome.Applied read => read.Current,
             var failure => throw Client.ToException(visit.Key, failure),
         };
+
+    public async Task<Snapshot> ReadWholeAsync(Visit visit) =>
+        await LargeValues.ReadAsync(registers, visit.Key, await ReadAsync(visit), visit.Aborted);
+
+    /// <summary>
+    /// Returns the beginning of a value in parts, which ends with a whole character. Empty if it was replaced since.
+    /// </summary>
+    public async Task<ReadOnlyMemory<byte>> ReadBeginningAsync(Visit visit, Roots.Manifest manifest)
+    {
+        DemandRead(visit, visit.Key.Text);
+        var chunk = await registers.Parts.ReadAsync(visit.Key, manifest.Chunk(0).Part, visit.Aborted) ?? default;
+        var length = Math.Min(chunk.Length, BeginningBytes);
+        for (var i = 0; i < 3 && length < chunk.Length && (chunk.Span[length] & 0xC0) == 0x80; i++)
+        {
+            length--;
+        }
+
+        return chunk[..length];
+    }
 
     /// <summary>Applies a change, and writes it to the audit log.</summary>
     public async Task<Outcome> ChangeAsync(

@@ -2,6 +2,8 @@ using CasPaxos.Coordination;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
 using Microsoft.AspNetCore.Http;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
@@ -43,16 +45,17 @@ internal sealed class DetailPage(
         var copies = visit.IsAdmin ? await Inspection.TakeAsync(registers.Client, visit.Key, visit.Aborted) : null;
         var body = H($"""
             {notice}<p class="key">{Code(visit.Key)}</p><div id="register" data-live>
-            <div>{(read is null ? NotAgreed(visit) : Value(visit, read))}</div>
+            <div>{(read is null ? NotAgreed(visit) : await ValueAsync(visit, read))}</div>
             {(copies is null ? null : Copies(visit, copies))}</div>
             """);
         var next = Url("register", ("key", visit.Key), ("view", visit.Query("view")), ("after", read?.Current.ETag));
         return new Page(visit, "Register", body) { Section = "Registers", Refresh = (next, 500) };
     }
 
-    public async Task<IResult> DownloadAsync(Visit visit) => await registers.ReadAsync(visit) is { Exists: true } state
-        ? Results.Bytes(state.Payload, "application/octet-stream", "value.bin")
-        : throw new InvalidOperationException("The register does not exist.");
+    public async Task<IResult> DownloadAsync(Visit visit) =>
+        await registers.ReadWholeAsync(visit) is { Exists: true } state
+            ? Results.Bytes(state.Payload, "application/octet-stream", "value.bin")
+            : throw new InvalidOperationException("The register does not exist.");
 
     public async Task<IResult> RepairAsync(Visit visit)
     {
@@ -72,11 +75,12 @@ internal sealed class DetailPage(
         {Link("A read", Url("operation", ("key", visit.Key)))} makes the slots that answer agree.</p>
         """);
 
-    private Html Value(Visit visit, Outcome.Applied read)
+    private async Task<Html> ValueAsync(Visit visit, Outcome.Applied read)
     {
         var (key, state, mayWrite) = (("key", (object?)visit.Key), read.Current, registers.MayWrite(visit, visit.Key));
+        var stored = LargeValues.Open(visit.Key, state);
         var fence = read.Fence is null ? null : Code(read.Fence);
-        if (!state.Exists)
+        if (!stored.Exists)
         {
             return H($"""
                 <p role="status">The register does not exist.</p>{(fence is null ? null : Facts(("Fence", fence)))}
@@ -86,18 +90,21 @@ internal sealed class DetailPage(
 
         var isState =
             GrainsPage.PrefixesOf(storages).Any(one => visit.Key.Text.StartsWith(one, StringComparison.Ordinal));
-        var views = ValueView.Of(state.Payload, isState ? visit.Key : null);
+        var value = stored.Manifest is { } parts ? await registers.ReadBeginningAsync(visit, parts) : state.Payload;
+        var inParts = stored.Manifest is { Count: var count } ? $", in {count:N0} parts. Below is the beginning." : "";
+        var edit = Root.IsRoot(state.Payload.Span) ? null : Link("Edit", Url("edit", key));
+        var views = ValueView.Of(value, isState ? visit.Key : null);
         var shown = views.FirstOrDefault(view => view.Name == visit.Query("view"), views[0]);
         var tabs = views.Select(view => Tab(view.Name, Url("register", key, ("view", view.Name)), view == shown));
         return H($"""
             {Facts(
                 ("Version", state.ETag.Version),
                 ("ETag", Code(state.ETag)),
-                ("Size", $"{state.Payload.Length:N0} bytes"),
+                ("Size", $"{stored.Length:N0} bytes{inParts}"),
                 ("Fence", fence))}
             <nav aria-label="Views of the value">{tabs}</nav>{shown.Content}
             <p class="row">{Link("Download", Url("download", key))}{Link("Trace a read", Url("operation", key))}
-            {(mayWrite ? H($"{Link("Edit", Url("edit", key))}{Link("Delete", Url("delete", key))}") : null)}</p>
+            {(mayWrite ? H($"{edit}{Link("Delete", Url("delete", key))}") : null)}</p>
             """);
     }
 

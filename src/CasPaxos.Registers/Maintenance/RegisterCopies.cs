@@ -33,6 +33,9 @@ internal enum CopyState
 
     /// <summary>The value is intact, but this version does not know its format.</summary>
     Unreadable,
+
+    /// <summary>The copy is the root of a large value, and no slot has one of its parts.</summary>
+    Incomplete,
 }
 
 /// <summary>Compares the copies of one register. It does no I/O.</summary>

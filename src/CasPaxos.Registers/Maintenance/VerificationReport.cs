@@ -18,7 +18,7 @@ internal sealed class VerificationReport
     /// <summary>The registers that exist.</summary>
     public long Registers { get; set; }
 
-    /// <summary>The size of their values.</summary>
+    /// <summary>The size of their values, with their parts.</summary>
     public long ValueBytes { get; set; }
 
     /// <summary>The tombstones that are not erased yet.</summary>
@@ -45,9 +45,9 @@ internal sealed class VerificationReport
             slots[slot].Unanswered += page.Answered.Contains(slot) ? 0 : page.Registers.Count;
         }
 
-        foreach (var copies in page.Registers.Where(static copies => !SystemKeys.Contains(copies.Key)))
+        foreach (var copies in page.Registers.Where(static copies => !SystemKeys.IsOwn(copies.Key)))
         {
-            Registers += copies.Record is { IsTombstone: false } ? 1 : 0;
+            Registers += copies.Record is { IsTombstone: false } && !SystemKeys.Contains(copies.Key) ? 1 : 0;
             ValueBytes += copies.Record?.Payload.Length ?? 0;
             Deleted += copies.Record is { IsTombstone: true } ? 1 : 0;
             PromisesOnly += copies.Rows.All(static found => found.Row.AcceptedBallot.IsZero) ? 1 : 0;

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
 
@@ -37,7 +38,7 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
         await using var counting = pace.Count(registers, query);
         while (report.Ended is null)
         {
-            var page = await pace.RetryAsync(() => _reader.ReadPageAsync(query, cancellationToken), cancellationToken);
+            var page = await pace.RetryAsync(() => ReadPageAsync(query, cancellationToken), cancellationToken);
             var suspects = page.Registers.Select(Suspect.Of).OfType<Suspect>().ToList();
             foreach (var pause in Pauses.TakeWhile(_ => suspects.Count > 0))
             {
@@ -51,6 +52,8 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
             }
 
             List<Finding> findings = [.. suspects.SelectMany(static suspect => suspect.Findings)];
+            findings.AddRange(await pace.RetryAsync(
+                () => MissingParts.FindAsync(registers, page, cancellationToken), cancellationToken));
             report.Add(page, findings, registers.Time.GetUtcNow());
             yield return findings;
 
@@ -58,6 +61,21 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
             var bytes = page.Registers.Sum(static copies => (long)(copies.Record?.Payload.Length ?? 0));
             await pace.AddAsync(page.Registers.Count, bytes, cancellationToken);
         }
+    }
+
+    /// <summary>Reads the parts of the registers with a prefix first, because their keys sort before them.</summary>
+    private async Task<CopyPage> ReadPageAsync(ListQuery query, CancellationToken cancellationToken)
+    {
+        if (query.Prefix is "" or ['\0', ..] || query.After >= PartKeys.End)
+        {
+            return await _reader.ReadPageAsync(query, cancellationToken);
+        }
+
+        var parts = await _reader.ReadPageAsync(
+            query with { Prefix = PartKeys.PrefixOf(query.Prefix) }, cancellationToken);
+        return parts.Registers.Count > 0 || parts.Next is not null
+            ? parts with { Next = parts.Next ?? PartKeys.End }
+            : await _reader.ReadPageAsync(query, cancellationToken);
     }
 
     private static async Task<List<Suspect>> ForEachAsync(

@@ -152,6 +152,9 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var kept = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
         Assert.Equal("v"u8, kept.Current.Payload.Span);
         Assert.True(kept.ETag.Version > written.ETag.Version);
+        Assert.Contains("rests, because of: accepted loss", (await RunAnyAsync("parts", "status")).Text);
+        Assert.Contains("works again", (await RunAnyAsync("parts", "resume")).Text);
+        Assert.Contains("The collector works.", (await RunAnyAsync("parts", "status")).Text);
     }
 
     [Fact]

@@ -123,6 +123,23 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
     }
 
     [SkippableFact]
+    public async Task A_state_in_parts_shows_its_size_and_its_beginning_and_is_downloaded_whole()
+    {
+        var text = $"the beginning {new string('ü', 600_000)} the end";
+        await cluster.Get<global::Orleans.Storage.IGrainStorage>()
+            .WriteStateAsync("state", GrainId.Create("large", "one"), new GrainState<string>(text));
+        var key = (await cluster.Registers.ListAllAsync(new ListQuery("grains/")).ToListAsync())
+            .Single(one => one.Key.Text.Contains("/large/", StringComparison.Ordinal)).Key;
+
+        await using var admin = await cluster.OpenAsync($"register?key={Uri.EscapeDataString(key.Text)}");
+
+        await admin.SeesAsync("parts. Below is the beginning.");
+        await admin.SeesAsync("\"the beginning");
+        var download = await admin.Page.RunAndWaitForDownloadAsync(() => admin.Control("Download").ClickAsync());
+        Assert.EndsWith(" the end\"", await File.ReadAllTextAsync(await download.PathAsync()));
+    }
+
+    [SkippableFact]
     public async Task A_hundred_thousand_registers_are_browsed_page_by_page()
     {
         await using var admin = await cluster.OpenAsync("registers");
