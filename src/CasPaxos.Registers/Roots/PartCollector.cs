@@ -28,7 +28,7 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
     public static readonly TimeSpan UploadAgeDefault = TimeSpan.FromMinutes(10);
 
     private const int RootsAtOnce = 8;
-    private const int DeletionsAtOnce = 32;
+    private const int DeletionsAtOnce = 16;
 
     /// <summary>When each pending upload was first seen, by its last part in a page.</summary>
     private Dictionary<RegisterKey, long> _seen = [];

@@ -85,7 +85,7 @@ public sealed class PartTests
         await writer.PutAsync(Key, LargeValue.Encode(manifest));
 
         var repaired = await VerifyAsync();
-        await writer.PutAsync(Key, LargeValue.Encode(manifest with { First = 1 }));
+        await writer.PutAsync(Key, LargeValue.Encode(manifest with { Id = Guid.NewGuid() }));
         var lost = await VerifyAsync();
 
         Assert.Equal(3, repaired.Count(one => one is { State: CopyState.Missing, Repaired: true }));
