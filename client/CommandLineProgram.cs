@@ -131,6 +131,7 @@ internal static partial class CommandLineProgram
             ClusterCommand.Create(),
             InspectCommand.Create(),
             VerifyCommand.Create(),
+            PartsCommand.Create(),
             ExportCommand.Export(),
             RestoreCommand.Import(),
             ExportCommand.Backup(),

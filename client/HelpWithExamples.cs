@@ -98,6 +98,12 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos fence report --fence "$CASPAXOS_FENCING_TOKEN"
               caspaxos fence report --fence 17@nightly --remove
             """,
+        ["parts"] =
+            """
+              caspaxos parts status
+              caspaxos parts resume                     after an accepted loss, when the data is recovered
+              caspaxos parts collect --end-uploads
+            """,
         ["unfence"] = "  caspaxos unfence --prefix grains/ --dry-run",
         ["status"] =
             """

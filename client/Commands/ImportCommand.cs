@@ -65,7 +65,7 @@ internal static class ImportCommand
 
     public static readonly Option<int> ValueBytesMax = new("--value-bytes-max")
     {
-        Description = "The ValueBytesMax of the silos or of the grain storage.",
+        Description = "The ValueBytesMax of the silos or of the grain storage, if it is set there.",
         HelpName = "BYTES",
         DefaultValueFactory = _ => ChangeCatalog.PayloadBytesDefault,
     };
@@ -140,7 +140,10 @@ internal static class ImportCommand
                 "--key-prefix must be 1 to 64 printable ASCII characters, without / and %.");
         }
 
-        return new ImportSettings(prefix, ReadValueBytesMax(context), context.Get(Overwrite), context.Get(DryRun));
+        var bytesMax = context.Parsed.GetResult(ValueBytesMax) is { Implicit: false }
+            ? ReadValueBytesMax(context)
+            : Roots.LargeValue.BytesMax;
+        return new ImportSettings(prefix, bytesMax, context.Get(Overwrite), context.Get(DryRun));
     }
 
     public static int ReadValueBytesMax(CommandContext context) =>

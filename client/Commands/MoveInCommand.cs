@@ -4,6 +4,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Client;
 
@@ -185,7 +186,14 @@ internal static class MoveInCommand
         {
             try
             {
-                var record = GrainStateRecord.Parse(register.Key, register.Value);
+                var whole = await LargeValues.ReadAsync(
+                    registers, register.Key, new Snapshot(register.ETag, register.Value), context.Token);
+                if (!whole.Exists)
+                {
+                    continue;
+                }
+
+                var record = GrainStateRecord.Parse(register.Key, whole.Payload);
                 if ((record.FullName ?? register.Key.Text).Split('/') is [_, _, var type, _, var state])
                 {
                     var count = counts.GetValueOrDefault((type, state)) ?? new($"{query.Prefix}{type}/", state, 0, 0);

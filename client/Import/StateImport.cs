@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using CasPaxos.Changes;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Client;
 
@@ -138,12 +138,12 @@ internal sealed class StateImport(
         {
             // After an unknown outcome, repeat the attempt. If the state was written after all, it is found and is the
             // same.
-            Change change = settings.DryRun ? new Change.Read() : new Change.Create(bytes);
-            var outcome = await registers.ExecuteAsync(key.Register, change, cancellationToken);
+            var outcome = await StateWrites.CreateAsync(
+                registers, key.Register, bytes, settings.DryRun, cancellationToken);
             var judged = Judge(key, record, outcome);
             if (judged?.Result == RowResult.Overwritten && outcome is Outcome.Refused { Current.ETag: var seen })
             {
-                outcome = await registers.CompareAndSwapAsync(key.Register, seen, bytes, cancellationToken);
+                outcome = await LargeValues.WriteAsync(registers, key.Register, seen, bytes, cancellationToken);
                 judged = outcome switch
                 {
                     Outcome.Applied => judged,

@@ -108,7 +108,8 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
             {
                 // An ordinary read, since a sealed one would cost a commit, and the active grain its round trip.
                 var key = GrainStateKey.Of(parts.Options.KeyPrefix, parts.ServiceId, grain, stateName).Register;
-                var copied = (await parts.Registers.ReadAsync(key, parts.Options.TimeLimit, cancellationToken)).Exists
+                var found = await parts.Registers.ReadAsync(key, parts.Options.TimeLimit, cancellationToken);
+                var copied = Registers.Roots.LargeValues.Open(key, found).Exists // Not if only an upload has begun.
                     ? false
                     : await storage.CopyAsync<TState>(stateName, grain, cancellationToken);
                 Interlocked.Increment(ref copied is null ? ref _absent : ref copied.Value ? ref _copied : ref _present);
