@@ -31,7 +31,7 @@ public sealed partial class PackageReadmeTests
         var text = ReadmeOf(package);
 
         Assert.StartsWith($"# {package}\n", text, StringComparison.Ordinal);
-        Assert.Contains($"\ndotnet add package {package}\n", text, StringComparison.Ordinal);
+        Assert.Matches($"\ndotnet add package {Regex.Escape(package)}( --prerelease)?\n", text);
         Assert.Equal([], Link().Matches(text).Select(link => link.Value));
     }
 
