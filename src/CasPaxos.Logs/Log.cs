@@ -110,7 +110,7 @@ public sealed class Log
         var (root, _) = await Register.ChangeAsync(
             root => root is null && !create
                 ? new Step.Keep()
-                : new Step.Write((root ?? new LogRoot(Register.Context.NewId(), Name)) with { Writer = writer }),
+                : new Step.Write((root ?? new(Register.Context.NewId(), Name)) with { Writer = writer, Uploads = [] }),
             cancellationToken);
         return new LogWriter(this, writer, root);
     }
@@ -201,7 +201,7 @@ public sealed class Log
     public async Task<LogState> TrimAsync(LogState state, long before, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(before);
-        return new LogState(await Trimmer.TrimAsync(RootOf(state).Id, before, cancellationToken));
+        return new LogState(await Trimmer.TrimAsync(RootOf(state), before, cancellationToken));
     }
 
     /// <summary>

@@ -27,6 +27,16 @@ public sealed class LogClient : IAsyncDisposable, IDisposable
     internal LogClient(LogContext context, Coordinator? coordinator) =>
         (_context, _shared, _own) = (context, coordinator, new(() => new Coordinator(context.Registers)));
 
+    /// <summary>
+    /// Raised with the name of a log when a copy, a deletion of parts, or a state machine's snapshot has failed. No
+    /// entry is lost by that, and the work is repeated later. Handlers must not throw.
+    /// </summary>
+    public event Action<string, Exception>? BackgroundFailed
+    {
+        add => _context.BackgroundFailed += value;
+        remove => _context.BackgroundFailed -= value;
+    }
+
     /// <summary>Returns a new object for a log, which need not exist. Sends nothing.</summary>
     /// <param name="name">Any text of 1 to <see cref="LogKeys.NameBytesMax"/> bytes of UTF-8.</param>
     /// <exception cref="ArgumentException">The name is empty, too long, or not valid Unicode.</exception>

@@ -12,6 +12,7 @@ public sealed class LogWriter
     private readonly Turns _turns = new();
     private readonly Guid _id;
     private volatile LogRoot? _root;
+    private bool _mayHaveDeleted;
 
     internal LogWriter(Log log, Guid id, LogRoot? root) => (Log, _id, _root) = (log, id, root);
 
@@ -49,12 +50,21 @@ public sealed class LogWriter
     public async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
         using var turn = await _turns.TakeAsync(cancellationToken);
-        await Log.Trimmer.DeleteAsync(
-            root => root is null ? null
-                : _root is { } own ? Log.Trimmer.Refuse(root, ClaimOf(own))
-                : RefuseTouched(root),
-            cancellationToken);
-        _root = null;
+        try
+        {
+            await Log.Trimmer.DeleteAsync(Refuse, cancellationToken);
+            (_root, _mayHaveDeleted) = (null, false);
+        }
+        catch (Exception failure) when (failure is LogOutcomeUnknownException or OperationCanceledException)
+        {
+            _mayHaveDeleted = true;
+            throw;
+        }
+
+        // If somebody else has deleted the log, this writer has lost it, and must not begin a new one.
+        Step? Refuse(LogRoot? root) => root is null && (_root is null || _mayHaveDeleted) ? null
+            : _root is { } own ? Log.Trimmer.Refuse(root, ClaimOf(own))
+            : RefuseTouched(root!);
     }
 
     /// <summary>Lets everybody append again. Does nothing if this is no longer the writer.</summary>

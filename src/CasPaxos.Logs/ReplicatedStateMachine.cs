@@ -1,4 +1,5 @@
 using CasPaxos.Logs.Formats;
+using CasPaxos.Logs.Rules;
 using CasPaxos.Logs.Storage;
 using CasPaxos.Registers;
 
@@ -32,8 +33,9 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
     private readonly Func<TState> _initial;
     private readonly Func<TState, TCommand, TState> _apply;
     private readonly StateMachineOptions<TState, TCommand> _options;
-    private (Guid? Log, long Next, TState State) _replica;
+    private (LogRoot? Log, long Next, TState State) _replica;
     private Task _snapshot = Task.CompletedTask;
+    private long _commandsUntilRetry;
 
     /// <summary>Makes a replica. Sends nothing.</summary>
     /// <param name="log">The log of the commands, which nothing else appends to.</param>
@@ -91,19 +93,25 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
 
         for (var isFresh = false; ; isFresh = true)
         {
-            // The log's id is part of the condition. Another log may be at the same index with other commands.
+            // A log that was restored, or created again, may be at the same index with other commands.
             var (fits, next) = _replica.Log is null && !isFresh ? default : TryApply(command, isFresh);
             var result = fits
-                ? await _log.Appender.AppendAsync(command, new(_replica.Next, Log: _replica.Log), cancellationToken)
+                ? await _log.Appender.AppendAsync(command, new(_replica.Next, Seen: _replica.Log), cancellationToken)
                 : new AppendResult(Applied: false, 0, await _log.GetStateAsync(cancellationToken));
-            if (result.Applied)
+
+            // Another replica may just have appended the same command, at another index.
+            if (result.Applied && result.Index == _replica.Next && IsContinuedBy(result.State))
             {
-                _replica = (result.State!.Id, result.Index + 1, next);
+                _replica = (result.State!.Root, result.Index + 1, next);
                 SnapshotIfDue(result.State);
                 return next;
             }
 
             await CatchUpAsync(result.State, cancellationToken);
+            if (result.Applied)
+            {
+                return _replica.State;
+            }
         }
     }
 
@@ -120,6 +128,9 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
         }
     }
 
+    private bool IsContinuedBy(LogState? state) =>
+        _replica.Log is not { } seen || WriterRules.Continues(seen, state?.Root, _replica.Next);
+
     private TState Apply(TState state, ReadOnlyMemory<byte> command) =>
         _apply(state, _options.CommandSerializer.Deserialize(command));
 
@@ -127,9 +138,9 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
     {
         while (true)
         {
-            if (state?.Id != _replica.Log || state?.Next < _replica.Next)
+            if (_replica.Log is null || !IsContinuedBy(state))
             {
-                _replica = (state?.Id, 0, _initial());
+                _replica = (state?.Root, 0, _initial());
             }
 
             try
@@ -149,7 +160,7 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
         if (_replica.Next < state.SnapshotIndex
             && await _log.ReadSnapshotAsync(state, cancellationToken) is { } snapshot)
         {
-            _replica = (state.Id, snapshot.Index, _options.StateSerializer.Deserialize(snapshot.Data));
+            _replica = (state.Root, snapshot.Index, _options.StateSerializer.Deserialize(snapshot.Data));
         }
 
         if (_replica.Next < state.First)
@@ -159,17 +170,19 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
 
         await foreach (var entry in _log.ReadAsync(state, _replica.Next, cancellationToken))
         {
-            _replica = (state.Id, entry.Index + 1, Apply(_replica.State, entry.Data));
+            _replica = (state.Root, entry.Index + 1, Apply(_replica.State, entry.Data));
         }
     }
 
-    /// <summary>The command is applied, so it must not fail with its snapshot. The next command tries again.</summary>
+    /// <summary>The command is applied, so it must not fail with its snapshot. A later command tries again.</summary>
     private void SnapshotIfDue(LogState state)
     {
-        if (state.Next - (state.SnapshotIndex ?? 0) >= _options.SnapshotEvery && _snapshot.IsCompleted)
+        if (state.Next - (state.SnapshotIndex ?? 0) >= _options.SnapshotEvery && _snapshot.IsCompleted
+            && (!_snapshot.IsFaulted || --_commandsUntilRetry <= 0))
         {
+            _commandsUntilRetry = _options.SnapshotEvery;
             var (_, index, value) = _replica;
-            _snapshot = _log.Register.Context.Start(stop =>
+            _snapshot = _log.Register.Context.Start(_log.Name, stop =>
                 _log.SaveSnapshotAsync(state, index, _options.StateSerializer.Serialize(value), trim: true, stop));
         }
     }

@@ -19,7 +19,11 @@ internal static class LogRootFormat
         writer.Number(Format);
         writer.Id(root.Id);
         writer.Text(root.Name);
-        foreach (var id in (ReadOnlySpan<Guid>)[root.Creation, root.Writer, root.ChunkId, root.MetadataTag])
+        writer.Id(root.Written.CreationId);
+        writer.Number(root.Written.Version);
+        writer.Id(root.Fork.ChunkId);
+        writer.Number(root.Fork.Next);
+        foreach (var id in (ReadOnlySpan<Guid>)[root.Writer, root.ChunkId, root.MetadataTag])
         {
             writer.Id(id);
         }
@@ -53,7 +57,8 @@ internal static class LogRootFormat
         reader.RequireFormat(Format);
         var root = new LogRoot(reader.Id(), reader.Text())
         {
-            Creation = reader.Id(),
+            Written = new ETag(reader.Id(), reader.Number()),
+            Fork = (reader.Id(), reader.Number(CounterMax)),
             Writer = reader.Id(),
             ChunkId = reader.Id(),
             MetadataTag = reader.Id(),
@@ -69,9 +74,7 @@ internal static class LogRootFormat
             Recent = reader.List(static reader => reader.Id()),
             Eras = reader.List(static reader => new Era(reader.Id(), reader.Number(CounterMax))),
             Chunks = reader.List(ReadRange),
-
-            // The collector cancels an upload in the header alone.
-            Uploads = reader.List(ReadUpload).RemoveAll(upload => !header.Pending.Contains(upload.Id)),
+            Uploads = reader.List(ReadUpload),
             Snapshot = reader.Flag() ? ReadSnapshot(reader) : null,
             Metadata = ReadMetadata(reader),
             Closed = reader.List(SegmentFormat.ReadSegment),
@@ -79,7 +82,10 @@ internal static class LogRootFormat
         };
         reader.End();
         Validate(root);
-        return root;
+
+        // The collector cancels an upload in the header alone.
+        var pending = root.Uploads.RemoveAll(upload => !header.Pending.Contains(upload.Id));
+        return root with { Uploads = pending, Cancelled = root.Uploads.Length - pending.Length };
     }
 
     private static void Validate(LogRoot root)
@@ -128,10 +134,12 @@ internal static class LogRootFormat
     private static void Write(ByteWriter writer, Upload upload)
     {
         writer.Id(upload.Id);
+        writer.Number(upload.Time.UtcTicks);
         WriteOptional(writer, upload.Chunks, Write);
     }
 
-    private static Upload ReadUpload(ByteReader reader) => new(reader.Id(), reader.Flag() ? ReadRange(reader) : null);
+    private static Upload ReadUpload(ByteReader reader) =>
+        new(reader.Id(), SegmentFormat.ReadTime(reader), reader.Flag() ? ReadRange(reader) : null);
 
     private static void Write(ByteWriter writer, StoredSnapshot snapshot)
     {

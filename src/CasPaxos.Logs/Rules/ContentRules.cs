@@ -15,6 +15,9 @@ internal static class ContentRules
     /// <summary>Beyond this, two ranges become one. The abandoned chunks between them then wait for a trim.</summary>
     public const int ChunkRangesMax = 8;
 
+    /// <summary>An older upload counts as abandoned. A wrong clock costs a retry.</summary>
+    public static readonly TimeSpan UploadAgeMax = TimeSpan.FromMinutes(30);
+
     /// <summary>Adds a batch, and closes the tail if that is now full.</summary>
     public static LogRoot Append(LogRoot root, Batch batch, int tailBytes)
     {
@@ -81,22 +84,38 @@ internal static class ContentRules
     /// <param name="root">The root.</param>
     /// <param name="id">Random.</param>
     /// <param name="chunks">How many chunk numbers to reserve for a batch; 0 for a snapshot.</param>
-    public static LogRoot Announce(LogRoot root, Guid id, int chunks) => root with
+    /// <param name="now">The time of day.</param>
+    public static LogRoot Announce(LogRoot root, Guid id, int chunks, DateTimeOffset now) => root with
     {
         NextChunk = root.NextChunk + chunks,
         Uploads =
         [
             .. root.Uploads.TakeLast(UploadsMax - 1),
-            new(id, chunks == 0 ? null : new(root.ChunkId, root.NextChunk, root.NextChunk + chunks - 1)),
+            new(id, now, chunks == 0 ? null : new(root.ChunkId, root.NextChunk, root.NextChunk + chunks - 1)),
         ],
     };
 
     /// <summary>False if the collector may have deleted chunks of the upload. It must then begin again.</summary>
     public static bool IsPending(LogRoot root, Guid upload) => root.Uploads.Any(pending => pending.Id == upload);
 
+    /// <summary>Ends abandoned uploads. Otherwise one crash would keep all later chunks from being trimmed.</summary>
+    public static LogRoot EndOldUploads(LogRoot root, DateTimeOffset now) => root.Uploads.IsEmpty
+        ? root
+        : root with { Uploads = root.Uploads.RemoveAll(upload => (now - upload.Time).Duration() > UploadAgeMax) };
+
     /// <summary>Ends an upload. Its chunks are garbage, unless the same change names them in another way.</summary>
     public static LogRoot EndUpload(LogRoot root, Guid upload) =>
         root with { Uploads = root.Uploads.RemoveAll(pending => pending.Id == upload) };
+
+    /// <summary>
+    /// Returns where a trim or a snapshot has left garbage: at the beginning of ranges, or in whole ones.
+    /// </summary>
+    public static IEnumerable<PartRange> Released(LogRoot before, LogRoot after) =>
+        from range in before.Named
+        let last = after.Named.Where(kept => kept.Id == range.Id && kept.Last >= range.First)
+            .Aggregate(range.Last, static (least, kept) => Math.Min(least, kept.First - 1))
+        where last >= range.First && (before.Segments > 0 || !before.Eras.Any(era => era.Id == range.Id))
+        select range with { Last = last };
 
     private static ImmutableArray<PartRange> Cover(ImmutableArray<PartRange> ranges, PartRange added)
     {

@@ -44,7 +44,7 @@ internal sealed record Segment(ImmutableArray<Batch> Batches)
 internal readonly record struct Era(Guid Id, long From);
 
 /// <summary>An announced upload. That of a snapshot has its own id, and reserves no chunks of the log.</summary>
-internal readonly record struct Upload(Guid Id, PartRange? Chunks);
+internal readonly record struct Upload(Guid Id, DateTimeOffset Time, PartRange? Chunks);
 
 /// <summary>The state after all entries below an index, as its maker saw the log at a version.</summary>
 internal readonly record struct StoredSnapshot(long Index, long Version, Blob Content);
@@ -54,8 +54,14 @@ internal readonly record struct StoredSnapshot(long Index, long Version, Blob Co
 /// <param name="Name">The name of the log.</param>
 internal sealed record LogRoot(Guid Id, string Name)
 {
-    /// <summary>The creation id that the register had at the last change. A restore gives it another one.</summary>
-    public Guid Creation { get; init; }
+    /// <summary>The ETag that the last change gave the register. With another one, the root was put back.</summary>
+    public ETag Written { get; init; }
+
+    /// <summary>How many uploads the collector has cancelled since. That raises the version too. Not stored.</summary>
+    public int Cancelled { get; init; }
+
+    /// <summary>The <see cref="ChunkId"/> before the last era began, and the next index at that time.</summary>
+    public (Guid ChunkId, long Next) Fork { get; init; }
 
     /// <summary>The exclusive writer; empty for none.</summary>
     public Guid Writer { get; init; }
@@ -90,7 +96,7 @@ internal sealed record LogRoot(Guid Id, string Name)
     /// <summary>The batches after the last closed segment.</summary>
     public ImmutableArray<Batch> Tail { get; init; } = [];
 
-    /// <summary>The id under which large batches get their chunks.</summary>
+    /// <summary>The id under which large batches get their chunks. Each era has its own.</summary>
     public Guid ChunkId { get; init; }
 
     public long NextChunk { get; init; }

@@ -12,16 +12,25 @@ internal static class WriterRules
     /// <summary>The number of change ids in a root.</summary>
     public const int RecentMax = 16;
 
-    /// <summary>True if the register was made by a creation or a restore since the root's last change.</summary>
-    public static bool NeedsEra(LogRoot root, ETag etag) => root.Creation != etag.CreationId;
+    /// <summary>True if the root was created, restored or imported since its last change.</summary>
+    public static bool NeedsEra(LogRoot root, ETag etag) => root.Written.CreationId != etag.CreationId
+        || etag.Version < root.Written.Version || etag.Version > root.Written.Version + root.Cancelled;
+
+    /// <summary>True if a log still has the history that an earlier root had below an index.</summary>
+    public static bool Continues(LogRoot earlier, LogRoot? now, long index)
+    {
+        var known = Math.Min(index, earlier.Next);
+        return now?.Id == earlier.Id && known <= now.Next && (known == 0 || now.ChunkId == earlier.ChunkId
+            || (now.Fork.ChunkId == earlier.ChunkId && known <= now.Fork.Next));
+    }
 
     /// <summary>
     /// Gives all future parts new ids. A restored root may be older than some parts, and must not take them for its
     /// own.
     /// </summary>
-    public static LogRoot BeginEra(LogRoot root, ETag etag, Guid segmentId, Guid chunkId) => root with
+    public static LogRoot BeginEra(LogRoot root, Guid segmentId, Guid chunkId) => root with
     {
-        Creation = etag.CreationId,
+        Fork = (root.ChunkId, root.Next),
         Eras =
         [
             .. root.Eras.Where(era => Math.Max(era.From, root.First) < root.Stored),
@@ -32,8 +41,10 @@ internal static class WriterRules
     };
 
     /// <summary>Records the id of a change in the root that it makes.</summary>
-    public static LogRoot Stamp(LogRoot root, Guid change) => root with
+    public static LogRoot Stamp(LogRoot root, Guid change, ETag expected) => root with
     {
+        Written = expected with { Version = expected.Version + 1 },
+        Cancelled = 0,
         Changes = root.Changes + 1,
         Recent = (root.Recent.Length < RecentMax ? root.Recent : root.Recent.RemoveAt(0)).Add(change),
     };
@@ -61,6 +72,14 @@ internal static class WriterRules
         { Version: var version } when root!.Version < version => "was restored to an older state",
         _ => null,
     };
+
+    /// <summary>Tells whether a replacement was applied, from a later root with the same writer.</summary>
+    /// <returns>Null if the root has another snapshot at that index, which may have come first or second.</returns>
+    public static bool? WasReplaced(LogRoot sent, LogRoot now) =>
+        now.Version < sent.Version || now.Next != sent.Next ? false
+        : now.Snapshot?.Content is { } kept && sent.Snapshot?.Content is { } own
+            && kept.Manifest == own.Manifest && kept.Inline.Span.SequenceEqual(own.Inline.Span) ? true
+        : null;
 
     /// <summary>True if a writer that found no log may take this one. It would not overlook any content.</summary>
     public static bool IsUntouched(LogRoot root, Guid writer) =>

@@ -5,8 +5,8 @@ namespace CasPaxos.Logs.Storage;
 /// <summary>What a log must be like for an append.</summary>
 /// <param name="Index">Its next index; null for any.</param>
 /// <param name="Claim">Its exclusive writer; null if it must have none.</param>
-/// <param name="Log">Its id, with an index; null for any.</param>
-internal readonly record struct Condition(long? Index, Claim? Claim = null, Guid? Log = null);
+/// <param name="Seen">With an index: a root whose history it must have; null for any.</param>
+internal readonly record struct Condition(long? Index, Claim? Claim = null, LogRoot? Seen = null);
 
 /// <summary>Appends a batch at most once, however often it is asked to (rules 38 and 39).</summary>
 internal sealed class Appender(RootRegister register, EntryReader reader, Uploader uploader)
@@ -16,7 +16,7 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
     public async Task<AppendResult> AppendAsync(
         LogBatch batch, Condition condition, CancellationToken cancellationToken)
     {
-        var (expectedIndex, claim, log) = condition;
+        var (expectedIndex, claim, seen) = condition;
         if (batch.HasGivenId && expectedIndex is null)
         {
             throw new ArgumentException(
@@ -36,11 +36,12 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
             IsBatch: true,
             root => WriterRules.FindConflict(root, claim) is { } conflict
                 ? new Step.Fail(new LogConflictException(register.Name, conflict))
-                : root is not null && (expectedIndex ?? root.Next, log ?? root.Id) == (root.Next, root.Id) ? null
+                : root is not null && (expectedIndex ?? root.Next) == root.Next
+                    && (seen is null || WriterRules.Continues(seen, root, root.Next)) ? null
                 : new Step.Keep(),
             (root, content) => ContentRules.Append(
                 root,
-                new Batch(batch.Id, default, batch.Count, batch.Bytes, Context.Registers.Time.GetUtcNow(), content),
+                new Batch(batch.Id, default, batch.Count, batch.Bytes, Context.UtcNow, content),
                 Context.Options.TailBytes),
             RecallOf(batch, cancellationToken));
         while (true)

@@ -20,9 +20,9 @@ internal static class Follower
         await foreach (var changed in coordinator.WatchAsync(register.Key, after: null, cancellationToken))
         {
             var root = register.Take(changed.State);
-            if (last is not null && (root?.Id != last.Id || root.Next < last.Next))
+            if (last is not null && !WriterRules.Continues(last, root, from))
             {
-                throw root?.Id == last.Id ? new(register.Name, "was restored to an older state") : register.Deleted();
+                throw register.Deleted();
             }
 
             for (last = root; from < root?.Next;)

@@ -16,6 +16,10 @@ internal sealed class LogContext(
     private readonly CancellationTokenSource _closed = new();
     private readonly long _origin = registers.Time.GetTimestamp();
 
+    public event Action<string, Exception>? BackgroundFailed;
+
+    public DateTimeOffset UtcNow => registers.Time.GetUtcNow();
+
     public IRegisterClient Registers => registers;
 
     public PartStore Parts => parts;
@@ -37,17 +41,22 @@ internal sealed class LogContext(
     public Task PauseAsync(CancellationToken cancellationToken) =>
         Task.Delay(RetryDelay, registers.Time, cancellationToken);
 
-    /// <summary>
-    /// Starts work apart from the caller's scheduler, trace and request context. It may fail unobserved.
-    /// </summary>
-    public Task Start(Func<CancellationToken, Task> work)
+    /// <summary>Starts work apart from the caller's scheduler, trace and request context.</summary>
+    public Task Start(string log, Func<CancellationToken, Task> work)
     {
         using var apart = ExecutionContext.SuppressFlow();
         var task = Task.Factory.StartNew(
             () => work(_closed.Token), CancellationToken.None, TaskCreationOptions.DenyChildAttach, scheduler).Unwrap();
-        _ = task.ContinueWith(
-            static one => one.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, scheduler);
+        _ = task.ContinueWith(Report, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, scheduler);
         return task;
+
+        void Report(Task failed)
+        {
+            if (failed.Exception!.InnerException is { } failure && !_closed.IsCancellationRequested)
+            {
+                BackgroundFailed?.Invoke(log, failure);
+            }
+        }
     }
 
     /// <summary>Repeats a call that is safe to repeat, until it succeeds or the time is over.</summary>

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Logs.Formats;
 using CasPaxos.Logs.Rules;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Logs.Storage;
 
@@ -13,6 +14,8 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
     /// <summary>Close to its deadline, a request gets a timeout of its own in place of the register client's.</summary>
     private static readonly (TimeSpan Min, TimeSpan Max) OwnTimeout =
         (TimeSpan.FromSeconds(0.2), TimeSpan.FromSeconds(10));
+
+    private static readonly TimeSpan CollectionDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly Turns _turns = new();
     private readonly SegmentCopier _copier = new(context, name, key);
@@ -41,7 +44,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
     /// <summary>Takes a state of the register that was chosen, and returns its root.</summary>
     public LogRoot? Take(Snapshot state) => Remember(state).Root;
 
-    public LogConflictException Deleted() => new(name, "was deleted, or deleted and created again");
+    public LogConflictException Deleted() => new(name, "was deleted, or restored to an older state");
 
     /// <summary>Applies a change that does no harm if it is applied twice, and returns the root after it.</summary>
     public async Task<(LogRoot? Root, bool Applied)> ChangeAsync(
@@ -127,8 +130,8 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
         {
             var beginsEra = seen.Root is not null && WriterRules.NeedsEra(seen.Root, seen.ETag);
             var root = seen.Root is null ? null
-                : beginsEra ? WriterRules.BeginEra(seen.Root, seen.ETag, context.NewId(), context.NewId())
-                : ContentRules.Drop(seen.Root, _copier.IsCopied);
+                : beginsEra ? WriterRules.BeginEra(seen.Root, context.NewId(), context.NewId())
+                : ContentRules.EndOldUploads(ContentRules.Drop(seen.Root, _copier.IsCopied), context.UtcNow);
             switch (decide(root))
             {
                 case Step.Write { Root: var next } when next.Next > root?.Next && !beginsEra
@@ -137,7 +140,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
                     break;
                 case Step.Write { Root: var next }:
                     await (root is null ? RequireProtocolAsync(cancellationToken) : Task.CompletedTask);
-                    return (new(seen.ETag, WriterRules.Stamp(next, change)), null);
+                    return (new(seen.ETag, WriterRules.Stamp(next, change, seen.ETag)), null);
                 case Step.Delete:
                     return (new(seen.ETag, seen.Root!, Deletes: true), null);
                 case var other:
@@ -200,7 +203,28 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
             _copier.Start(root!);
         }
 
+        // A root that is absent names nothing, so its pass covers all parts, also those of abandoned uploads.
+        if (root is null)
+        {
+            context.Parts.CollectSoon(key);
+        }
+        else if (before is not null && (root.First, root.Snapshot) != (before.First, before.Snapshot))
+        {
+            _ = context.Start(name, stop => CollectAsync(ContentRules.Released(before, root), stop));
+        }
+
         return root is null || etag.IsAbsent ? null : new Seen(etag, root);
+    }
+
+    /// <summary>What this leaves, as after a lost answer or a crash, the collector's sweeps find.</summary>
+    private async Task CollectAsync(IEnumerable<PartRange> released, CancellationToken stop)
+    {
+        // Readers of the released parts can finish meanwhile, and so can their copies.
+        await Task.Delay(CollectionDelay, context.Registers.Time, stop);
+        foreach (var range in released)
+        {
+            await context.RetryAsync(name, () => context.Parts.Collector.CollectAsync(key, range, stop), stop);
+        }
     }
 
     private async Task<Seen> ReadAsync(

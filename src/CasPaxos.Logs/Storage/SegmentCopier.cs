@@ -26,7 +26,8 @@ internal sealed class SegmentCopier(LogContext context, string name, RegisterKey
         foreach (var segment in chosen.Closed.Where(segment => !_copies.ContainsKey(chosen.PartOf(segment))))
         {
             var part = chosen.PartOf(segment);
-            _copies[part] = context.Start(stop => context.RetryAsync(name, () => CopyAsync(part, segment, stop), stop));
+            _copies[part] =
+                context.Start(name, stop => context.RetryAsync(name, () => CopyAsync(part, segment, stop), stop));
         }
     }
 

@@ -7,17 +7,18 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
 {
     private LogContext Context => register.Context;
 
-    public async Task<LogRoot> TrimAsync(Guid log, long before, CancellationToken cancellationToken)
+    public async Task<LogRoot> TrimAsync(LogRoot seen, long before, CancellationToken cancellationToken)
     {
+        var log = seen.Id;
         var current = await register.ReadAsync(log, cancellationToken);
         if (await FindBoundaryAsync(current, before, cancellationToken) is not { } boundary)
         {
             return before <= current.First ? current : await register.ReadAsync(log, cancellationToken);
         }
 
-        return Collected(await register.ChangeAsync(Decide, cancellationToken))!;
+        return (await register.ChangeAsync(Decide, cancellationToken)).Root!;
 
-        Step Decide(LogRoot? root) => Refuse(root, log, before) is { } refusal ? refusal
+        Step Decide(LogRoot? root) => Refuse(root, seen, before) is { } refusal ? refusal
             : before <= root!.First ? new Step.Keep()
             : before > root.Snapshot?.Index ? new Step.Fail(new ArgumentOutOfRangeException(
                 nameof(before),
@@ -36,22 +37,21 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
         var change = new BlobChange(
             Own(data),
             IsBatch: false,
-            root => (Step?)Refuse(root, log, index)
+            root => (Step?)Refuse(root, seen, index)
                 ?? (ContentRules.TakesSnapshot(root!, index, version) ? null : new Step.Keep()),
             (root, content) => ContentRules.SetSnapshot(root, new(index, version, content), boundary));
-        return Collected(await uploader.ChangeAsync(new Attempt(Context.NewId()), change, cancellationToken))!;
+        return (await uploader.ChangeAsync(new Attempt(Context.NewId()), change, cancellationToken)).Root!;
     }
 
     public async Task<LogRoot> ReplaceAsync(Claim claim, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
-        // While the writer is the same, only its own change can have raised the version.
         var change = new BlobChange(
             Own(data),
             IsBatch: false,
             root => Refuse(root, claim),
             ContentRules.Replace,
-            (sent, now) => Task.FromResult<bool?>(Refuse(now, claim) is null ? now!.Version >= sent.Version : null));
-        return Collected(await uploader.ChangeAsync(new Attempt(Context.NewId()), change, cancellationToken))!;
+            (sent, now) => Task.FromResult(Refuse(now, claim) is null ? WriterRules.WasReplaced(sent, now!) : null));
+        return (await uploader.ChangeAsync(new Attempt(Context.NewId()), change, cancellationToken)).Root!;
     }
 
     /// <param name="refuse">Returns the step for a root that must not be deleted, and otherwise null.</param>
@@ -59,10 +59,9 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
     /// <returns>False if there was no log.</returns>
     public async Task<bool> DeleteAsync(Func<LogRoot?, Step?> refuse, CancellationToken cancellationToken)
     {
-        var result = await register.ChangeAsync(
+        var (_, deleted) = await register.ChangeAsync(
             root => refuse(root) ?? (root is null ? new Step.Keep() : new Step.Delete()), cancellationToken);
-        Collected(result);
-        return result.Applied;
+        return deleted;
     }
 
     public Step? Refuse(LogRoot? root, Claim claim) => WriterRules.FindConflict(root, claim) is { } conflict
@@ -74,9 +73,9 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
         : throw new ArgumentException(
             $"A snapshot has at most {LogBatch.BytesMax} bytes; this one has {data.Length}.", nameof(data));
 
-    private Step.Fail? Refuse(LogRoot? root, Guid log, long index) =>
-        root?.Id != log ? new(register.Deleted())
-        : index > root.Next ? new(BeyondEnd(root, index))
+    private Step.Fail? Refuse(LogRoot? root, LogRoot seen, long index) =>
+        !WriterRules.Continues(seen, root, index) ? new(register.Deleted())
+        : index > root!.Next ? new(BeyondEnd(root, index))
         : null;
 
     private static ArgumentOutOfRangeException BeyondEnd(LogRoot root, long index) =>
@@ -96,15 +95,5 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
         {
             return null;
         }
-    }
-
-    private LogRoot? Collected((LogRoot? Root, bool Applied) result)
-    {
-        if (result.Applied)
-        {
-            Context.Parts.CollectSoon(register.Key);
-        }
-
-        return result.Root;
     }
 }

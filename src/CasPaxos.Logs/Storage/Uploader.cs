@@ -55,7 +55,9 @@ internal sealed class Uploader(RootRegister register)
             finally
             {
                 // A commit in doubt may still need the upload, when its caller repeats it.
-                _ = attempt is { Made: null, InDoubt: null } ? Context.Start(stop => WithdrawAsync(id, stop)) : null;
+                _ = attempt is { Made: null, InDoubt: null }
+                    ? Context.Start(register.Name, _ => WithdrawAsync(id))
+                    : null;
             }
         }
 
@@ -90,13 +92,13 @@ internal sealed class Uploader(RootRegister register)
     private async Task<(LogRoot? Root, bool Applied)> AnnounceAsync(
         Guid id, BlobChange change, CancellationToken cancellationToken)
     {
-        var chunks = change.IsBatch ? Manifest.CountOf(change.Bytes.Length) : 0;
+        var (chunks, now) = (change.IsBatch ? Manifest.CountOf(change.Bytes.Length) : 0, Context.UtcNow);
         try
         {
             // If it is announced twice, the id must not stand for two reservations.
             return await register.ChangeAsync(
                 root => change.Refuse(root)
-                    ?? new Step.Write(ContentRules.Announce(ContentRules.EndUpload(root!, id), id, chunks)),
+                    ?? new Step.Write(ContentRules.Announce(ContentRules.EndUpload(root!, id), id, chunks, now)),
                 cancellationToken);
         }
         catch (LogOutcomeUnknownException failure)
@@ -105,13 +107,13 @@ internal sealed class Uploader(RootRegister register)
         }
     }
 
-    private async Task WithdrawAsync(Guid id, CancellationToken stop)
+    private async Task WithdrawAsync(Guid id)
     {
         await register.ChangeAsync(
             root => root is not null && ContentRules.IsPending(root, id)
                 ? new Step.Write(ContentRules.EndUpload(root, id))
                 : new Step.Keep(),
-            stop);
+            CancellationToken.None);
         Context.Parts.CollectSoon(register.Key);
     }
 }

@@ -35,6 +35,7 @@ public sealed class CostTests(ITestOutputHelper output)
         output.WriteLine(
             $"{entries} entries, tail {tailKibibytes} KiB: {accepts / (double)Appends:F2} accepts, {bytes} bytes");
         Assert.InRange(Counts.RootRequests - before.RootRequests, Appends * 2 / 3, Appends + 4);
+        Assert.Single((await log.GetStateAsync())!.Root.Eras);
         Assert.InRange(bytes, 1, 6 * Math.Max(entries * 256, tailKibibytes * 1024));
     }
 

@@ -97,9 +97,9 @@ public sealed class FormatTests
     public void The_ids_of_a_root_decide_a_change_exactly_as_long_as_they_reach_back_to_it()
     {
         var start = new LogRoot(Guid.NewGuid(), "log");
-        var (won, lost) = (WriterRules.Stamp(start, Guid.NewGuid()), WriterRules.Stamp(start, Guid.NewGuid()));
+        var (won, lost) = (Stamp(start), Stamp(start));
         var now = won;
-        for (var later = 0; later < WriterRules.RecentMax; later++, now = WriterRules.Stamp(now, Guid.NewGuid()))
+        for (var later = 0; later < WriterRules.RecentMax; later++, now = Stamp(now))
         {
             Assert.Equal((true, false), (WriterRules.WasApplied(won, now), WriterRules.WasApplied(lost, now)));
         }
@@ -107,6 +107,29 @@ public sealed class FormatTests
         Assert.Equal((null, null), (WriterRules.WasApplied(won, now), WriterRules.WasApplied(lost, now)));
         Assert.Null(WriterRules.WasApplied(won, won with { Id = Guid.NewGuid() }));
     }
+
+    [Fact]
+    public void An_abandoned_upload_stops_holding_back_the_trim_of_later_chunks()
+    {
+        var began = DateTimeOffset.UnixEpoch;
+        var root = ContentRules.Announce(new LogRoot(Guid.NewGuid(), "log"), Guid.NewGuid(), chunks: 5, began);
+
+        Assert.Equal(0, ContentRules.EndOldUploads(root, began.AddMinutes(29)).End.Chunk);
+        Assert.Equal(5, ContentRules.EndOldUploads(root, began.AddMinutes(31)).End.Chunk);
+    }
+
+    [Fact]
+    public void A_replacement_that_lost_to_another_change_of_its_writer_is_not_recalled_as_applied()
+    {
+        var before = WriterRules.BeginEra(new LogRoot(Guid.NewGuid(), "log"), Guid.NewGuid(), Guid.NewGuid());
+        var sent = ContentRules.Replace(before, new("mine"u8.ToArray()));
+        var appended = ContentRules.Append(before, new(Guid.NewGuid(), default, 1, 0, default, default), 100);
+        LogRoot[] later = [sent, before, appended, ContentRules.Replace(before, new("other"u8.ToArray()))];
+
+        Assert.Equal([true, false, false, null], later.Select(now => WriterRules.WasReplaced(sent, now)));
+    }
+
+    private static LogRoot Stamp(LogRoot root) => WriterRules.Stamp(root, Guid.NewGuid(), new(Guid.NewGuid(), 1));
 
     private static byte[] Sample(string name) => File.ReadAllBytes(Checkout.PathOf($"{Samples}/{name}"));
 
@@ -119,25 +142,25 @@ public sealed class FormatTests
         {
             boundaries.Add(root.End);
             var upload = root.Uploads.IsEmpty ? default : root.Uploads[random.Next(root.Uploads.Length)];
-            yield return root = WriterRules.Stamp(random.Next(40) switch
+            yield return root = Stamp(random.Next(40) switch
             {
                 0 => Restore(root),
                 1 => ContentRules.Trim(root, boundaries[random.Next(boundaries.Count)]),
                 2 => root with { Snapshot = new(root.Next, root.Version, new(new byte[random.Next(9)])) },
                 3 => root with { Metadata = root.Metadata.SetItem($"{random.Next(3)}", "ü") },
                 < 8 => ContentRules.Drop(root, static _ => true),
-                < 20 => ContentRules.Announce(root, Guid.NewGuid(), random.Next(2)),
+                < 20 => ContentRules.Announce(root, Guid.NewGuid(), random.Next(2), DateTimeOffset.UnixEpoch),
                 < 24 => ContentRules.EndUpload(root, upload.Id),
                 < 32 when upload.Chunks is { } chunks =>
                     ContentRules.EndUpload(Append(new(default, new(chunks.Id, chunks.First, 9, 0))), upload.Id),
                 _ => Append(new(SegmentFormat.EncodeEntries([new byte[random.Next(200)], new byte[1]]))),
-            }, Guid.NewGuid());
+            });
         }
 
         LogRoot Append(Blob content) =>
             ContentRules.Append(root, new(Guid.NewGuid(), default, 2, 9, DateTimeOffset.UnixEpoch, content), 300);
 
         static LogRoot Restore(LogRoot root) =>
-            WriterRules.BeginEra(root, new(Guid.NewGuid(), 1), Guid.NewGuid(), Guid.NewGuid());
+            WriterRules.BeginEra(root, Guid.NewGuid(), Guid.NewGuid());
     }
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Logs.Tests.Logs;
@@ -49,6 +50,52 @@ public sealed class StateMachineTests
         await NewAccount().ExecuteAsync(1);
 
         Assert.Equal(3, await old.ExecuteAsync(2));
+    }
+
+    [Fact]
+    public async Task A_replica_and_an_old_state_do_not_continue_what_a_restore_has_taken_back()
+    {
+        var (old, log, key) = (NewAccount(), _cluster.Open(), LogKeys.Of("log"));
+        await old.ExecuteAsync(1);
+        var saved = ((Outcome.Applied)await _cluster.Registers.GetAsync(key)).Current.Payload;
+        await old.ExecuteAsync(100);
+        var lost = (await log.GetStateAsync())!;
+
+        await _cluster.Registers.PutAsync(key, saved);
+        await NewAccount().ExecuteAsync(10);
+
+        await Assert.ThrowsAsync<LogConflictException>(() => log.SaveSnapshotAsync(lost, 2, new byte[1], trim: true));
+        Assert.Equal(13, await old.ExecuteAsync(2));
+        Assert.Equal(1, (await log.SaveSnapshotAsync(lost, 1, "1"u8.ToArray(), trim: true)).First);
+    }
+
+    [Fact]
+    public async Task Two_replicas_that_repeat_one_command_apply_it_once_and_skip_nothing()
+    {
+        var (behind, ahead) = (NewAccount(), NewAccount());
+        await behind.ExecuteAsync(1);
+        await ahead.ExecuteAsync(10);
+        var command = ahead.Prepare(100);
+
+        var results = await Task.WhenAll(ahead.ExecutePreparedAsync(command), behind.ExecutePreparedAsync(command));
+
+        Assert.Equal([111, 111], results);
+        Assert.Equal(112, await behind.ExecuteAsync(1));
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_fails_is_reported_and_fails_no_command()
+    {
+        await using var logs = new LogClient(_cluster.Registers);
+        var reported = new TaskCompletionSource<string>();
+        logs.BackgroundFailed += (log, _) => reported.TrySetResult(log);
+
+        // JSON cannot store a type.
+        var machine = new ReplicatedStateMachine<Type, int>(
+            logs.GetLog("log"), static () => typeof(int), static (_, _) => typeof(long), new() { SnapshotEvery = 1 });
+
+        Assert.Equal(typeof(long), await machine.ExecuteAsync(1));
+        Assert.Equal("log", await reported.Task.WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     private ReplicatedStateMachine<int, int> NewAccount() => new(

@@ -68,8 +68,10 @@ public sealed class UnknownOutcomeTests
         Assert.Equal((true, 0, false, 61), (repeated.Applied, repeated.Index, foreign.Applied, foreign.Index));
     }
 
-    [Fact]
-    public async Task Rule_37_A_root_that_goes_back_does_not_take_later_parts_for_its_own()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Rule_37_A_root_that_goes_back_does_not_take_later_parts_for_its_own(bool keepsCreationId)
     {
         var (log, key) = (_cluster.Open(options: new() { TailBytes = 1 }), LogKeys.Of("log"));
         await AppendNumbersAsync(log, 0, 10);
@@ -80,11 +82,12 @@ public sealed class UnknownOutcomeTests
         }
 
         var parts = Registers.Roots.PartStore.Of(_cluster.Registers);
-        await _cluster.Registers.DeleteAsync(key);
-        await _cluster.Registers.CreateAsync(key, saved);
+        await (keepsCreationId ? Task.CompletedTask : _cluster.Registers.DeleteAsync(key));
+        await _cluster.Registers.PutAsync(key, saved);
         await AppendNumbersAsync(log, 10, 30);
 
         Assert.Equal(Numbers(0, 30), await TextsAsync(log));
+        Assert.Equal(2, (await log.GetStateAsync())!.Root.Eras.Length);
         Assert.True(await parts.CollectAsync(key, default) > 0);
         Assert.Equal(Numbers(0, 30), await TextsAsync(log));
     }
@@ -102,6 +105,23 @@ public sealed class UnknownOutcomeTests
 
         Assert.Equal(11, await machine.ExecutePreparedAsync(command));
         Assert.Equal(111, await machine.ExecuteAsync(100));
+    }
+
+    [Fact]
+    public async Task A_writer_may_repeat_its_own_deletion_but_does_not_return_after_that_of_another()
+    {
+        var (log, faults) = _cluster.OpenFaulty();
+        var writer = await log.TakeOverAsync();
+        faults.LoseNextChange(applies: true);
+        await Assert.ThrowsAsync<LogOutcomeUnknownException>(() => writer.DeleteAsync());
+        faults.IsCutOff = false;
+        await writer.DeleteAsync();
+        await writer.AppendAsync(Batch("a"));
+
+        await (await _cluster.Open().TakeOverAsync()).DeleteAsync();
+
+        await Assert.ThrowsAsync<LogConflictException>(() => writer.DeleteAsync());
+        await Assert.ThrowsAsync<LogConflictException>(() => writer.AppendAsync(Batch("b")));
     }
 
     private static async Task AppendNumbersAsync(Log log, int first, int next)
