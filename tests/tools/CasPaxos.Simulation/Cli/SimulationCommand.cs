@@ -66,6 +66,11 @@ internal static class SimulationCommand
         Description = "Simulate locks and watches, with clocks that drift and stop. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Logs = new("--logs")
+    {
+        Description = "Simulate logs, with lost answers, trims and restores. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -73,7 +78,7 @@ internal static class SimulationCommand
             + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
             + "the seed.")
         {
-            Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination,
+            Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
         };
         command.Validators.Add(static result =>
         {
@@ -82,9 +87,11 @@ internal static class SimulationCommand
                 result.AddError("--seeds must be 1 or more.");
             }
 
-            if (result.GetResult(Html) is not null && (result.GetResult(Seed) is null || result.GetValue(Coordination)))
+            if (result.GetResult(Html) is not null
+                && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)))
             {
-                result.AddError("--html draws one seed of the protocol. Use it with --seed, without --coordination.");
+                result.AddError(
+                    "--html draws one seed of the protocol. Use it with --seed, without --coordination and --logs.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -113,6 +120,14 @@ internal static class SimulationCommand
             return mutant is null && !result.GetValue(Mutants)
                 ? CoordinationReport.Run(first, count, output)
                 : MutantReport.Run(mutant is null ? CoordinationMutants.All : [mutant], first, output);
+        }
+
+        if (result.GetValue(Logs) || LogMutants.All.Contains(mutant))
+        {
+            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
+            return mutant is null && !result.GetValue(Mutants)
+                ? LogReport.Run(first, count, output)
+                : MutantReport.Run(mutant is null ? LogMutants.All : [mutant], first, output);
         }
 
         if (result.GetValue(Model))

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Runtime.Loader;
 using System.Text;
 using CasPaxos.Coordination;
+using CasPaxos.Logs;
 using CasPaxos.Registers;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -72,9 +73,12 @@ internal static class MutantCompiler
     {
         var (context, simulator) = (new AssemblyLoadContext(mutant.Name), typeof(MutantCompiler).Assembly);
         Assembly[] layers =
-            [typeof(Ballot).Assembly, typeof(IRegisterClient).Assembly, typeof(Coordinator).Assembly, simulator];
+        [
+            typeof(Ballot).Assembly, typeof(IRegisterClient).Assembly, typeof(Coordinator).Assembly,
+            typeof(LogClient).Assembly, simulator,
+        ];
         var folder = mutant.Patches[0].File.Split('/')[0];
-        var broken = folder == "core" ? 0 : 2;
+        var broken = folder switch { "core" => 0, "logs" => 3, _ => 2 };
         var identity = $"""
             [assembly: System.Reflection.AssemblyVersion("{layers[broken].GetName().Version}")]
             [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{simulator.GetName().Name}")]

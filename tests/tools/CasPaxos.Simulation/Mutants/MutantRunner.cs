@@ -29,6 +29,11 @@ internal static class MutantRunner
             return CoordinationReport.Hunt(mutant, first);
         }
 
+        if (LogMutants.All.Contains(mutant))
+        {
+            return LogReport.Hunt(mutant, first);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
         var found = Call<string[]>(
