@@ -36,6 +36,7 @@ internal sealed class ConsoleEndpoint
         var (cluster, grains) = (Create<ClusterPage>(), Create<GrainsPage>(registers));
         var (register, operation) = (Create<DetailPage>(registers), new OperationPage(registers));
         var edit = new EditPage(registers, register);
+        var streams = Create<StreamsPage>(registers);
         _routes = new()
         {
             ["GET cluster"] = cluster.ShowAsync,
@@ -54,6 +55,8 @@ internal sealed class ConsoleEndpoint
             ["GET reminders"] = grains.ShowRemindersAsync,
             ["GET membership"] = grains.ShowMembershipAsync,
             ["GET coordination"] = new CoordinationPage(registers).ShowAsync,
+            ["GET streams"] = streams.ShowAsync,
+            ["POST resend"] = streams.ResendAsync,
             ["GET operation"] = operation.ReadAsync,
             ["POST operation"] = operation.PutAsync,
         };

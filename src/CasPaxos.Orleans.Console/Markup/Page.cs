@@ -6,7 +6,8 @@ namespace CasPaxos.Orleans.Web;
 /// <summary>The frame around every page.</summary>
 internal sealed record Page(Visit Visit, string Title, Html Body, int Status = StatusCodes.Status200OK) : IResult
 {
-    private static readonly string[] Sections = ["Cluster", "Registers", "Grains", "Coordination", "Operation"];
+    private static readonly string[] Sections =
+        ["Cluster", "Registers", "Grains", "Coordination", "Streams", "Operation"];
 
     /// <summary>The entry of the navigation to which the page belongs.</summary>
     public string Section { get; init; } = Title;
