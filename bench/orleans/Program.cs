@@ -19,6 +19,12 @@ if (args is [ApplicationSilo.Command, .. var arguments])
     return 0;
 }
 
+if (args is [StreamSilo.Command, .. var settings])
+{
+    await StreamSilo.RunAsync(settings);
+    return 0;
+}
+
 const string Embedded = "embedded";
 const string Postgres = "postgres";
 var store = new Option<string>("--store")
@@ -156,6 +162,8 @@ coordination.SetAction(parsed => CoordinationBench.RunAsync(Duration(parsed), Js
 root.Add(coordination);
 
 root.Add(LockWaitersBench.CreateCommand());
+root.Add(StreamsBench.CreateComparison(json));
+root.Add(StreamsBench.CreateRetention(json));
 root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 
