@@ -29,7 +29,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         await WaitUntilReadyAsync();
     }
 
-    /// <summary>Waits for all silos. One that the others have declared dead ends itself, and is started again.</summary>
+    /// <summary>Waits for all silos. One that is declared dead ends itself, and is started again.</summary>
     public Task WaitUntilReadyAsync() => Task.WhenAll(Nodes.Select(async node =>
     {
         for (var starts = 0; ; starts++)

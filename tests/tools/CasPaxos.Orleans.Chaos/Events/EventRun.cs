@@ -4,6 +4,8 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Chaos;
@@ -91,6 +93,7 @@ internal sealed class EventRun(EventCluster cluster, IReadOnlyList<IWorkload> wo
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         var app = builder.Build();
         app.Urls.Add(address);
         app.MapPost("/{name}", async (string name, HttpRequest request) =>
@@ -163,5 +166,13 @@ internal sealed class EventRun(EventCluster cluster, IReadOnlyList<IWorkload> wo
         await Task.WhenAll(victims.Select(one => one.HealAsync(harm)));
         await cluster.WaitUntilReadyAsync();
         await Task.Delay(TimeSpan.FromSeconds(3));
+    }
+
+    /// <summary>The usual lifetime would take Ctrl+C and SIGTERM for itself, and the campaign would go on.</summary>
+    private sealed class NoSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
