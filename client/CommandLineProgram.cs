@@ -126,6 +126,7 @@ internal static partial class CommandLineProgram
             LockCommand.Session(),
             OperationCommand.Fence(),
             UnfenceCommand.Create(),
+            StreamsCommand.Create(),
             StatusCommand.Create(),
             TopCommand.Create(),
             InitCommand.Create(),

@@ -49,6 +49,13 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               date | caspaxos put last-run --stdin
               caspaxos put flags -- --fast              a value that looks like an option
             """,
+        ["streams"] =
+            """
+              caspaxos streams show
+              caspaxos streams dead-letters --provider events --json
+              caspaxos streams resend 3-1042 --provider events
+              caspaxos streams discard --all --provider events
+            """,
         ["create"] =
             """
               caspaxos create leader "$(hostname)" || echo "somebody else is the leader"
