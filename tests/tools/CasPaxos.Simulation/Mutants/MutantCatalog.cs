@@ -7,7 +7,7 @@ internal static class MutantCatalog
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
-        .. CutMutants.All,
+        .. CutMutants.All, .. LogMutants.All,
     ];
 
     /// <summary>One mutant of each list, for the default test run.</summary>
