@@ -13,8 +13,8 @@ public sealed class CasPaxosStreamOptions
 {
     private const int MiB = 1024 * 1024;
 
-    /// <summary>The number of queues. It cannot change later. Default 8; 1 to 256.</summary>
-    public int Queues { get; set; } = 8;
+    /// <summary>The number of queues. It cannot change later. Default 4; 1 to 256.</summary>
+    public int Queues { get; set; } = 4;
 
     /// <summary>The age at which delivered events are deleted. Default 1 day; 0 or more.</summary>
     public TimeSpan RetentionAge { get; set; } = TimeSpan.FromDays(1);

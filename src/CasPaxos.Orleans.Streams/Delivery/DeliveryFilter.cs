@@ -33,7 +33,7 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
             "DeliverBatch" => context.Request.GetArgument(2) switch
             {
                 EventBatch batch => DeliverAsync(context, [batch]),
-                IBatchContainerBatch combined => DeliverAsync(context, [.. combined.BatchContainers.Cast<EventBatch>()]),
+                IBatchContainerBatch many => DeliverAsync(context, [.. many.BatchContainers.Cast<EventBatch>()]),
                 _ => context.Invoke(),
             },
             _ => context.Invoke(),

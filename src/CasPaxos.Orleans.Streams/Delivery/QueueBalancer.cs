@@ -11,6 +11,7 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
     private readonly Lock _gate = new();
     private readonly HashSet<IStreamQueueBalanceListener> _listeners = [];
     private QueueId[] _queues = [];
+    private QueueId[] _mine = [];
     private (MembershipVersion, MajorMinorVersion)? _seen;
     private ITimer? _timer;
 
@@ -27,18 +28,19 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
         return Task.CompletedTask;
     }
 
-    public IEnumerable<QueueId> GetMyQueues() =>
-    [
-        .. _queues.Zip(host.Map.Assign(host.Provider.Name))
-            .Where(pair => pair.Second.Equals(host.Map.Local))
-            .Select(static pair => pair.First),
-    ];
+    public IEnumerable<QueueId> GetMyQueues()
+    {
+        lock (_gate)
+        {
+            _seen = host.Map.Version;
+            return _mine = FindMine();
+        }
+    }
 
     public bool SubscribeToQueueDistributionChangeEvents(IStreamQueueBalanceListener observer)
     {
         lock (_gate)
         {
-            _seen = null;
             return _listeners.Add(observer);
         }
     }
@@ -53,13 +55,28 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
 
     public void Dispose() => _timer?.Dispose();
 
+    private QueueId[] FindMine() =>
+    [
+        .. _queues.Zip(host.Map.Assign(host.Provider.Name))
+            .Where(pair => pair.Second.Equals(host.Map.Local))
+            .Select(static pair => pair.First),
+    ];
+
     private void Look()
     {
         lock (_gate)
         {
-            if (host.Map.Version is var version && _seen != version)
+            var version = host.Map.Version;
+            if (_seen is null || _seen == version)
             {
-                _seen = version;
+                return;
+            }
+
+            // Only for a real change: a notification also starts agents that are configured not to start.
+            _seen = version;
+            if (FindMine() is var mine && !mine.SequenceEqual(_mine))
+            {
+                _mine = mine;
                 foreach (var listener in _listeners)
                 {
                     listener.QueueDistributionChangeNotification().Ignore();

@@ -28,6 +28,7 @@ internal sealed partial class QueueCache(
 
     /// <summary>The floors of streams without cursors. A replay need not search the log above them.</summary>
     private readonly Dictionary<StreamId, long> _floors = [];
+    private Replay[] _resumed = [];
     private long _otherFloor;
     private long _next;
     private long _end;
@@ -39,6 +40,8 @@ internal sealed partial class QueueCache(
     public required TimeSpan ClientPatience { get; init; }
 
     public IQueueGrain Queue => queue;
+
+    public SharedPages Pages { get; } = new(queue);
 
     public Serializer Serializer => serializer;
 
@@ -54,7 +57,7 @@ internal sealed partial class QueueCache(
     public long Delivered { get; private set; }
 
     /// <summary>Streams with a consumer below <see cref="Delivered"/>.</summary>
-    public StreamId[] Replays { get; private set; } = [];
+    public Replay[] Replays { get; private set; } = [];
 
     public List<Burial> Burials { get; } = [];
 
@@ -65,7 +68,7 @@ internal sealed partial class QueueCache(
     public void Open(QueueProgress progress)
     {
         Delivered = _otherFloor = _next = _end = progress.Delivered;
-        _woken.UnionWith(Replays = progress.Replays);
+        _resumed = Replays = progress.Replays;
     }
 
     /// <summary>Adds a page, and lists its entries for the agent.</summary>
@@ -79,14 +82,17 @@ internal sealed partial class QueueCache(
 
         foreach (var record in page.Records)
         {
-            if (EventRecord.TryRead(record) is { } read)
+            // A new version of the application may have a subscriber for which an accepted key is wrong.
+            var read = EventRecord.TryRead(record);
+            var problem = read is null ? "The entry is no event." : host.Implicit?.FindProblem(read.Value.Stream);
+            if (problem is not null)
             {
-                Touch(Find(read.Stream)).Add(new QueueEntry(_next, read.Count, record));
-                arrivals.Add(new Arrival(read.Stream, _next));
+                Bury(new Burial(_next, record, (default, new InvalidDataException(problem)), default, null));
             }
             else
             {
-                Bury(new(_next, record, (default, new InvalidDataException("The entry is no event.")), default, null));
+                Touch(Find(read!.Value.Stream)).Add(new QueueEntry(_next, read.Value.Count, record));
+                arrivals.Add(new Arrival(read.Value.Stream, _next));
             }
 
             _next++;
@@ -99,7 +105,11 @@ internal sealed partial class QueueCache(
     /// <summary>Lists the streams that the agent must look at without a new entry. Call it after adding.</summary>
     public void TakeWoken(List<IBatchContainer> arrivals)
     {
-        arrivals.AddRange(_woken.Select(stream => new Arrival(stream, _next)));
+        // Subscribers without a token begin at the index of the arrival. So a replay survives the loss of its grain.
+        arrivals.AddRange(_resumed.Concat(_woken.Select(stream => new Replay(stream, _next)))
+            .Where(wake => host.Implicit?.FindProblem(wake.Stream) is null)
+            .Select(static wake => new Arrival(wake.Stream, wake.Index)));
+        _resumed = [];
         _woken.Clear();
     }
 
@@ -140,7 +150,7 @@ internal sealed partial class QueueCache(
     public void Sweep(bool isComplete)
     {
         var (oldest, bytes, now) = (FindHeld(), 0L, Time.GetTimestamp());
-        var replays = new List<StreamId>();
+        var replays = new List<Replay>(_resumed);
         foreach (var stream in _busy)
         {
             var pending = stream.Cursors.Count == 0 && !isComplete
@@ -163,11 +173,16 @@ internal sealed partial class QueueCache(
             (oldest, bytes) = (Math.Min(oldest, index), bytes + stream.Bytes);
             if (index < Delivered)
             {
-                replays.Add(stream.Id);
+                replays.Add(new Replay(stream.Id, index));
             }
         }
 
-        (Delivered, Replays, IsFull) = (Math.Max(Delivered, oldest), [.. replays], bytes >= host.Options.CacheBytes);
+        (Delivered, IsFull) = (Math.Max(Delivered, oldest), bytes >= host.Options.CacheBytes);
+        Replays = isComplete ? [.. replays] : [.. replays.UnionBy(Replays, static replay => replay.Stream)];
+        if (_busy.Count == 0)
+        {
+            Pages.Release();
+        }
     }
 
     public QueueCacheCursorResult<IQueueCacheCursor> TryGetCacheCursor(StreamId streamId, StreamSequenceToken? token) =>

@@ -8,6 +8,8 @@ namespace CasPaxos.Orleans.Streaming;
 /// </summary>
 internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Position start) : IQueueCacheCursor
 {
+    private const int LoadedBytesMax = 128 * 1024;
+
     private readonly List<EventBatch> _handedOut = [];
     private readonly List<QueueEntry> _loaded = [];
     private Position _next = start;
@@ -15,6 +17,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     private Exception? _error;
     private bool _isLoading;
     private bool _wasEmpty;
+    private bool _isAbandoned;
     private bool _isDisposed;
 
     /// <summary>
@@ -50,7 +53,8 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         {
             var delivered = _handedOut.FindLastIndex(static batch => batch.Delivery.HasSucceeded);
             _handedOut.RemoveRange(0, delivered + 1);
-            return _handedOut.Count > 0 ? _handedOut[0].Index
+            return _isAbandoned ? null
+                : _handedOut.Count > 0 ? _handedOut[0].Index
                 : _loaded.Count > 0 ? _loaded[0].Index
                 : _isLoading || _error is not null || MustLoad ? _next.Index
                 : stream.Find(_next.Index)?.Index;
@@ -78,6 +82,12 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     /// <remarks>A gap is thrown, not returned: Orleans tells the consumer only of exceptions.</remarks>
     public QueueCacheCursorMoveResult MoveNextWithResult()
     {
+        if (_isAbandoned)
+        {
+            _isAbandoned = false;
+            cache.Touch(stream);
+        }
+
         if (_handedOut.Exists(static batch => batch.Delivery is { Failure: not null, HasSucceeded: false }))
         {
             RecordDeliveryFailure(); // The agent omits this if the consumer has subscribed again meanwhile.
@@ -117,8 +127,10 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         foreach (var batch in _handedOut.Where(batch => !batch.Delivery.HasSucceeded
             && (!wasObserved || batch.Delivery.Failure is not null)))
         {
-            // Orleans ends the subscription of a client that is gone, so nobody waits for the event.
-            if (batch.Delivery.Failure?.Error is not ClientNotAvailableException)
+            // Orleans ends the subscription of a client that is gone, so nobody waits for the event. If that fails, it
+            // neither runs this cursor nor disposes of it.
+            _isAbandoned = batch.Delivery.Failure?.Error is ClientNotAvailableException;
+            if (!_isAbandoned)
             {
                 Unburied++;
                 cache.Bury(new(batch.Index, batch.Record, batch.Delivery.Failure, stream.Id, this));
@@ -182,7 +194,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
             try
             {
                 var from = Unchecked?.Index ?? Math.Max(_next.Index, _scanned);
-                var page = await cache.Queue.ReadAsync(from);
+                var page = await cache.Pages.ReadAsync(from);
                 if (Unchecked is not { } claimed || Check(claimed, page.End))
                 {
                     Take(page, from);
@@ -221,7 +233,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
 
     private void Take(QueuePage page, long from)
     {
-        _scanned = page.From;
+        _scanned = Math.Max(page.From, from);
         if (page.From > from && !TakesOldest)
         {
             _error = new QueueCacheMissException(
@@ -230,14 +242,15 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
                 $"{nameof(CasPaxosStreamOptions.RetentionAge)} or {nameof(CasPaxosStreamOptions.RetentionBytes)}.");
         }
 
-        foreach (var record in _error is null ? page.Records : [])
+        var end = _error is null ? page.From + page.Records.Length : 0;
+        for (var bytes = 0; _scanned < end && bytes < LoadedBytesMax; _scanned++)
         {
+            var record = page.Records[_scanned - page.From];
             if (EventRecord.TryRead(record) is { } read && read.Stream == stream.Id)
             {
                 _loaded.Add(new QueueEntry(_scanned, read.Count, record));
+                bytes += record.Length;
             }
-
-            _scanned++;
         }
 
         SkipScanned();

@@ -11,6 +11,7 @@ using Orleans.Configuration.Overrides;
 using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Serialization;
+using Orleans.Streams;
 
 [assembly: RegisterProvider("CasPaxos", "Streaming", "Silo", typeof(CasPaxosStreamProviderBuilder))]
 [assembly: RegisterProvider("CasPaxos", "Streaming", "Client", typeof(CasPaxosStreamProviderBuilder))]
@@ -102,6 +103,8 @@ public static class CasPaxosStreamExtensions
 
         services.AddSingleton<QueueMap>();
         services.AddSingleton<AgentCaches>();
+        services.AddSingleton<ImplicitSubscribers>();
+        builder.AddGrainExtension<ISubscriberTurn, SubscriberTurn>();
         services.AddPlacementDirector<QueuePlacement, QueuePlacementDirector>();
         services.Configure<GrainTypeOptions>(static grains => grains.Classes.Add(typeof(QueueGrain)));
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
@@ -115,7 +118,13 @@ public static class CasPaxosStreamExtensions
             new ProviderName(provider.GetProviderClusterOptions(name).Value.ServiceId, name),
             OptionsOf(provider),
             provider.GetRequiredService<IRegisterClient>(),
-            provider.GetRequiredService<QueueMap>()));
+            provider.GetRequiredService<QueueMap>())
+        {
+            Implicit = provider.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(name).PubSubType
+                == StreamPubSubType.ExplicitGrainBasedOnly
+                ? null
+                : provider.GetRequiredService<ImplicitSubscribers>(),
+        });
         services.AddKeyedSingleton(name, (provider, _) => new StreamAdmin(
             HostOf(provider).Catalog, HostOf(provider).Provider, provider.GetRequiredService<Serializer>()));
         services.AddSingleton<IGrainPropertiesProvider>(

@@ -53,7 +53,10 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
     public QueueId GetQueueForStream(StreamId streamId) => IdOf(EventRecord.QueueOf(streamId, Host.Options.Queues));
 
     public Task QueueMessageBatchAsync<T>(
-        StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token, Dictionary<string, object>? requestContext)
+        StreamId streamId,
+        IEnumerable<T> events,
+        StreamSequenceToken? token,
+        Dictionary<string, object>? requestContext)
     {
         ArgumentNullException.ThrowIfNull(events);
         if (token is not null)

@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Access;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Streams;
 
 namespace CasPaxos.Orleans.Streaming;
 
@@ -64,18 +63,35 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
     {
         var stream = context.TargetId.Key.ToString()!;
         var host = services.GetKeyedService<StreamHost>(stream.Split('/')[0]);
-        if (host is not null && GrainCallers.IsClient(context.SourceId)
-            && FindRefusal(Identify(context), services.GetRequiredService<AuditLog>(), AccessRights.Read, stream)
-                is { } refusal)
+        if (GrainCallers.IsClient(context.SourceId))
         {
-            throw refusal;
+            AdmitSubscriber(context, stream, isOurs: host is not null);
         }
 
         await context.Invoke();
         if (host is not null && context.MethodName == "RegisterConsumer"
-            && context.Request.GetArgument(1) is QualifiedStreamId subscribed)
+            && context.Request.GetArgument(1) is QualifiedStreamId subscribed
+            && context.Request.GetArgument(2) is GrainId subscriber)
         {
-            Detached.Run(() => NotifyAsync(host, subscribed.StreamId));
+            Detached.Run(() => NotifyAsync(host, subscribed.StreamId, subscriber));
+        }
+    }
+
+    private void AdmitSubscriber(IIncomingGrainCallContext context, string stream, bool isOurs)
+    {
+        // The grain of one stream passes whichever stream its caller names on to the agents.
+        var namesAnother = Enumerable.Range(0, context.Request.GetArgumentCount())
+            .Any(place => context.Request.GetArgument(place) is QualifiedStreamId named && $"{named}" != stream
+                && (isOurs || services.GetKeyedService<StreamHost>(named.ProviderName) is not null));
+        if (namesAnother || (isOurs && context.MethodName.EndsWith("Producer", StringComparison.Ordinal)))
+        {
+            throw new UnauthorizedAccessException($"Clients may not make this call of {context.MethodName}.");
+        }
+
+        var audit = services.GetRequiredService<AuditLog>();
+        if (isOurs && FindRefusal(Identify(context), audit, AccessRights.Read, stream) is { } refusal)
+        {
+            throw refusal;
         }
     }
 
@@ -91,8 +107,10 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         return caller.Problem is { } problem ? throw new UnauthorizedAccessException(problem) : caller;
     }
 
-    private async Task NotifyAsync(StreamHost host, StreamId stream)
+    private async Task NotifyAsync(StreamHost host, StreamId stream, GrainId subscriber)
     {
+        // The agent asks the subscriber for its token, and reads nothing until it has the answer.
+        await WaitForTurnAsync(subscriber).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         for (var attempt = 1; attempt <= NoticeAttempts; attempt++)
         {
             try
@@ -111,6 +129,15 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
             {
                 await Task.Delay(Detached.Pause(attempt), host.Time);
             }
+        }
+    }
+
+    private async Task WaitForTurnAsync(GrainId subscriber)
+    {
+        if (!subscriber.IsClient())
+        {
+            await services.GetRequiredService<IGrainFactory>().GetGrain(subscriber).AsReference<ISubscriberTurn>()
+                .WaitAsync();
         }
     }
 

@@ -1,5 +1,3 @@
-using Orleans.Concurrency;
-
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>
@@ -28,7 +26,7 @@ internal interface IQueueGrain : IGrainWithIntegerCompoundKey
     [Alias("Poll"), ResponseTimeout("00:01:00")]
     Task<QueuePage> PollAsync(long from);
 
-    /// <summary>Raises the checkpoint. The last report of a receiver is stored at once, others within a second.</summary>
+    /// <summary>Raises the checkpoint. A receiver's last report is stored at once, others within a second.</summary>
     [Alias("Report")]
     Task ReportAsync(QueueProgress progress, bool isLast);
 
@@ -80,7 +78,11 @@ internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id
 /// <param name="Delivered">All entries below this index are delivered, or are dead letters.</param>
 /// <param name="Replays">Streams with a consumer that is still below it.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.QueueProgress")]
-internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] StreamId[] Replays);
+internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] Replay[] Replays);
+
+/// <summary>A stream, and the oldest index that one of its consumers still needs.</summary>
+[GenerateSerializer, Immutable, Alias("caspaxos.Replay")]
+internal readonly record struct Replay([property: Id(0)] StreamId Stream, [property: Id(1)] long Index);
 
 /// <summary>Consecutive entries of a queue.</summary>
 /// <param name="From">The index of the first record. Above the requested one if retention has deleted that.</param>

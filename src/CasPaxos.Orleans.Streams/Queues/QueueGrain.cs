@@ -190,9 +190,9 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
             return forbidden;
         }
 
-        if (_host.Limits.FindExcess(stream, record.Length) is { } excess)
+        if ((_host.Limits.FindExcess(stream, record.Length) ?? _host.Implicit?.FindProblem(stream)) is { } problem)
         {
-            return new ArgumentException(excess);
+            return new ArgumentException(problem);
         }
 
         if (backlog == 0 || backlog + record.Length <= options.BacklogBytesMax)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using CasPaxos.Logs;
 
 namespace CasPaxos.Orleans.Streaming;
@@ -8,8 +9,8 @@ namespace CasPaxos.Orleans.Streaming;
 /// </summary>
 internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog log)
 {
-    /// <summary>Each append rewrites the metadata. Further replays continue with their stream's next event.</summary>
-    private const int ReplayBytesMax = 1024;
+    /// <summary>Each append rewrites the metadata. This is enough for about a hundred replays.</summary>
+    private const int ReplayBytesMax = 8 * 1024;
 
     /// <summary>Retention waits for an excess of this fraction, since finding the place takes several reads.</summary>
     private const int Slack = 16;
@@ -161,8 +162,8 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
 
         var bytes = 0;
         var replays = Progress.Replays
-            .Select(static stream =>
-                $"{Convert.ToBase64String(stream.Namespace.Span)}:{Convert.ToBase64String(stream.Key.Span)}")
+            .Select(static replay => $"{Convert.ToBase64String(replay.Stream.Namespace.Span)}:" +
+                $"{Convert.ToBase64String(replay.Stream.Key.Span)}:{StoredQueue.Text(replay.Index)}")
             .Order(StringComparer.Ordinal)
             .TakeWhile(text => (bytes += text.Length) <= ReplayBytesMax);
         Set(StoredQueue.ReplaysKey, string.Join(' ', replays));
@@ -187,12 +188,13 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         }
     }
 
-    private static StreamId[] ReadReplays(LogState state) =>
+    private static Replay[] ReadReplays(LogState state) =>
     [
         .. state.Metadata.GetValueOrDefault(StoredQueue.ReplaysKey, "")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(static text => text.Split(':'))
-            .Select(static parts =>
-                StreamId.Create(Convert.FromBase64String(parts[0]), Convert.FromBase64String(parts[1]))),
+            .Select(static parts => new Replay(
+                StreamId.Create(Convert.FromBase64String(parts[0]), Convert.FromBase64String(parts[1])),
+                long.Parse(parts[2], CultureInfo.InvariantCulture))),
     ];
 }

@@ -21,6 +21,9 @@ internal sealed class StreamHost : IDisposable
 
     public QueueMap Map { get; }
 
+    /// <summary>Null if the provider has only explicit subscriptions.</summary>
+    public required ImplicitSubscribers? Implicit { get; init; }
+
     public LogClient Logs { get; }
 
     public StreamCatalog Catalog { get; }

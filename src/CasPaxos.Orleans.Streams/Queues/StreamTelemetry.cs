@@ -4,7 +4,7 @@ using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Streaming;
 
-/// <summary>The metrics of queues. Each is reported by the silo that has it, with the tags provider and queue.</summary>
+/// <summary>The metrics of queues. Each silo reports its own, with the tags provider and queue.</summary>
 internal static class StreamTelemetry
 {
     private static readonly Meter Meter = new(Telemetry.Name);

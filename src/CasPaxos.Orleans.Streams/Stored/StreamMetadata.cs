@@ -20,7 +20,7 @@ internal sealed record StoredQueue(QueueName Name, LogState Log)
 
     public const string DeadLettersKey = "dead";
 
-    /// <summary>The streams with unfinished replays. The next silo continues them without waiting for events.</summary>
+    /// <summary>The streams with unfinished replays, and their indexes. The next silo continues them.</summary>
     public const string ReplaysKey = "replays";
 
     /// <summary>Present while the queue has to look at its dead letters again.</summary>

@@ -1,0 +1,15 @@
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>Waits for the turn of a subscribing grain.</summary>
+[Alias("caspaxos.ISubscriberTurn")]
+internal interface ISubscriberTurn : IGrainExtension
+{
+    /// <summary>Returns when the grain has finished the calls that came before this one.</summary>
+    [Alias("Wait"), ResponseTimeout("00:05:00")]
+    Task WaitAsync();
+}
+
+internal sealed class SubscriberTurn : ISubscriberTurn
+{
+    public Task WaitAsync() => Task.CompletedTask;
+}
