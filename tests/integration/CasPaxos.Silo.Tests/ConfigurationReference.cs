@@ -46,6 +46,12 @@ internal static class ConfigurationReference
         ("Grain directory", typeof(CasPaxosGrainDirectoryOptions),
             "`siloBuilder.UseCasPaxosGrainDirectoryAsDefault(…)` and `AddCasPaxosGrainDirectory(…)`; section " +
             "`Orleans:GrainDirectory:{name}` with `ProviderType` `CasPaxos`."),
+        ("Streams", typeof(CasPaxosStreamOptions),
+            "`siloBuilder.AddCasPaxosStreams(…)`; section `Orleans:Streaming:{name}` with `ProviderType` `CasPaxos`."),
+        ("Event sourcing", typeof(CasPaxosLogConsistencyOptions),
+            "`siloBuilder.AddCasPaxosLogConsistencyProvider(…)`."),
+        ("Journal storage", typeof(CasPaxosJournalOptions),
+            "`siloBuilder.AddCasPaxosJournalStorage(…)` and `UseCasPaxosDurableJobs(…)`."),
         ("Registers without Orleans", typeof(RegisterClientOptions), "Given to `RegisterClient`."),
         ("Rounds and retries", typeof(ProposerSettings), "`RegisterClientOptions.Proposer`."),
         ("PostgreSQL acceptors", typeof(PostgresAcceptorOptions), "Given to `PostgresCluster.OpenAsync`."),

@@ -28,7 +28,20 @@ public sealed class ReferenceTests
         ],
         ["CasPaxos.Orleans.Clustering"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
-        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
+        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Logs", "CasPaxos.Orleans"],
+        ["CasPaxos.Logs"] = ["CasPaxos.Coordination"],
+        ["CasPaxos.Orleans.Streams"] =
+            ["CasPaxos.Logs", "CasPaxos.Orleans", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
+        ["CasPaxos.Orleans.EventSourcing"] =
+            ["CasPaxos.Logs", "CasPaxos.Orleans", "Microsoft.Orleans.EventSourcing", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.Journaling"] =
+        [
+            "CasPaxos.Logs",
+            "CasPaxos.Orleans",
+            "Microsoft.Orleans.DurableJobs",
+            "Microsoft.Orleans.Journaling",
+            "Microsoft.Orleans.Sdk",
+        ],
         ["CasPaxos.Orleans.Direct"] =
         [
             "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk",
