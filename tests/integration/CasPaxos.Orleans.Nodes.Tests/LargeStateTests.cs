@@ -40,7 +40,17 @@ public sealed class LargeStateTests
         Assert.Matches(@"681\d{5} bytes is over the limit of 64 MiB.*ValueBytesMax", failure.Message);
         Assert.Equal(("a", 64 * Mebibyte), await plain.ReloadAsync());
         await plain.FillAsync('e', 1);
-        await Eventually.HoldsAsync(async () => await CountPartsAsync(cluster[0]) == 0);
+        await Eventually.HoldsAsync(async () =>
+        {
+            try
+            {
+                return await CountPartsAsync(cluster[0]) == 0;
+            }
+            catch (RegisterGrainUnavailableException)
+            {
+                return false; // A listing fails at once if slots are slow.
+            }
+        });
     }
 
     [Fact]
