@@ -19,9 +19,15 @@ internal sealed class BuiltInLog<TView, TEvent>(
     /// <exception cref="GrainStateUnavailableException">The storage does not answer.</exception>
     public async Task<ReadOnlyMemory<byte>[]> ReadAsync() => await FindAsync() switch
     {
-        LogStateWithMetaDataAndETag<TEvent> found => [.. found.State.Log.Select(records.OfEvent)],
+        LogStateWithMetaDataAndETag<TEvent> found =>
+            [.. found.State.Log.Select(one => Exact(one, records.OfEvent(one), records.ReadEvent<TEvent>))],
         GrainStateWithMetaDataAndETag<TView> { State: var found } =>
-            [records.OfOrigin(found.GlobalVersion, found.State)],
+        [
+            Exact(
+                found.State,
+                records.OfOrigin(found.GlobalVersion, found.State),
+                record => records.ReadOrigin<TView>(record).State),
+        ],
         _ => [],
     };
 
@@ -36,7 +42,7 @@ internal sealed class BuiltInLog<TView, TEvent>(
     {
         var log = new LogStateWithMetaDataAndETag<TEvent>();
         var notLog = await TryReadAsync(log);
-        if (notLog is null && (log.State.Log.Count > 0 || (!log.RecordExists && log.State.WriteVector is "")))
+        if (notLog is null && (log.State.Log.Count > 0 || log is { RecordExists: false, ETag: null or "" }))
         {
             return log.State.Log.Count > 0 ? log : null;
         }
@@ -48,9 +54,9 @@ internal sealed class BuiltInLog<TView, TEvent>(
             return state;
         }
 
-        return notLog is null ? null : throw new OrleansException(
+        return (notLog ?? notState) is null ? null : throw new OrleansException(
             $"The grain's storage has a record '{stateName}' that cannot be taken over. As events: " +
-            $"{notLog.Message} As a state: {notState?.Message ?? "it is none."}");
+            $"{notLog?.Message ?? "it has none."} As a state: {notState?.Message ?? "it is none."}");
     }
 
     /// <summary>With a lenient serializer, a log with an unreadable event also reads as an empty state.</summary>
@@ -68,15 +74,39 @@ internal sealed class BuiltInLog<TView, TEvent>(
             await storage.ReadStateAsync(stateName, grain, record);
             return null;
         }
-        catch (Exception failure) when (failure.GetBaseException()
-            is OrleansException or DbException or TimeoutException or IOException or SocketException)
+        catch (Exception failure) when (IsOfSerializer(failure))
+        {
+            return failure;
+        }
+        catch (Exception failure)
         {
             throw new GrainStateUnavailableException(
                 $"The grain's storage may have events to take over, but cannot be read. {failure.Message}");
         }
-        catch (Exception failure)
+    }
+
+    /// <summary>Serializers have no common exception, and some storages pass on only the text of one.</summary>
+    private static bool IsOfSerializer(Exception failure) =>
+        failure.GetBaseException()
+            is not (OrleansException or DbException or TimeoutException or IOException or SocketException)
+        && $"{failure}" is var text
+        && (text.Contains("serializ", StringComparison.OrdinalIgnoreCase)
+            || text.Contains(".Json.", StringComparison.Ordinal));
+
+    /// <summary>The old storage may have had a serializer that keeps more.</summary>
+    private static ReadOnlyMemory<byte> Exact(
+        object stored, ReadOnlyMemory<byte> record, Func<ReadOnlyMemory<byte>, object> read)
+    {
+        try
         {
-            return failure;
+            StateGraph.RequireEqual(stored, read(record));
+            return record;
+        }
+        catch (Exception loss)
+        {
+            throw new OrleansException(
+                $"What its storage has cannot be taken over without a loss. {loss.Message} Set " +
+                $"{nameof(CasPaxosLogConsistencyOptions)}.GrainStorageSerializer to the serializer of that storage.");
         }
     }
 

@@ -37,7 +37,24 @@ internal sealed class EventLog<TView, TEvent>(
     /// <summary>Changes when versions begin again, so that an equal version no longer means an equal state.</summary>
     public (Guid? Log, long Start) History => (_at.Next == 0 ? null : _state?.Id, _at.Start);
 
-    public ReadOnlyMemory<byte> Encode(TEvent raised) => records.OfEvent(raised);
+    public ReadOnlyMemory<byte> Encode(TEvent raised)
+    {
+        var record = records.OfEvent(raised);
+        if (raised is not null && reports.ShouldCheck(raised.GetType()))
+        {
+            try
+            {
+                StateGraph.RequireEqual(raised, records.ReadEvent<TEvent>(record));
+            }
+            catch (Exception loss)
+            {
+                // Not refused: a built-in provider with this serializer stores it too, and the field may be a cache.
+                reports.Lossy(raised.GetType(), loss);
+            }
+        }
+
+        return record;
+    }
 
     /// <summary>Brings the state up to date.</summary>
     public async Task RefreshAsync()

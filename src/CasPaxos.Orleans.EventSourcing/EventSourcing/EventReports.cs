@@ -7,7 +7,10 @@ namespace CasPaxos.Orleans.EventSourcing;
 internal sealed partial class EventReports(ILogger logger)
 {
     private const long OutagePeriodMilliseconds = 10_000;
+    private const int ChecksMax = 100;
 
+    /// <summary>By type of event, how many were read back.</summary>
+    private readonly ConcurrentDictionary<Type, int> _checks = [];
     private readonly ConcurrentDictionary<(Type, bool IsSaving), bool> _reported = [];
     private long _quietUntil;
 
@@ -17,6 +20,15 @@ internal sealed partial class EventReports(ILogger logger)
         var isFirst = now >= until
             && Interlocked.CompareExchange(ref _quietUntil, now + OutagePeriodMilliseconds, until) == until;
         LogRetrying(isFirst ? LogLevel.Warning : LogLevel.Debug, grain, failure.Message);
+    }
+
+    public bool ShouldCheck(Type raised) => _checks.GetValueOrDefault(raised) < ChecksMax
+        && _checks.AddOrUpdate(raised, 1, static (_, checks) => checks + 1) <= ChecksMax;
+
+    public void Lossy(Type raised, Exception loss)
+    {
+        _checks[raised] = ChecksMax;
+        LogLossy(raised, loss.Message);
     }
 
     public void NoSnapshot(Type state, string log, Exception failure) => LogNoSnapshot(
@@ -40,6 +52,11 @@ internal sealed partial class EventReports(ILogger logger)
     [LoggerMessage(4863, LogLevel.Warning,
         "Log {Log} is cleared, but its old events still take space. The next activation deletes them. {Reason}")]
     public partial void NotDeleted(string log, string reason);
+
+    [LoggerMessage(4867, LogLevel.Warning,
+        "Events of type {Type} are not stored as they are raised, so a replay may give another state. Make their " +
+        "fields public, or set another GrainStorageSerializer. {Reason}")]
+    private partial void LogLossy(Type type, string reason);
 
     [LoggerMessage(EventId = 4864, Message = "Grain {Grain} waits for its log, and tries again. {Reason}")]
     private partial void LogRetrying(LogLevel level, GrainId grain, string reason);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing.LogStorage;
+using Orleans.EventSourcing.StateStorage;
 using Orleans.Storage;
 using static CasPaxos.Logs.Tests.Journals.Tallies;
 
@@ -81,6 +82,37 @@ public sealed class TakeoverTests(JournalSilos silos)
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => grain.LookAsync());
 
         Assert.Contains("cannot be taken over", $"{failure}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_state_that_cannot_be_read_is_not_mistaken_for_an_empty_log()
+    {
+        var grain = silos.First.Tally(_key, "Lenient");
+        var record = new GrainStateWithMetaDataAndETag<List<int>>([1]) { State = { GlobalVersion = 1 } };
+        await silos.First.Services.GetRequiredKeyedService<IGrainStorage>("lenient")
+            .WriteStateAsync(typeof(LenientTallyGrain).FullName!, grain.GetGrainId(), record);
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => grain.LookAsync());
+
+        Assert.Contains("cannot be taken over", $"{failure}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_event_that_would_lose_a_field_stops_a_takeover_and_otherwise_causes_a_warning()
+    {
+        var grain = silos.First.Tally(_key, "Binary");
+        silos.Providers[_key] = "LogStorage";
+        await grain.RaiseAsync(new Secretive { Secret = 1 });
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() =>
+        {
+            silos.Providers.TryRemove(_key, out _);
+            return silos.Second.Tally(_key, "Binary").LookAsync();
+        });
+        await silos.First.Tally(_key).RaiseAsync(new Secretive { Secret = 1 });
+
+        Assert.Contains("Secretive.Secret", $"{failure}", StringComparison.Ordinal);
+        Assert.Contains(silos.Logged, line => line.StartsWith("4867", StringComparison.Ordinal));
     }
 
     private Task StoreAsync(List<Counted> events) => silos.First.Services.GetRequiredService<IGrainStorage>()

@@ -20,6 +20,8 @@ public interface ITallyGrain : IGrainWithStringKey
 
     Task AddUnserializableAsync(int before);
 
+    Task RaiseAsync(Counted counted);
+
     Task<Seen> LookAsync(bool refresh = false);
 
     Task<List<int>> RetrieveAsync(int from, int to);
@@ -52,6 +54,14 @@ public class Counted
 public sealed class Unserializable : Counted
 {
     public int Fails => throw new InvalidOperationException($"{Number} has no such value.");
+}
+
+/// <summary>Orleans' serializer keeps its number, and JSON does not.</summary>
+[GenerateSerializer]
+public sealed class Secretive : Counted
+{
+    [Id(0)]
+    internal int Secret { get; set; }
 }
 
 [GenerateSerializer]
@@ -118,6 +128,8 @@ public abstract class TallyGrain<TState> : JournaledGrain<TState, Counted>, ITal
         RaiseEvents([new Counted { Number = before }, new Unserializable()]);
         return ConfirmEvents();
     }
+
+    public Task RaiseAsync(Counted counted) => RaiseConditionalEvent(counted);
 
     public async Task<Seen> LookAsync(bool refresh = false)
     {
