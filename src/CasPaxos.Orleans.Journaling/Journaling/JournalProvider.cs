@@ -21,10 +21,16 @@ internal sealed class JournalProvider(
         registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null));
 
     private readonly JournalCalls _calls = new(logger);
+    private readonly JournalOwners _owners = new();
 
     public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
         ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
-        : new JournalStorage(_logs.Value.GetLog(prefix + journalId.Value), format, options.CompactionBytes, _calls);
+        : new JournalStorage(
+            _logs.Value.GetLog(prefix + journalId.Value),
+            new(() => _owners.Of(journalId.Value)),
+            format,
+            options.CompactionBytes,
+            _calls);
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
         JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)

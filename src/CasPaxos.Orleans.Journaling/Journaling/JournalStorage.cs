@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using CasPaxos.Logs;
 using Orleans.Journaling;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Journaling;
 
@@ -13,19 +14,22 @@ namespace CasPaxos.Orleans.Journaling;
 /// Each entry and snapshot begins with its format and a zero byte. The format in the metadata only informs, because it
 /// cannot change atomically with the content.
 /// </remarks>
-internal sealed class JournalStorage(Log log, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
+internal sealed class JournalStorage(
+    Log log, Lazy<JournalOwner> owner, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
 {
-    private LogWriter? _writer;
+    /// <summary>The journal after the last read or write of this object; null if it was absent.</summary>
+    private LogState? _seen;
+    private bool _hasTakenOver;
 
     /// <summary>Waiting for the size of the snapshot keeps the cost of an append the same as the state grows.</summary>
     public bool IsCompactionRequested =>
-        _writer?.State is { } state && state.Bytes >= Math.Max(compactionBytes, state.SnapshotBytes);
+        _seen is { } state && state.Bytes >= Math.Max(compactionBytes, state.SnapshotBytes);
 
     public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(consumer);
-        _writer = await JournalCalls.OnceAsync(() => log.TakeOverAsync(create: false, cancellationToken));
-        if (_writer.State is not { } state)
+        await TakeOverAsync(cancellationToken);
+        if (_seen is not { } state)
         {
             consumer.Complete(JournalMetadata.Empty);
             return;
@@ -56,8 +60,8 @@ internal sealed class JournalStorage(Log log, string format, int compactionBytes
         await WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken);
     }
 
-    public async ValueTask DeleteAsync(CancellationToken cancellationToken) => await calls.InsistAsync(
-        async () => await (await WriterAsync(cancellationToken)).DeleteAsync(cancellationToken), cancellationToken);
+    public async ValueTask DeleteAsync(CancellationToken cancellationToken) =>
+        await ChangeAsync(writer => writer.DeleteAsync(cancellationToken), cancellationToken);
 
     public async ValueTask<bool> CreateIfNotExistsAsync(
         IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default)
@@ -91,17 +95,18 @@ internal sealed class JournalStorage(Log log, string format, int compactionBytes
 
     private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)
     {
-        await calls.InsistAsync(
-            async () =>
+        await ChangeAsync(
+            async writer =>
             {
-                if ((await WriterAsync(cancellationToken)).State is null)
+                if (writer.State is null)
                 {
                     await CreateAsync([], cancellationToken);
                 }
+
+                await write(writer);
             },
             cancellationToken);
-        await calls.InsistAsync(() => write(_writer!), cancellationToken);
-        if (_writer!.State?.Metadata.GetValueOrDefault(JournalProperties.Format) != format)
+        if (_seen?.Metadata.GetValueOrDefault(JournalProperties.Format) != format)
         {
             await calls.InsistAsync(
                 () => JournalProperties.UpdateAsync(
@@ -110,8 +115,46 @@ internal sealed class JournalStorage(Log log, string format, int compactionBytes
         }
     }
 
-    private async ValueTask<LogWriter> WriterAsync(CancellationToken cancellationToken) =>
-        _writer ??= await log.TakeOverAsync(create: false, cancellationToken);
+    private async Task ChangeAsync(Func<LogWriter, Task> change, CancellationToken cancellationToken)
+    {
+        await (_hasTakenOver ? Task.CompletedTask : TakeOverAsync(cancellationToken));
+        await InTurnAsync(
+            async () =>
+            {
+                var writer = owner.Value.Writer!;
+                if ((writer.State?.Id, writer.State?.Version) != (_seen?.Id, _seen?.Version))
+                {
+                    throw new InconsistentStateException($"The journal '{log.Name}' has changed since it was read.");
+                }
+
+                await calls.InsistAsync(() => change(writer), cancellationToken);
+            },
+            cancellationToken);
+    }
+
+    private async Task TakeOverAsync(CancellationToken cancellationToken)
+    {
+        await InTurnAsync(
+            () => calls.InsistAsync(
+                async () => owner.Value.Writer = await log.TakeOverAsync(create: false, cancellationToken),
+                cancellationToken),
+            cancellationToken);
+        _hasTakenOver = true;
+    }
+
+    private async Task InTurnAsync(Func<Task> step, CancellationToken cancellationToken)
+    {
+        await owner.Value.Turn.WaitAsync(cancellationToken);
+        try
+        {
+            await step();
+            _seen = owner.Value.Writer!.State;
+        }
+        finally
+        {
+            owner.Value.Turn.Release();
+        }
+    }
 
     private Task<(LogState State, bool Created)> CreateAsync(
         Dictionary<string, string> properties, CancellationToken cancellationToken)

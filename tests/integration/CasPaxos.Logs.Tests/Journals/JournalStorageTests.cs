@@ -86,6 +86,22 @@ public sealed class JournalStorageTests(JournalSilos silos)
     }
 
     [Fact]
+    public async Task A_shard_of_jobs_that_one_silo_opens_twice_goes_on_until_another_silo_opens_it()
+    {
+        var id = $"jobs/shards/{_id}";
+        var (live, dropped) = (Open(id), Open(id));
+        await AppendAsync(live, "a");
+        await ReadAsync(dropped);
+
+        await AppendAsync(live, "b");
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => AppendAsync(dropped, "c"));
+        var elsewhere = silos.Second.Services.GetRequiredService<IJournalStorageProvider>().CreateStorage(new(id));
+        Assert.Equal("ab", await ReadAsync(elsewhere));
+        await Assert.ThrowsAsync<InconsistentStateException>(() => AppendAsync(live, "d"));
+    }
+
+    [Fact]
     public async Task Metadata_changes_by_its_ETag_and_neither_it_nor_appends_disturb_each_other()
     {
         var owner = Open();
