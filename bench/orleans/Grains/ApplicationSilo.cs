@@ -70,10 +70,12 @@ internal static class ApplicationSilo
                     options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                     options.AllowSharedServer = options.AllowAnyFileSystem = true;
                 });
+                silo.AddCasPaxosLogConsistencyProviderAsDefault();
                 break;
             case GrainSystem.AdoNet:
                 silo.AddAdoNetGrainStorageAsDefault(
                     options => (options.Invariant, options.ConnectionString) = ("Npgsql", place[0]));
+                silo.AddLogStorageBasedLogConsistencyProviderAsDefault();
                 break;
             case GrainSystem.Redis:
                 silo.AddRedisGrainStorageAsDefault(
