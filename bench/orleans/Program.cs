@@ -68,6 +68,7 @@ var peers = new Command(
 AddReport(peers, (parsed, report) => PeersBench.RunAsync(
     IsInPostgres(parsed), Numbers(parsed, clients), Numbers(parsed, rates), Duration(parsed), report));
 
+root.Add(JournalsBench.Create(json));
 root.Add(GrainsCommand.Create(json));
 
 AddReport(

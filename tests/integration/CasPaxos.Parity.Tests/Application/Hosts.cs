@@ -46,6 +46,7 @@ internal static class Hosts
             silo.AddMemoryStreams(Streams, streams => streams.ConfigurePartitioning(2));
             silo.AddBroadcastChannel(Channels);
             silo.UseTransactions();
+            silo.AddJournals(settings["Database"]);
             silo.AddGrainService<Courier>();
             silo.Services.AddSingleton<CourierClient>();
             silo.Services.AddSingleton<Worker>().AddHostedService(services => services.GetRequiredService<Worker>());
