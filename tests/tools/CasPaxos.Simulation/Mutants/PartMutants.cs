@@ -25,11 +25,17 @@ internal static class PartMutants
         new(
             "upload-bound-to-absence",
             "A first upload is bound to the absence of its root, which can return.",
-            new Patch(Write, "= await FindRootAsync(", "= own.IsAbsent ? default : await FindRootAsync(")),
+            new Patch(Write, "= await FindRootAsync(", "= own.IsAbsent ? default : await FindRootAsync("))
+        {
+            From = 120,
+        },
         new(
             "commit-without-all-parts",
             "A writer commits although a part has failed.",
-            new Patch(Write, "        return failure;", "        return null;")),
+            new Patch(Write, "        return failure;", "        return null;"))
+        {
+            From = 185,
+        },
         new(
             "commit-is-blind",
             "The commit does not depend on the ETag to which the upload is bound.",
@@ -37,7 +43,10 @@ internal static class PartMutants
         new(
             "unknown-commit-abandoned",
             "A writer deletes its parts although its commit may still be applied.",
-            new Patch(Write, "outcome is Outcome.Unavailable or", "outcome is Outcome.Unknown or")),
+            new Patch(Write, "outcome is Outcome.Unavailable or", "outcome is Outcome.Unknown or"))
+        {
+            From = 305,
+        },
         new(
             "renewal-is-visible",
             "Ending an upload changes the ETag that writers see.",
@@ -49,7 +58,10 @@ internal static class PartMutants
         new(
             "upload-never-ended",
             "The collector waits for a killed writer forever.",
-            new Patch(Collector, "old.Length > 0", "old.Length < 0")),
+            new Patch(Collector, "old.Length > 0", "old.Length < 0"))
+        {
+            From = 135,
+        },
         new(
             "upload-ended-by-the-clock",
             "The collector deletes an old upload without a change of its root.",
@@ -76,6 +88,9 @@ internal static class PartMutants
         new(
             "part-deleted-blindly",
             "The collector deletes a part that a restore has written again since the listing.",
-            new Patch(Collector, "new Change.Delete(found.ETag)", "new Change.Delete(Expected: null)")),
+            new Patch(Collector, "new Change.Delete(found.ETag)", "new Change.Delete(Expected: null)"))
+        {
+            From = 290,
+        },
     ];
 }

@@ -168,7 +168,7 @@ internal sealed class PartRun
     }
 
     /// <summary>Its age is often far too short, as with a wrong clock.</summary>
-    private Task SweepAsync(Member member) =>
+    private Task<CollectionCounts> SweepAsync(Member member) =>
         member.Parts.Collector.SweepAsync("", TimeSpan.FromSeconds(_random.Pick([0, 1, 100])), default);
 
     /// <summary>Saves the value, and later imports it under the same ids: the rest, the parts, and the root.</summary>
