@@ -82,14 +82,15 @@ declare -A commands=(
     [locks]="dotnet tests/tools/CasPaxos.Orleans.Chaos/$built/CasPaxos.Orleans.Chaos.dll locks --hand-overs 200"
     [seeds]="$simulator --seeds $SEEDS"
     [coordination]="$simulator --coordination --seeds $((SEEDS / 20 + 1))"
+    [parts]="$simulator --parts --seeds $((SEEDS / 50 + 1))"
     [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
-    all) programs=(locks bank audit) simulations=(mutants seeds model coordination logs) ;;
-    slow) programs=(locks) simulations=(mutants seeds model coordination logs) ;;
+    all) programs=(locks bank audit) simulations=(mutants seeds model coordination logs parts) ;;
+    slow) programs=(locks) simulations=(mutants seeds model coordination logs parts) ;;
     timing) programs=() simulations=() ;;
 esac
 

@@ -71,6 +71,11 @@ internal static class SimulationCommand
         Description = "Simulate logs, with lost answers, trims and restores. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Parts = new("--parts")
+    {
+        Description = "Simulate large values and the collector of parts. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -79,6 +84,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
+            Parts,
         };
         command.Validators.Add(static result =>
         {
@@ -128,6 +134,14 @@ internal static class SimulationCommand
             return mutant is null && !result.GetValue(Mutants)
                 ? LogReport.Run(first, count, output)
                 : MutantReport.Run(mutant is null ? LogMutants.All : [mutant], first, output);
+        }
+
+        if (result.GetValue(Parts) || PartMutants.All.Contains(mutant))
+        {
+            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
+            return mutant is null && !result.GetValue(Mutants)
+                ? PartReport.Run(first, count, output)
+                : MutantReport.Run(mutant is null ? PartMutants.All : [mutant], first, output);
         }
 
         if (result.GetValue(Model))

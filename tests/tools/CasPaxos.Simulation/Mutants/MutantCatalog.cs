@@ -8,6 +8,7 @@ internal static class MutantCatalog
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
         .. CutMutants.All, .. LogMutants.All,
+        .. PartMutants.All,
     ];
 
     /// <summary>One mutant of each list, for the default test run.</summary>

@@ -32,6 +32,12 @@ internal static class MutantCompiler
     private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "engine/"));
     private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
 
+    /// <summary>The code of parts with its simulation, above the public types of the unchanged libraries.</summary>
+    private static readonly Lazy<CSharpCompilation> Uploads = new(() =>
+        Compile("roots/", "uploads/", "engine/EventQueue.cs", "engine/SimulationRandom.cs").AddReferences(
+            MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
+            MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
+
     /// <summary>Returns the files that the patches change, with the patches applied.</summary>
     /// <exception cref="InvalidOperationException">A patch does not fit.</exception>
     public static IReadOnlyDictionary<string, string> Apply(Mutant mutant)
@@ -66,6 +72,8 @@ internal static class MutantCompiler
     public static Assembly Load(Mutant mutant, bool forModel = false) =>
         forModel || mutant.Patches.Any(static patch => patch.File.StartsWith("engine/", StringComparison.Ordinal))
             ? Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
+            : mutant.Patches[0].File.StartsWith("roots/", StringComparison.Ordinal)
+            ? Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))
             : LoadBelowSimulator(mutant);
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>

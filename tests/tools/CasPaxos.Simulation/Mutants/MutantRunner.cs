@@ -34,6 +34,11 @@ internal static class MutantRunner
             return LogReport.Hunt(mutant, first);
         }
 
+        if (PartMutants.All.Contains(mutant))
+        {
+            return PartReport.Hunt(mutant, first);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
         var found = Call<string[]>(
