@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Providers.Streams.Common;
-using Orleans.Streams;
 using static CasPaxos.Logs.Tests.Streams.StreamCluster;
 
 namespace CasPaxos.Logs.Tests.Streams;
