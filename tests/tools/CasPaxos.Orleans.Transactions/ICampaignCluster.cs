@@ -15,6 +15,9 @@ internal interface ICampaignCluster : IAsyncDisposable
 {
     IReadOnlyList<SiloUnderTest> Silos { get; }
 
+    /// <summary>The addresses or connection strings of the stores, for <c>--direct</c>.</summary>
+    IReadOnlyList<string> Slots { get; }
+
     /// <summary>Creates and initialises the stores, and starts the silos. They may not serve yet.</summary>
     Task StartAsync();
 

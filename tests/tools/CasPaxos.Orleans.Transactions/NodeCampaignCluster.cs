@@ -15,6 +15,8 @@ internal sealed class NodeCampaignCluster(TemporaryFolder folder, Action<string>
 
     public IReadOnlyList<SiloUnderTest> Silos => _silos;
 
+    public IReadOnlyList<string> Slots { get; private set; } = [];
+
     public async Task StartAsync()
     {
         if (await SiloNetwork.SkipReasonAsync() is { } reason)
@@ -29,6 +31,7 @@ internal sealed class NodeCampaignCluster(TemporaryFolder folder, Action<string>
         var addresses = Enumerable.Range(0, RecoveryCampaign.Silos)
             .Select(silo => _network?.AddressOf(silo) ?? IPAddress.Loopback).ToList();
         var nodes = addresses.ConvertAll(address => new Uri($"http://{address}:{FreePorts.Next()}"));
+        Slots = nodes.ConvertAll(static node => node.OriginalString);
         _silos.AddRange(addresses.Select((address, silo) => SiloUnderTest.Start(
             folder.PathOf($"silo-{silo}.log"),
             address,

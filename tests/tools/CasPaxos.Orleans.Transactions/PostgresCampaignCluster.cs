@@ -13,6 +13,8 @@ internal sealed class PostgresCampaignCluster(TemporaryFolder folder) : ICampaig
 
     public IReadOnlyList<SiloUnderTest> Silos => _silos;
 
+    public IReadOnlyList<string> Slots => _postgres!.ConnectionStrings;
+
     public async Task StartAsync()
     {
         _postgres = await PostgresTestCluster.StartAsync();

@@ -32,6 +32,7 @@ var root = new RootCommand(
     recoveries,
     seed,
     store,
+    BackupCampaign.CreateCommand(seed, store),
 };
 root.SetAction(async parsed =>
 {

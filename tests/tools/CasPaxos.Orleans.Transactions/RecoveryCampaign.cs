@@ -87,7 +87,7 @@ public static class RecoveryCampaign
         await writing;
     }
 
-    private static async Task<IHost> ConnectAsync(IReadOnlyList<SiloUnderTest> silos)
+    internal static async Task<IHost> ConnectAsync(IReadOnlyList<SiloUnderTest> silos)
     {
         var until = DateTime.UtcNow + TimeSpan.FromMinutes(2);
         while (true)

@@ -24,18 +24,23 @@ internal static class SiloHost
             silo.ConfigureEndpoints(gateway.Address, builder.Configuration.GetValue<int>("SiloPort"), gateway.Port);
 
             AddStores(silo, builder.Configuration);
-            silo.UseTransactions();
-
-            // After these times, the locks of a dead silo are released. The defaults would take half a minute.
-            silo.Configure<TransactionalStateOptions>(options =>
-            {
-                options.LockTimeout = TimeSpan.FromSeconds(2);
-                options.LockAcquireTimeout = TimeSpan.FromSeconds(3);
-                options.PrepareTimeout = TimeSpan.FromSeconds(3);
-                options.RemoteTransactionPingFrequency = TimeSpan.FromSeconds(2);
-            });
+            AddTransactions(silo);
         });
         await builder.Build().RunAsync();
+    }
+
+    public static void AddTransactions(ISiloBuilder silo)
+    {
+        silo.UseTransactions();
+
+        // After these times, the locks of a dead silo are released. The defaults would take half a minute.
+        silo.Configure<TransactionalStateOptions>(options =>
+        {
+            options.LockTimeout = TimeSpan.FromSeconds(2);
+            options.LockAcquireTimeout = TimeSpan.FromSeconds(3);
+            options.PrepareTimeout = TimeSpan.FromSeconds(3);
+            options.RemoteTransactionPingFrequency = TimeSpan.FromSeconds(2);
+        });
     }
 
     private static void AddStores(ISiloBuilder silo, ConfigurationManager settings)
