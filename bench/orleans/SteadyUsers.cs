@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing.Load;
 
 namespace CasPaxos.Bench;
@@ -29,7 +30,12 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
     public async Task FillAsync(SiloProcessCluster silos)
     {
         using var cluster = await TestNodes.OpenAsync(silos.Nodes);
-        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors, options: new()
+        await FillAsync(cluster.Configuration, cluster.Acceptors);
+    }
+
+    public async Task FillAsync(Configuration configuration, IReadOnlyList<IAcceptor> acceptors)
+    {
+        var client = new RegisterClient(configuration, acceptors, options: new()
         {
             ProposersMax = 2000,
             Timeout = TimeSpan.FromMinutes(1),
