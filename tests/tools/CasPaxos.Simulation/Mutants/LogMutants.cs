@@ -29,7 +29,7 @@ internal static class LogMutants
             "Appends go on while copies fail, so that the root grows.",
             new Patch(Content, "root.Closed.Length >= ClosedMax || root.Closed.Sum(", "false && root.Closed.Sum("))
         {
-            From = 336,
+            From = 740,
         },
         new(
             "log-keeps-era",
@@ -75,7 +75,7 @@ internal static class LogMutants
             "A creation is sent again with the same log id.",
             new Patch(Register, "is { Expected.IsAbsent: false } again", "is { } again"))
         {
-            From = 1229,
+            From = 2761,
         },
         new(
             "log-id-from-name",
@@ -86,7 +86,7 @@ internal static class LogMutants
             "A trim into a closed segment removes all of it.",
             new Patch(Content, "segment.Last < to.Index", "segment.Batches[0].Start.Index < to.Index"))
         {
-            From = 167,
+            From = 263,
         },
         new(
             "log-trim-forgets-uploads",
