@@ -17,15 +17,11 @@ internal sealed record GoodBackup(DateTimeOffset At, string Silo, string File, b
 /// <param name="Since">When the first backup began.</param>
 internal sealed record BackupRecord(DateTimeOffset Since)
 {
-    private const int FormatNow = 1;
-
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
     /// <summary>One of the system keys, so neither applications nor backups see it.</summary>
     public static RegisterKey Key { get; } = new($"{ConfigurationRecord.Key.Text}/backup");
-
-    public int Format { get; init; } = FormatNow;
 
     public RunningBackup? Running { get; init; }
 
@@ -41,14 +37,12 @@ internal sealed record BackupRecord(DateTimeOffset Since)
     public static TimeSpan LookInterval(TimeSpan interval) =>
         TimeSpan.FromSeconds(Math.Clamp(interval.TotalSeconds / 10, 0.2, 10));
 
-    /// <returns>Null if there is no record of this format. The next backup replaces it.</returns>
+    /// <returns>Null if there is no readable record. It needs no migration: the next backup replaces it.</returns>
     public static BackupRecord? Read(Snapshot stored)
     {
         try
         {
-            return stored.Exists && Documents.Read<BackupRecord>(stored.Payload.Span) is { Format: FormatNow } record
-                ? record
-                : null;
+            return stored.Exists ? Documents.Read<BackupRecord>(stored.Payload.Span) : null;
         }
         catch (JsonException)
         {
