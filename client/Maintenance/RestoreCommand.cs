@@ -78,7 +78,7 @@ internal static class RestoreCommand
                 : InitCommand.PrepareRestoreAsync(context));
         }
 
-        await using var service = await context.ConnectDirectAsync(limits);
+        await using var service = await ConnectAsync(context, limits, isRestore);
         var importer = await CheckAsync(Importer.CheckAsync(service.Client, file, survey, options, context.Token));
         var summary = importer.Summary;
         try
@@ -99,6 +99,22 @@ internal static class RestoreCommand
         }
 
         return Report(context, summary);
+    }
+
+    /// <summary>The usual advice for empty slots would let silos start before the restore.</summary>
+    private static async Task<DirectService> ConnectAsync(CommandContext context, ChangeCatalog limits, bool isRestore)
+    {
+        const string Advice = "initialise it once with 'caspaxos init'";
+        try
+        {
+            return await context.ConnectDirectAsync(limits);
+        }
+        catch (CommandFailedException empty) when (isRestore)
+        {
+            throw new CommandFailedException(
+                empty.ExitCode,
+                empty.Message.Replace(Advice, "add --init, and name all its slots", StringComparison.Ordinal));
+        }
     }
 
     private static ImportOptions ReadOptions(CommandContext context, bool isRestore) =>

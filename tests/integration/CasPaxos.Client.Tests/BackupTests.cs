@@ -37,7 +37,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
     public async Task The_application_waits_for_a_killed_restore_and_then_has_its_states_and_membership_version()
     {
         var old = await StartAsync();
-        var large = new string('x', 900_000);
+        var large = new string('x', 3_000_000);
         await old.Note("large").SetAsync(large);
         await Task.WhenAll(Enumerable.Range(0, 30).Select(i => old.Note($"{i}").SetAsync($"text {i}")));
         var table = """{"format":1,"version":500,"rows":[]}"""u8.ToArray();
@@ -97,9 +97,11 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
 
         Ends(0, await RunAsync(old, "backup", file, "--one-moment"));
         var check = await CliProcess.RunAsync(["check", "backup", file, "--json"]);
+        var empty = await RunAsync(next, "restore", file);
         var restored = await RunAsync(next, "restore", file, "--init");
 
         Assert.Equal($"{value.Length}", Ends(0, check).Field("largestValueBytes"));
+        Assert.Contains("add --init", Ends(6, empty).Errors);
         Ends(0, restored);
         await next.Started;
         var read = Assert.IsType<Outcome.Applied>(await next.Registers.GetAsync(new("big")));
