@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text.Json;
 
 namespace Bank.Check;
 
@@ -54,26 +55,37 @@ internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, 
         }
     }
 
-    /// <summary>Compares every balance with the acknowledged deposits and transfers.</summary>
-    /// <returns>One message for each wrong balance.</returns>
-    public async Task<IReadOnlyList<string>> AuditAsync()
+    /// <summary>Compares every balance, history and statement with the acknowledged deposits and transfers.</summary>
+    /// <returns>One message for each wrong account.</returns>
+    public async Task<IReadOnlyList<string>> AuditAsync() =>
+    [
+        .. (await Task.WhenAll(Enumerable.Range(0, accounts).Select(number => AuditAsync($"account-{number}"))))
+            .OfType<string>(),
+    ];
+
+    private async Task<string?> AuditAsync(string account)
     {
-        var wrong = new List<string>();
-        foreach (var number in Enumerable.Range(0, accounts))
+        var expected = _expected.GetValueOrDefault(account);
+        var balance = await ReadAsync<long>($"accounts/{account}");
+        var history = (await ReadAsync<Booking[]>($"accounts/{account}/history")).Sum(booking => booking.Amount);
+
+        // The stream may still be delivering.
+        var began = Stopwatch.GetTimestamp();
+        long statement;
+        while ((statement = await ReadAsync<long>($"accounts/{account}/statement")) != expected
+            && Stopwatch.GetElapsedTime(began) < Patience)
         {
-            var account = $"account-{number}";
-            var balance = long.Parse(
-                await InsistAsync(Random.Shared, $"accounts/{account}", HttpMethod.Get),
-                System.Globalization.CultureInfo.InvariantCulture);
-            var expected = _expected.GetValueOrDefault(account);
-            if (balance != expected)
-            {
-                wrong.Add($"the balance of {account} is {balance}, but must be {expected}");
-            }
+            await Task.Delay(250);
         }
 
-        return wrong;
+        return (balance, history, statement) == (expected, expected, expected)
+            ? null
+            : $"{account} must have {expected}, but its balance is {balance}, its history {history}, and its " +
+                $"statement {statement}";
     }
+
+    private async Task<T> ReadAsync<T>(string path) => JsonSerializer.Deserialize<T>(
+        await InsistAsync(Random.Shared, path, HttpMethod.Get), JsonSerializerOptions.Web)!;
 
     private string Account(Random random) => $"account-{random.Next(accounts)}";
 

@@ -18,6 +18,9 @@ builder.Host.UseOrleans(silo =>
         options.NumMissedProbesLimit = 2;
     });
 
+    silo.AddCasPaxosLogConsistencyProviderAsDefault();
+    silo.AddCasPaxosStreams(StatementGrain.Bookings, options => options.Queues = 2);
+
     if (databases.Length == 0)
     {
         // The silos store the state themselves. This line is all that they need for it.
@@ -27,13 +30,20 @@ builder.Host.UseOrleans(silo =>
 
     // With Orleans' ADO.NET providers, these lines would be similar, but with one database instead of three.
     silo.UseCasPaxosClustering(options => databases.ToList().ForEach(options.ConnectionStrings.Add));
-    silo.AddCasPaxosGrainStorageAsDefault(options => databases.ToList().ForEach(options.ConnectionStrings.Add));
+    silo.AddCasPaxos(options => databases.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one })));
+    silo.AddCasPaxosGrainStorageAsDefault();
 });
 
 var app = builder.Build();
 
 app.MapGet("/accounts/{owner}", (IGrainFactory grains, string owner) =>
     grains.GetGrain<IAccountGrain>(owner).BalanceAsync());
+
+app.MapGet("/accounts/{owner}/history", (IGrainFactory grains, string owner) =>
+    grains.GetGrain<IAccountGrain>(owner).HistoryAsync());
+
+app.MapGet("/accounts/{owner}/statement", (IGrainFactory grains, string owner) =>
+    grains.GetGrain<IStatementGrain>(owner).SumAsync());
 
 // A client can repeat a deposit or a transfer with the same id. The bank books it only once.
 app.MapPut("/accounts/{owner}/deposits/{id:guid}", (IGrainFactory grains, string owner, Guid id, long amount) =>
