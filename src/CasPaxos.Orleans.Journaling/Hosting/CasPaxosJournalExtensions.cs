@@ -75,6 +75,7 @@ public static class CasPaxosJournalExtensions
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             options,
             services.GetRequiredService<ProviderHosts>().Connect(own),
+            services.GetRequiredService<ILocalSiloDetails>(),
             services.GetRequiredService<ILogger<JournalProvider>>());
     }
 }

@@ -9,8 +9,12 @@ namespace CasPaxos.Orleans.Journaling;
 
 /// <summary>Keeps each journal in the log whose name is a prefix and the journal's id.</summary>
 internal sealed class JournalProvider(
-    string prefix, string format, CasPaxosJournalOptions options, IRegisterClient registers, ILogger logger)
-    : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+    string prefix,
+    string format,
+    CasPaxosJournalOptions options,
+    IRegisterClient registers,
+    ILocalSiloDetails silo,
+    ILogger logger) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
 {
     /// <summary>Logs are listed in the order of the beginning of their names, which is longer than this.</summary>
     private const int OrderedCharsMax = 512;
@@ -49,7 +53,7 @@ internal sealed class JournalProvider(
                 yield break; // Job shards are named by their time, and most lie in the future.
             }
 
-            if (!isAbove && string.CompareOrdinal(log.Name, min) >= 0)
+            if (!isAbove && string.CompareOrdinal(log.Name, min) >= 0 && !IsBeingCreatedHere(log))
             {
                 var id = new JournalId(log.Name[prefix.Length..]);
                 yield return new(id, withMetadata ? JournalProperties.Of(log) : null);
@@ -67,6 +71,14 @@ internal sealed class JournalProvider(
 
     /// <summary>Orleans compares ids in UTF-16, and logs are listed by UTF-8. With ASCII, the two agree.</summary>
     private static bool IsOrdered(string? bound) => bound is { Length: <= OrderedCharsMax } && Ascii.IsValid(bound);
+
+    /// <summary>
+    /// True for a shard of jobs that this silo has created, until it has its first job. If Orleans' scan found it now,
+    /// the silo could open it twice, run the empty copy, and schedule into the other: no job would run.
+    /// </summary>
+    private bool IsBeingCreatedHere(LogState log) => log.Version == 0
+        && log.Metadata.GetValueOrDefault("DurableJobsClosed") == bool.FalseString
+        && log.Metadata.GetValueOrDefault("DurableJobsOwner") == silo.SiloAddress.ToParsableString();
 
     private string? NameOf(JournalId? id) => id is { IsDefault: false, Value: var value } ? prefix + value : null;
 }

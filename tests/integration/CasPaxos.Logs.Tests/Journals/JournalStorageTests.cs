@@ -102,6 +102,23 @@ public sealed class JournalStorageTests(JournalSilos silos)
     }
 
     [Fact]
+    public async Task A_new_shard_of_jobs_is_hidden_from_the_scan_of_its_own_silo_until_it_has_a_job()
+    {
+        var shard = Open();
+        var owner = silos.First.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString();
+        await shard.CreateIfNotExistsAsync(
+            new Dictionary<string, string> { ["DurableJobsOwner"] = owner, ["DurableJobsClosed"] = "False" });
+        Assert.Equal((0, 1), (await CountAsync(silos.First.Services), await CountAsync(silos.Second.Services)));
+
+        await AppendAsync(shard, "job");
+
+        Assert.Equal(1, await CountAsync(silos.First.Services));
+
+        ValueTask<int> CountAsync(IServiceProvider silo) =>
+            silo.GetRequiredService<IJournalStorageCatalog>().ListAsync(new() { Prefix = new(_id) }).CountAsync();
+    }
+
+    [Fact]
     public async Task Metadata_changes_by_its_ETag_and_neither_it_nor_appends_disturb_each_other()
     {
         var owner = Open();
