@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -20,8 +21,14 @@ internal sealed class EventProvider(
 {
     /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
     /// <remarks>Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.</remarks>
-    private readonly Lazy<LogClient> _logs = new(() => new(
-        registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null));
+    private readonly Lazy<LogClient> _logs = new(() =>
+    {
+        var logs = new LogClient(
+            registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null);
+        logs.BackgroundFailed +=
+            new LogFailureReports(services.GetRequiredService<ILogger<EventProvider>>(), registers.Time).Report;
+        return logs;
+    });
 
     private readonly EventReports _reports = new(services.GetRequiredService<ILogger<EventProvider>>());
 

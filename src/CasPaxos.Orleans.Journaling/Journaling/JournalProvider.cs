@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Logging;
 using Orleans.Journaling;
@@ -21,8 +22,13 @@ internal sealed class JournalProvider(
 
     /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
     /// <remarks>Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.</remarks>
-    private readonly Lazy<LogClient> _logs = new(() => new(
-        registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null));
+    private readonly Lazy<LogClient> _logs = new(() =>
+    {
+        var logs = new LogClient(
+            registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null);
+        logs.BackgroundFailed += new LogFailureReports(logger, registers.Time).Report;
+        return logs;
+    });
 
     private readonly JournalCalls _calls = new(logger);
     private readonly JournalOwners _owners = new();

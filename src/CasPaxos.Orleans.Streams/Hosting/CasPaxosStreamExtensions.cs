@@ -118,7 +118,8 @@ public static class CasPaxosStreamExtensions
             new ProviderName(provider.GetProviderClusterOptions(name).Value.ServiceId, name),
             OptionsOf(provider),
             provider.GetRequiredService<IRegisterClient>(),
-            provider.GetRequiredService<QueueMap>())
+            provider.GetRequiredService<QueueMap>(),
+            provider.GetRequiredService<ILogger<StreamHost>>())
         {
             Implicit = provider.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(name).PubSubType
                 == StreamPubSubType.ExplicitGrainBasedOnly

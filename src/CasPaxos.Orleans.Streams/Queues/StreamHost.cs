@@ -1,15 +1,19 @@
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
+using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>What the queues of one provider share on a silo.</summary>
 internal sealed class StreamHost : IDisposable
 {
-    public StreamHost(ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map)
+    public StreamHost(
+        ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map, ILogger logger)
     {
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
         (Logs, Time) = (new LogClient(registers), registers.Time);
+        Logs.BackgroundFailed += new LogFailureReports(logger, Time).Report;
         Catalog = new StreamCatalog(Logs);
     }
 

@@ -64,7 +64,7 @@ public sealed class JournalStopTests
             }
         })));
 
-    private static async Task CommandAsync(IProviders nodes, TemporaryFolder folder, params string[] command)
+    private static async Task CommandAsync(NodeProviders nodes, TemporaryFolder folder, params string[] command)
     {
         var settings = nodes.SettingsOf(0).Select(setting => setting.Split('=', 2)).ToList();
         await File.WriteAllTextAsync(folder.PathOf("secret"), Values("ClusterSecrets:").Single());

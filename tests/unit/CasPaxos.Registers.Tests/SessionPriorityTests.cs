@@ -1,5 +1,4 @@
 using CasPaxos.Proposers;
-using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Registers.Tests;
 

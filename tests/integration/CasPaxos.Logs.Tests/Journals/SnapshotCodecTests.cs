@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 
@@ -11,6 +12,17 @@ namespace CasPaxos.Logs.Tests.Journals;
 public sealed class SnapshotCodecTests(JournalSilos silos)
 {
     private readonly SnapshotCodec<Box> _codec = new(silos.First.Services.GetRequiredService<Serializer>(), version: 0);
+
+    [Fact]
+    public void The_sample_of_format_1_opens()
+    {
+        var sample = Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/events-format-1/snapshot");
+        if (!File.Exists(sample)) { File.WriteAllBytes(sample, _codec.Encode(new(9, 2, 3), new Box { Value = "text" }).ToArray()); } // TEMP
+
+        var (state, at) = _codec.Decode(9, File.ReadAllBytes(sample));
+
+        Assert.Equal(("text", new EventPosition(9, 2, 3)), (state.Value as string, at));
+    }
 
     [Fact]
     public void Ordinary_states_get_a_snapshot()

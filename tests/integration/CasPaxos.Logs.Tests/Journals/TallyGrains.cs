@@ -83,7 +83,9 @@ public class Tally
 }
 
 /// <summary>Right with the built-in LogStorage provider, which never serializes it.</summary>
+#pragma warning disable ORLEANS0004 // The field without an id is the point.
 [GenerateSerializer]
+#pragma warning restore ORLEANS0004
 public sealed class ForgetfulTally : Tally
 {
     private long _hidden;

@@ -1,16 +1,19 @@
 using CasPaxos.Orleans.Streaming;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Logs.Tests.Streams;
 
 public sealed class StreamFormatTests
 {
+    private const string Samples = "tests/integration/CasPaxos.Migration.Tests/Samples/events-format-1";
+
     [Fact]
     public void A_record_of_format_1_keeps_its_bytes_and_its_queue()
     {
         var stream = StreamId.Create("ns", "k");
         var record = new EventRecord(stream, 2, new byte[] { 7 }, new byte[] { 8, 9 });
 
-        Assert.Equal("01020000000200000001000000010000006E736B070809", Convert.ToHexString(record.Encode()));
+        Assert.Equal(File.ReadAllBytes(Checkout.PathOf($"{Samples}/stream-entry")), record.Encode());
         Assert.Equal(72, EventRecord.QueueOf(stream, 256));
     }
 
