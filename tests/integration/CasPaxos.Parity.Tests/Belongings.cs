@@ -37,7 +37,8 @@ internal sealed class Belongings
 
     private IClockGrain Clock => _cluster.Client.GetGrain<IClockGrain>(_grains[0].Key);
 
-    private ISubscriberGrain Subscriber => _cluster.Client.GetGrain<ISubscriberGrain>(_grains[0].Key);
+    private ISubscriberGrain Subscriber =>
+        _cluster.Client.GetGrain<ISubscriberGrain>($"{Hosts.Streams}.{_grains[0].Key}");
 
     /// <summary>
     /// Checks what must survive a kill. On any provider, calls can time out until every silo knows of the death. So

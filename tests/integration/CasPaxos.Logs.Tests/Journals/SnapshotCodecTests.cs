@@ -17,7 +17,6 @@ public sealed class SnapshotCodecTests(JournalSilos silos)
     public void The_sample_of_format_1_opens()
     {
         var sample = Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/events-format-1/snapshot");
-        if (!File.Exists(sample)) { File.WriteAllBytes(sample, _codec.Encode(new(9, 2, 3), new Box { Value = "text" }).ToArray()); } // TEMP
 
         var (state, at) = _codec.Decode(9, File.ReadAllBytes(sample));
 

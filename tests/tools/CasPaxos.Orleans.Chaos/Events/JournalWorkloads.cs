@@ -26,7 +26,7 @@ internal abstract class NumberedEvents<TGrain>
 
     public abstract void Configure(ISiloBuilder silo);
 
-    public async Task<string> AnswerAsync(IServiceProvider services, string request)
+    public virtual async Task<string> AnswerAsync(IServiceProvider services, string request)
     {
         var number = Parse(request[request.IndexOf(' ', StringComparison.Ordinal)..]);
         var grain = services.GetRequiredService<IGrainFactory>().GetGrain<TGrain>(number % Grains);
