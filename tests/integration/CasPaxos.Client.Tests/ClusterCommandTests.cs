@@ -87,6 +87,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_that_lost_its_file_joins_again_under_its_old_address()
     {
         var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();

@@ -176,6 +176,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_source_that_cannot_be_read_and_a_state_over_the_limit_are_told()
     {
         Need();
@@ -197,6 +198,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     }
 
     [SkippableFact] // Orleans 3 had columns for JSON and XML. Later versions read only one column.
+    [Trait("Category", "Slow")]
     public async Task States_in_the_columns_of_older_versions_are_not_taken_for_cleared_ones()
     {
         Need();

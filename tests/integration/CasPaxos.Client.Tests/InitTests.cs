@@ -17,6 +17,7 @@ public sealed class InitTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Init_waits_for_a_node_that_starts_later_and_the_cluster_is_found_without_its_id()
     {
         using var host = Build(0, _nodes[0]);

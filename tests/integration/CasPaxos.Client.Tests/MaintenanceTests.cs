@@ -18,6 +18,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Each_kind_of_damage_is_reported_as_what_it_is_and_repaired()
     {
         await PutAsync("hit/older");

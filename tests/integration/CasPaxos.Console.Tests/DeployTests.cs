@@ -39,6 +39,7 @@ public sealed class DeployTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Three_pods_start_together_on_different_machines_and_only_one_may_be_disrupted()
     {
         var labels = Set.Spec.Template.Metadata.Labels;

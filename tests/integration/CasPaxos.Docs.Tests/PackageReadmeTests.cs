@@ -37,6 +37,7 @@ public sealed partial class PackageReadmeTests
 
     [Theory]
     [MemberData(nameof(Packages))]
+    [Trait("Category", "Slow")]
     public void The_example_of_a_package_compiles(string package)
     {
         var examples = Example().Matches(ReadmeOf(package)).Select(match => match.Groups["code"].Value).ToList();

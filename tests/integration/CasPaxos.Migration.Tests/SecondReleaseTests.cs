@@ -89,6 +89,7 @@ public sealed class SecondReleaseTests(SampleServer samples)
     [SkippableTheory]
     [InlineData(Sample.Second, """{"format":1,"version":4,"rows":[]}""")]
     [InlineData("membership-format-2", """{"format":2,"version":2,"rows":[]}""")]
+    [Trait("Category", "Slow")]
     public async Task A_restore_keeps_the_choice_of_the_grain_directory(string folder, string table)
     {
         var sample = await samples.CreateAsync(Sample.Second, "postgres");

@@ -51,6 +51,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Concurrent_changes_whose_answers_are_lost_are_told_truly()
     {
         RegisterDatabases.Need();

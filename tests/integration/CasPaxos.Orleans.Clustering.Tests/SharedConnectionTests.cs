@@ -45,6 +45,7 @@ public sealed class SharedConnectionTests(RegisterDatabases databases)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_silo_finds_its_databases_by_names_and_keys_and_leaves_what_is_not_its_own()
     {
         RegisterDatabases.Need();
