@@ -29,8 +29,16 @@ internal static class MissingParts
     {
         // Only the rows, because an ordinary listing would repair them. A part on any slot is not missing.
         var query = new ListQuery($"{PartKeys.StemOf(key)}{manifest.Id:N}/");
-        var parts = await registers.Lister.ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
-        return parts.Rows.Count(static rows => rows.Any(static one => !one.Row.AcceptedBallot.IsZero)) < manifest.Count
+        var found = 0;
+        do
+        {
+            var parts = await registers.Lister.ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
+            found += parts.Rows.Count(static rows => rows.Any(static one => !one.Row.AcceptedBallot.IsZero));
+            query = query with { After = parts.Next };
+        }
+        while (query.After is not null);
+
+        return found < manifest.Count
             && await registers.Slots.PeekAsync(key) is Outcome.Applied again
             && again.Current.ETag == root; // Otherwise the value was replaced meanwhile.
     }

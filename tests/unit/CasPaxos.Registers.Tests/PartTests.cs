@@ -97,6 +97,18 @@ public sealed class PartTests
     }
 
     [Fact]
+    public async Task A_verification_finds_all_parts_of_a_value_that_fills_several_pages()
+    {
+        var manifest = await Parts.UploadAsync(Key, _id, 0, new byte[40 * Manifest.ChunkBytes], default);
+        await _client.PutAsync(Key, LargeValue.Encode(manifest));
+
+        var findings = await new Verifier(_client, new Pace(TimeProvider.System), repair: false)
+            .RunAsync(new(), default).SelectMany(page => page).ToListAsync();
+
+        Assert.DoesNotContain(findings, one => one.State == CopyState.Incomplete);
+    }
+
+    [Fact]
     public async Task A_deleted_part_leaves_no_tombstone()
     {
         var client = new Cluster(slots: 1).Client(new() { Timeout = TimeSpan.FromMinutes(1) });
