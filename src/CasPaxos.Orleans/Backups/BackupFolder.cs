@@ -27,7 +27,7 @@ internal sealed class BackupFolder(string folder, Guid cluster)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return failure.Message;
+            return $"The folder '{folder}' cannot be created or written: {failure.Message}";
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class BackupFolder(string folder, Guid cluster)
             await packer.DisposeAsync();
         }
 
-        GZipStream NewPacker() => new(file, CompressionLevel.Fastest, leaveOpen: true);
+        GZipStream NewPacker() => new(file, CompressionLevel.Optimal, leaveOpen: true);
     }
 
     private IEnumerable<string> Find(string pattern) => Directory.GetFiles(folder, $"{_prefix}*")
