@@ -74,8 +74,11 @@ for project in $(grep -vE "$short" <<<"$projects") $(grep -E "$short" <<<"$proje
     suite_files[$name]=$(dirname "$project")/$built/$name.dll
 done
 
-# Programs that count as one test each. The simulations have a virtual clock, so they run with the lowest priority.
-simulator="nice -n 19 dotnet tests/tools/CasPaxos.Simulation/$built/CasPaxos.Simulation.dll"
+# Programs that count as one test each. The simulations have a virtual clock, so they run with a low priority.
+# The few of the default run must not starve beside a busy process.
+niceness=19
+[ "$mode" != default ] || niceness=5
+simulator="nice -n $niceness dotnet tests/tools/CasPaxos.Simulation/$built/CasPaxos.Simulation.dll"
 declare -A commands=(
     [audit]="scripts/audit.sh"
     [bank]="dotnet samples/Bank.Check/$built/CasPaxos.Samples.Bank.Check.dll 12"

@@ -72,6 +72,7 @@ public sealed class LocalhostClusterTests : IDisposable
     [InlineData("store deleted", "is lost")]
     [InlineData("store emptied", "delete the folder")]
     [InlineData("marker deleted", "belong to a real cluster")]
+    [Trait("Category", "Slow")]
     public async Task A_damaged_folder_is_refused_and_never_initialised(string damage, string expected)
     {
         await PrepareAsync();

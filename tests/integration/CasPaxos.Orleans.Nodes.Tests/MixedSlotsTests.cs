@@ -13,6 +13,7 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 public sealed class MixedSlotsTests
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Two_nodes_and_a_database_keep_all_that_Orleans_has_once_they_are_initialised_and_not_before()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -17,6 +17,7 @@ public sealed class CampaignTests
 
     /// <summary>A sample of the seeds. The command line runs the others.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_thousand_seeds_are_linearizable_and_break_no_invariant()
     {
         var violations = Shared.Value.Violations;

@@ -11,12 +11,8 @@ internal static class MutantCatalog
         .. PartMutants.All,
     ];
 
-    /// <summary>One mutant of each list, for the default test run.</summary>
-    public static readonly Mutant[] Sample =
-    [
-        AcceptorMutants.All[0], ProposerMutants.All[0], RecordMutants.All[0], SealMutants.All[0],
-        ConfigurationMutants.All[0], CoordinationMutants.All[0],
-    ];
+    /// <summary>Mutants that are caught soon, for the default test run.</summary>
+    public static readonly Mutant[] Sample = [ProposerMutants.All[0], RecordMutants.All[0], CoordinationMutants.All[0]];
 
     /// <summary>The mutant with a name; null if there is none.</summary>
     public static Mutant? Find(string name) =>

@@ -24,7 +24,19 @@ using var host = builder.Build();
 await host.StartAsync();
 
 var visits = host.Services.GetRequiredService<IGrainFactory>().GetRegister<int>("visits");
-await visits.WriteAsync(41);
+for (var tries = 1; ; tries++)
+{
+    try
+    {
+        await visits.WriteAsync(41);
+        break;
+    }
+    catch (RegisterGrainException) when (tries < 30)
+    {
+        // On a busy machine, the first call may need longer than its timeout.
+    }
+}
+
 var seen = await visits.ReadAsync();
 var attempt = await visits.TryWriteAsync(seen.Value + 1, expected: seen.ETag);
 Console.WriteLine($"visits {(await visits.ReadAsync()).Value}, swapped {attempt.Applied}");
