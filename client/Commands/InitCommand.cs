@@ -138,9 +138,7 @@ internal static class InitCommand
 
     private static CommandFailedException Explain(ClusterException refused, string resume)
     {
-        var message = refused.Message
-            .Replace(" with the option Resume", resume, StringComparison.Ordinal)
-            .Replace("set the option AllowSharedServer", "add --allow-shared-server", StringComparison.Ordinal);
+        var message = refused.Message.Replace(" with the option Resume", resume, StringComparison.Ordinal);
         return refused switch
         {
             { AwaitsSlot: true } => new(ExitCodes.Unavailable, $"Unavailable, nothing was changed. {message}"),

@@ -136,7 +136,8 @@ internal sealed record StoredIdentity
                 $"it holds no acceptor of incarnation {incarnation}: it was wiped, or never initialised. {Remedy}",
             { Unreadable: { } reason } => reason,
             { Complete: false } =>
-                "its initialisation was interrupted. Run the init again with the option Resume.",
+                "its initialisation was interrupted, or is still under way. If no init is running, run it again " +
+                "with the option Resume.",
             _ when identity.ClusterId != clusterId =>
                 $"it belongs to cluster {identity.ClusterId}, not {clusterId}. Put the store of this slot back, or " +
                 "replace the slot by a new member with an empty store.",

@@ -109,6 +109,7 @@ internal sealed class PageReader : IAsyncDisposable
             shell,
             [
                 .. OfDrill(drill),
+                new Filling("|http://new1:7070|http://new2:7070", () => ""),
                 new Filling("new0:7070", () => drill.NewNode.Authority),
                 new Filling("/backups", () => shell.Folder.FullName),
                 new Filling("/var/lib/caspaxos", () => drill.Silos.DataDirectoryOf(0)),
