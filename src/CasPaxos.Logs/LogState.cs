@@ -53,27 +53,3 @@ public sealed class LogState
 
     internal static LogState? Of(LogRoot? root) => root is null ? null : new(root);
 }
-
-/// <summary>The result of an append.</summary>
-/// <param name="Applied">False if the log was not at the expected index. Nothing was changed.</param>
-/// <param name="Index">The index of the batch's first entry; if it was not applied, the log's next index.</param>
-/// <param name="State">The log after the append, or the state that refused it. Null if there is no log.</param>
-public readonly record struct AppendResult(bool Applied, long Index, LogState? State);
-
-/// <summary>An entry of a log.</summary>
-/// <param name="Index">Its place.</param>
-/// <param name="Data">Its bytes.</param>
-/// <param name="Time">The appender's clock, but never before the time of an earlier entry.</param>
-/// <param name="Offset">The bytes of all earlier entries, trimmed ones included.</param>
-public readonly record struct LogEntry(long Index, ReadOnlyMemory<byte> Data, DateTimeOffset Time, long Offset);
-
-/// <summary>Consecutive entries.</summary>
-/// <param name="Entries">The entries; none at the end of the log.</param>
-/// <param name="Next">The index at which the next page begins.</param>
-/// <param name="State">The state that was read; null if there is no log.</param>
-public sealed record LogPage(IReadOnlyList<LogEntry> Entries, long Next, LogState? State);
-
-/// <summary>The application's state after all entries below an index.</summary>
-/// <param name="Index">The first entry that it does not contain.</param>
-/// <param name="Data">Its bytes.</param>
-public sealed record LogSnapshot(long Index, ReadOnlyMemory<byte> Data);

@@ -4,24 +4,6 @@ using Orleans.Serialization;
 
 namespace CasPaxos.Orleans;
 
-/// <summary>The state of a queue at its last checkpoint, which is about a second old.</summary>
-/// <param name="Queue">The number of the queue.</param>
-/// <param name="Lag">The events from the oldest undelivered one on. A batch counts as one.</param>
-/// <param name="LagBytes">Their size.</param>
-/// <param name="RetainedBytes">The size of all stored events, delivered or not.</param>
-/// <param name="DeadLetters">The number of dead letters.</param>
-public sealed record StreamQueueStatus(int Queue, long Lag, long LagBytes, long RetainedBytes, int DeadLetters);
-
-/// <summary>An event, or a batch of them, that could not be delivered.</summary>
-/// <param name="Id">Names it within its provider.</param>
-/// <param name="Stream">The namespace and key of its stream, separated by a slash.</param>
-/// <param name="Consumer">The grain or client that failed first; empty if it is not known.</param>
-/// <param name="Error">The last error of this consumer.</param>
-/// <param name="Time">When delivery was given up.</param>
-/// <param name="Bytes">Its stored size.</param>
-public sealed record DeadLetter(
-    string Id, string Stream, string Consumer, string Error, DateTimeOffset Time, long Bytes);
-
 /// <summary>
 /// Shows the queues of a stream provider, and manages its dead letters. A silo has one as a keyed service under the
 /// name of each provider.

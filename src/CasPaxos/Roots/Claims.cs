@@ -1,18 +1,5 @@
 namespace CasPaxos.Roots;
 
-/// <summary>What a root says about a part.</summary>
-public enum Claim
-{
-    /// <summary>The part is in use.</summary>
-    Named,
-
-    /// <summary>The part belongs to an upload that can still be committed. Only a change of the root ends it.</summary>
-    Pending,
-
-    /// <summary>The root does not need the part, and never will.</summary>
-    None,
-}
-
 /// <summary>
 /// The collector's rule (rule 36). It holds only for parts that existed before the read of the root began: a part is
 /// created after its root has claimed it, and a claim that has ended never returns.

@@ -3,19 +3,6 @@ using System.Security.Cryptography;
 
 namespace CasPaxos.Roots;
 
-/// <summary>What a register holds for a reader of large values.</summary>
-/// <param name="ETag">The ETag that readers see and writers expect; absent if there is no value.</param>
-/// <param name="Inline">The value, unless it is in parts.</param>
-/// <param name="Manifest">The parts of the value; null if it has none.</param>
-public readonly record struct StoredValue(ETag ETag, ReadOnlyMemory<byte> Inline, Manifest? Manifest)
-{
-    /// <summary>False if there is no value, although the register may exist.</summary>
-    public bool Exists => !ETag.IsAbsent;
-
-    /// <summary>The size of the value, in bytes.</summary>
-    public int Length => Manifest?.Length ?? Inline.Length;
-}
-
 /// <summary>
 /// A value in parts (rule 35). A writer uploads the parts under an id that is bound to the register's ETag. Then one
 /// compare-and-swap on that ETag makes the register their root. ETags never return, so the upload can be committed

@@ -1,10 +1,5 @@
 namespace CasPaxos.Roots;
 
-/// <summary>Names a part among those of its root. A part never changes, and its name is never used again.</summary>
-/// <param name="Id">The random id of an upload or a log.</param>
-/// <param name="Index">0 or more.</param>
-public readonly record struct PartId(Guid Id, long Index);
-
 /// <summary>The parts that have one id, and an index in a range.</summary>
 /// <param name="Id">The id of the parts.</param>
 /// <param name="First">The lowest index; 0 or more.</param>

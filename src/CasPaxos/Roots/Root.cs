@@ -3,19 +3,6 @@ using System.Collections.Immutable;
 
 namespace CasPaxos.Roots;
 
-/// <summary>What the body of a <see cref="Root"/> describes.</summary>
-public enum RootKind : byte
-{
-    /// <summary>No root has this kind.</summary>
-    None = 0,
-
-    /// <summary>A <see cref="LargeValue"/>.</summary>
-    Value = 1,
-
-    /// <summary>A log.</summary>
-    Log = 2,
-}
-
 /// <summary>
 /// The value of a register that has parts. The root decides everything, and a part means nothing unless the root names
 /// it. A name that has left the root never returns (rule 34). The collector reads only the header.
