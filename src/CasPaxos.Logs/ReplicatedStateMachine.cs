@@ -1,7 +1,6 @@
 using CasPaxos.Logs.Formats;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Logs.Storage;
-using CasPaxos.Registers;
 
 namespace CasPaxos.Logs;
 
