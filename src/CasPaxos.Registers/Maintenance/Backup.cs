@@ -25,7 +25,7 @@ internal enum BackupMode
 /// <param name="warn">Gets a sentence when the file begins again, or does not show one moment.</param>
 internal sealed class Backup(RegisterClient registers, BackupMode mode, Pace pace, Action<string> warn)
 {
-    /// <summary>The registers in a second at which users hardly notice a backup.</summary>
+    /// <summary>The registers in a second, unless a rate is given. docs/benchmarks.md has the effect.</summary>
     public const int RateDefault = 5_000;
 
     /// <summary>A cluster that loses so many cuts in a row would probably lose the next one too.</summary>
