@@ -255,7 +255,7 @@ public sealed class EventSourcingTests(JournalSilos silos)
     private async Task<Task> BreakAsync(bool delivers, Func<Task> call)
     {
         var issues = (await First.IssuesAsync()).Issues;
-        var broken = silos.Link.BreakAtNextWriteAsync(delivers);
+        var broken = silos.Link.BreakAtNextWriteAsync(_key, delivers);
         var running = call();
         await broken;
         await Eventually.ReachedAsync(First.IssuesAsync, reported => reported.Issues > issues);

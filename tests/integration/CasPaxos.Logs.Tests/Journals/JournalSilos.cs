@@ -141,17 +141,17 @@ public sealed class FaultyLink(IAcceptor store) : IAcceptor
 {
     private volatile Fault? _fault;
 
-    /// <summary>Breaks the link at the next write, and completes then.</summary>
-    public Task BreakAtNextWriteAsync(bool delivers) =>
-        (_fault = new(delivers, new(TaskCreationOptions.RunContinuationsAsynchronously))).Begun.Task;
+    /// <summary>Breaks the link at the next write of a log's root, and completes then.</summary>
+    /// <param name="name">A part of the log's name. Logs of earlier tests may still write in the background.</param>
+    public Task BreakAtNextWriteAsync(string name, bool delivers) =>
+        (_fault = new(name, delivers, new(TaskCreationOptions.RunContinuationsAsynchronously))).Begun.Task;
 
     public void Mend() => _fault = null;
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
-        if (_fault is not { } fault
-            || (!fault.Begun.Task.IsCompleted && !batch.Any(call => call.Request is AcceptorRequest.Accept)))
+        if (_fault is not { } fault || (!fault.Begun.Task.IsCompleted && !batch.Any(fault.BeginsAt)))
         {
             return await store.AskAsync(batch, cancellationToken);
         }
@@ -168,7 +168,12 @@ public sealed class FaultyLink(IAcceptor store) : IAcceptor
     public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
         store.ScanAsync(request, cancellationToken);
 
-    private sealed record Fault(bool Delivers, TaskCompletionSource Begun);
+    private sealed record Fault(string Name, bool Delivers, TaskCompletionSource Begun)
+    {
+        public bool BeginsAt(AcceptorCall call) => call.Request is AcceptorRequest.Accept
+            && call.Key.Text.StartsWith(LogKeys.Prefix, StringComparison.Ordinal)
+            && call.Key.Text.Contains(Name, StringComparison.Ordinal);
+    }
 }
 
 [CollectionDefinition(nameof(JournalSilos))]

@@ -146,7 +146,7 @@ public sealed class JournalStorageTests(JournalSilos silos)
     {
         var storage = Open(provider: "impatient");
         await AppendAsync(storage, "a");
-        var broken = silos.Link.BreakAtNextWriteAsync(delivered);
+        var broken = silos.Link.BreakAtNextWriteAsync(_id, delivered);
 
         var appending = AppendAsync(storage, "b");
         await broken;
