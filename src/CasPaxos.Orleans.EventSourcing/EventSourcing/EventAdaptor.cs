@@ -64,15 +64,6 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
     }
 
-    public override async Task PostOnDeactivate()
-    {
-        if (_failure is null)
-        {
-            await base.PostOnDeactivate();
-            await events.FinishAsync();
-        }
-    }
-
     protected override void InitializeConfirmedView(TView initialstate) => events.View = initialstate;
 
     protected override TView LastConfirmedView() => events.View;

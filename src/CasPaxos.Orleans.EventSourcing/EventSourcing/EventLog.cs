@@ -152,14 +152,6 @@ internal sealed class EventLog<TView, TEvent>(
         return events;
     }
 
-    /// <summary>Waits for the snapshot in flight, and for one that has become due meanwhile.</summary>
-    public async Task FinishAsync()
-    {
-        await snapshots.Saving;
-        SnapshotIfDue();
-        await snapshots.Saving;
-    }
-
     private async Task<bool> TryAppendAsync(LogBatch batch)
     {
         var result = await log.AppendAsync(batch, _at.Next, stop);

@@ -17,8 +17,8 @@ internal sealed class Snapshots<TView>(
     private long _bytes;
     private long _bytesMin;
 
-    /// <summary>The snapshot in flight. It never fails.</summary>
-    public Task Saving { get; private set; } = Task.CompletedTask;
+    /// <summary>The snapshot in flight. It never fails, and may outlast its activation.</summary>
+    private Task _saving = Task.CompletedTask;
 
     /// <summary>Counts events that an activation would have to replay.</summary>
     public void Count(int events, long bytes) => (_events, _bytes) = (_events + events, _bytes + bytes);
@@ -54,7 +54,7 @@ internal sealed class Snapshots<TView>(
     /// </summary>
     public void SaveIfDue(LogState state, EventPosition at, TView view)
     {
-        if (eventsMin == 0 || !Saving.IsCompleted || _bytes < _bytesMin
+        if (eventsMin == 0 || !_saving.IsCompleted || _bytes < _bytesMin
             || (_events < eventsMin && _bytes < BytesEnough))
         {
             return;
@@ -64,7 +64,7 @@ internal sealed class Snapshots<TView>(
         {
             var data = codec.Encode(at, view);
             (_events, _bytes, _bytesMin) = (0, 0, data.Length / 2);
-            Saving = SaveAsync(state, at.Next, data);
+            _saving = SaveAsync(state, at.Next, data);
         }
         catch (Exception failure)
         {

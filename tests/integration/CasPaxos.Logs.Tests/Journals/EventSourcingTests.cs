@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Testing;
 using Orleans.Storage;
 using static CasPaxos.Logs.Tests.Journals.Tallies;
@@ -14,12 +13,13 @@ public sealed class EventSourcingTests(JournalSilos silos)
 
     private ITallyGrain Second => silos.Second.Tally(_key);
 
-    private Log Log => new LogClient(silos.Registers).GetLog(EventProvider.NameOf("s", First.GetGrainId()));
+    private Log Log => JournalSilos.LogOf(silos.Registers, First);
 
     [Fact]
     public async Task An_activation_replays_only_the_events_after_the_snapshot_and_all_can_be_retrieved()
     {
         await First.AddAsync(Range(0, 2500));
+        await JournalSilos.SnapshotAsync(Log, 2500);
         await First.AddAsync(2500, 2501);
 
         var seen = await First.ReactivateAsync();
@@ -42,6 +42,7 @@ public sealed class EventSourcingTests(JournalSilos silos)
     public async Task Events_and_states_may_be_larger_than_a_register()
     {
         await First.AddLargeAsync(1, 1_500_000);
+        await JournalSilos.SnapshotAsync(Log, 1);
         await First.AddAsync(2);
 
         var seen = await First.ReactivateAsync();
@@ -54,6 +55,7 @@ public sealed class EventSourcingTests(JournalSilos silos)
     public async Task A_large_state_is_not_saved_again_for_a_few_small_events()
     {
         await First.AddLargeAsync(0, 1_100_000);
+        await JournalSilos.SnapshotAsync(Log, 1);
         await First.ReactivateAsync();
 
         await First.AddAsync(Range(1, 300));
@@ -77,9 +79,12 @@ public sealed class EventSourcingTests(JournalSilos silos)
     public async Task Another_snapshot_version_replays_all_events_once()
     {
         await First.AddAsync(Range(0, 200));
+        var old = await JournalSilos.SnapshotAsync(Log, 200);
         silos.Providers[_key] = "next version";
 
-        var (first, second) = (await First.ReactivateAsync(), await First.ReactivateAsync());
+        var first = await First.ReactivateAsync();
+        await Eventually.HoldsAsync(async () => !(await JournalSilos.SnapshotAsync(Log, 200)).SequenceEqual(old));
+        var second = await First.ReactivateAsync();
 
         Assert.Equal((200, 0), (first.Applied, second.Applied));
         Assert.Equal(Range(0, 200), second.Numbers);

@@ -2,6 +2,7 @@
 
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -54,6 +55,8 @@ public sealed class JournalHostingTests
             await first.Tally("t", "Default").AddAsync(Tallies.Range(0, 3000));
             await first.Grains().GetGrain<IShelfGrain>("s").PutAsync("name", "value");
             await first.Grains().GetGrain<IErrandGrain>("e").ScheduleAsync("job", DateTimeOffset.UtcNow);
+            var registers = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors);
+            await JournalSilos.SnapshotAsync(JournalSilos.LogOf(registers, first.Tally("t", "Default")), 3000);
             await first.StopAsync();
         }
 

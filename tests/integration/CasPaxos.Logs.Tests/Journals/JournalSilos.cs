@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using CasPaxos.Acceptors;
+using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -50,6 +51,14 @@ public sealed class JournalSilos : IAsyncLifetime
         .UseOrleans(silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0, serviceId: "s")))
         .Build();
 
+    public static Log LogOf(IRegisterClient registers, ITallyGrain grain) =>
+        new LogClient(registers).GetLog(EventProvider.NameOf("s", grain.GetGrainId()));
+
+    /// <summary>Waits for a snapshot, and returns it. No call and no deactivation waits for one.</summary>
+    public static async Task<byte[]> SnapshotAsync(Log log, long index) => (await Eventually.ReachedAsync(
+        async () => await log.GetStateAsync() is { } state ? await TryReadAsync(log, state) : null,
+        snapshot => snapshot?.Index == index))!.Data.ToArray();
+
     public Task InitializeAsync() =>
         Task.WhenAll(Task.Run(() => First.StartAsync()), Task.Run(() => Second.StartAsync()));
 
@@ -58,6 +67,18 @@ public sealed class JournalSilos : IAsyncLifetime
         await Task.WhenAll(First.StopAsync(), Second.StopAsync());
         First.Dispose();
         Second.Dispose();
+    }
+
+    private static async Task<LogSnapshot?> TryReadAsync(Log log, LogState state)
+    {
+        try
+        {
+            return await log.ReadSnapshotAsync(state);
+        }
+        catch (LogTrimmedException)
+        {
+            return null; // It was replaced meanwhile.
+        }
     }
 
     private IHost Build(IRegisterClient registers) => BuildSilo(silo =>

@@ -35,6 +35,7 @@ public sealed class TakeoverTests(JournalSilos silos)
         var grain = await StoredByAsync("StateStorage", serializer);
 
         await grain.AddAsync(Range(3, 200));
+        await JournalSilos.SnapshotAsync(JournalSilos.LogOf(silos.Registers, grain), 201);
 
         var seen = await grain.ReactivateAsync();
         Assert.Equal((203, 0), (seen.Version, seen.Applied));
