@@ -32,7 +32,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
 
         Describe(count, bytes, changes);
         Compare("memory of the proposers", sizes[0]);
-        Compare("record", sizes[1]);
+        Compare("record of a register", sizes[1]);
         Compare("log and reserve of a node", sizes[2]);
         Compare($"file of a node, {(_variables["R"] <= 512 ? "small" : "large")}", sizes[3]);
     }
@@ -81,7 +81,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
     {
         (_variables["N"], _variables["P"], _variables["W"]) = (count, count, count);
         (_variables["V"], _variables["C"]) = (bytes, Math.Min(changes, 64));
-        _variables["R"] = Calculate("record");
+        _variables["R"] = Calculate("record of a register");
     }
 
     /// <summary>A formula must not be below the measurement, nor so far above it that it is useless.</summary>
