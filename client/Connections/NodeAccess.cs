@@ -63,6 +63,7 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
             // One node that hangs must not use up the whole timeout. A user who sets a long one may have slow nodes.
             ConnectTimeout = Longer(usual.ConnectTimeout, timeout / 2),
             AnswerTimeout = Longer(usual.AnswerTimeout, timeout / 4),
+            BatchTimeout = Longer(usual.PageTimeout, timeout / 4), // A batch may carry many large values.
             FrameBytesMax = FrameBytesMax,
         });
     }

@@ -65,17 +65,19 @@ internal sealed class SlotAccess(RegisterClient client)
 
     /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
     public async Task<RewriteResult> RewriteAsync(
-        RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
+        RegisterKey key, Configuration joint, bool acceptsLoss, TimeSpan phaseTimeout, CancellationToken stop)
     {
-        using var host = new TaskHost(key, NewRewriter(key, joint, acceptsLoss), client.ShardOf(key), client.Time);
-        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellationToken)).Result;
+        var rewriter = NewRewriter(key, joint, acceptsLoss, phaseTimeout);
+        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.Time);
+        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(stop)).Result;
     }
 
     /// <summary>Gives the record of a register at least this version (rule 30).</summary>
-    public async Task<RewriteResult> RaiseVersionAsync(RegisterKey key, long version, CancellationToken cancellation)
+    public async Task<RewriteResult> RaiseVersionAsync(
+        RegisterKey key, long version, TimeSpan phaseTimeout, CancellationToken cancellation)
     {
-        var rewriter = new Rewriter(
-            key, new(Guid.NewGuid()), client.Microseconds(), client.Configuration, client.Options.Proposer)
+        var settings = client.Options.Proposer with { PhaseTimeout = phaseTimeout };
+        var rewriter = new Rewriter(key, new(Guid.NewGuid()), client.Microseconds(), client.Configuration, settings)
         {
             VersionMin = version,
         };
@@ -83,11 +85,18 @@ internal sealed class SlotAccess(RegisterClient client)
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellation)).Result;
     }
 
-    public Rewriter NewRewriter(RegisterKey key, Configuration configuration, bool acceptsLoss = false) =>
-        new(key, new ProposerId(Guid.NewGuid()), client.Microseconds(), configuration, client.Options.Proposer)
+    public Rewriter NewRewriter(
+        RegisterKey key, Configuration configuration, bool acceptsLoss = false, TimeSpan? phaseTimeout = null)
+    {
+        var settings = client.Options.Proposer with
+        {
+            PhaseTimeout = phaseTimeout ?? client.Options.Proposer.PhaseTimeout,
+        };
+        return new(key, new ProposerId(Guid.NewGuid()), client.Microseconds(), configuration, settings)
         {
             AcceptsLoss = acceptsLoss,
         };
+    }
 
     private sealed class AwaitedReply()
         : TaskCompletionSource<AcceptorReply>(TaskCreationOptions.RunContinuationsAsynchronously), IReplyTarget

@@ -47,7 +47,9 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     {
         for (var began = registers.Time.GetTimestamp(); reached < floor;)
         {
-            switch (await registers.Slots.RaiseVersionAsync(key, floor, cancellationToken))
+            // Large values may need longer than the usual timeout, so each try may take as long as all before it.
+            var timeout = registers.Options.Proposer.PhaseTimeout + registers.Time.GetElapsedTime(began);
+            switch (await registers.Slots.RaiseVersionAsync(key, floor, timeout, cancellationToken))
             {
                 case RewriteResult.Rewritten:
                     return;

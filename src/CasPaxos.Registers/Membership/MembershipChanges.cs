@@ -286,12 +286,18 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     private async Task<RewriteResult> TryRewriteAsync(
         RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
     {
-        for (int tries = 1, damaged = 0; ; tries++)
+        var usual = registers.Options.Proposer.PhaseTimeout;
+        for (int tries = 0, damaged = 0, factor = 1; ;)
         {
-            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, cancellationToken);
+            var began = registers.Time.GetTimestamp();
+            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, usual * factor, cancellationToken);
+
+            // Large values may need longer than any fixed timeout. A long try counts as several.
+            var hasTimedOut = registers.Time.GetElapsedTime(began) >= usual * factor * 0.9;
+            (tries, factor) = hasTimedOut ? (tries + factor, 2 * factor) : (tries + 1, factor);
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
-                || tries == options.TriesMax
+                || tries >= options.TriesMax
                 || damaged == DamagedTriesMax)
             {
                 return result;

@@ -15,6 +15,7 @@ public sealed partial class MembershipChangesTests
     private readonly HashSet<Guid> _lost = [];
     private readonly Configuration _first;
     private Guid? _unlisting; // The scans of this member fail.
+    private bool _isHeavy; // An accept of register "r" takes longer than a phase may.
     private Guid? _garbling; // This member lists the row of register "r" with a damaged key.
 
     public MembershipChangesTests()
@@ -138,6 +139,18 @@ public sealed partial class MembershipChangesTests
         Assert.Equal(3, (await changes.FinishAsync(progress: null, default)).Configuration.Epoch);
     }
 
+    [Fact]
+    public async Task A_value_that_takes_longer_than_a_phase_is_copied()
+    {
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        await NewClient().IncrementAsync(new RegisterKey("r"), 5);
+        await changes.WriteAsync(record => record.Begin(Change(), NewMember(), removed: 0), default);
+        _lost.Add(_first.Incarnations[0]);
+        _isHeavy = true;
+
+        Assert.Null((await changes.FinishAsync(progress: null, default)).Change);
+    }
+
     // T-M6, rule M12
     [Fact]
     public async Task Lost_members_stay_members_so_that_a_minority_never_serves()
@@ -249,9 +262,16 @@ public sealed partial class MembershipChangesTests
     /// <summary>The connection to an acceptor that may be lost.</summary>
     private sealed class Link(MembershipChangesTests test, Guid incarnation) : IAcceptor
     {
-        public Task<IReadOnlyList<AcceptorReply>> AskAsync(
-            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken) =>
-            Find().AskAsync(batch, cancellationToken);
+        public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
+            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
+        {
+            if (test._isHeavy && batch.Any(static call => call is { Key.Text: "r", Request: AcceptorRequest.Accept }))
+            {
+                await Task.Delay(CasPaxos.Proposers.ProposerSettings.Default.PhaseTimeout * 1.5, cancellationToken);
+            }
+
+            return await Find().AskAsync(batch, cancellationToken);
+        }
 
         public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
         {
