@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CasPaxos.Logs.Formats;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -41,7 +42,7 @@ internal static class ExportSource
     {
         try
         {
-            return new ExportSurvey(file, wants, cancellationToken);
+            return new ExportSurvey(file, wants, new LogSurvey(), cancellationToken);
         }
         catch (InvalidDataException wrong)
         {

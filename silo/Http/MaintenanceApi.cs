@@ -1,3 +1,4 @@
+using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Service;
@@ -137,23 +138,23 @@ internal sealed partial class MaintenanceApi(
         await file.DrainAsync(stop);
         try
         {
-            importer = await Importer.CheckAsync(Client, file, options, stop);
-        }
-        catch (Exception wrong) when (wrong is InvalidDataException or InvalidOperationException)
-        {
-            await RefuseAsync(context, wrong.Message);
-            return;
-        }
-
-        await foreach (var problems in importer.RunAsync(pace, stop))
-        {
-            foreach (var problem in problems)
+            var survey = new ExportSurvey(file, options.Wants, new LogSurvey(), stop);
+            importer = await Importer.CheckAsync(Client, file, survey, options, stop);
+            await foreach (var problem in importer.RunAsync(pace, stop).SelectMany(static page => page))
             {
                 await WriteLineAsync(context, new { problem });
             }
-        }
 
-        await WriteLineAsync(context, new { result = importer.Summary });
+            await WriteLineAsync(context, new { result = importer.Summary });
+        }
+        catch (Exception wrong)
+            when (wrong is InvalidDataException or InvalidOperationException && !context.Response.HasStarted)
+        {
+            // A 422 says that nothing was changed.
+            await (importer is null
+                ? RefuseAsync(context, wrong.Message)
+                : Answers.UnavailableAsync(context, wrong.Message));
+        }
     }
 
     /// <summary>Checks the right for the prefix of a job, and logs the job.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
+using CasPaxos.Logs.Formats;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Backups;
@@ -50,7 +51,7 @@ internal sealed class BackupFolder(string folder, Guid cluster)
                     () =>
                     {
                         file.Flush(flushToDisk: true);
-                        return new ExportSurvey(file, wants: null, cancellationToken);
+                        return new ExportSurvey(file, wants: null, new LogSurvey(), cancellationToken);
                     },
                     cancellationToken,
                     TaskCreationOptions.LongRunning,

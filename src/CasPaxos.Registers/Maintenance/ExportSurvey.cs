@@ -13,13 +13,17 @@ internal sealed class ExportSurvey
     private readonly List<UnreadableRegister> _unreadable = [];
     private readonly Dictionary<(Guid Id, long Block), ulong> _parts = []; // A bit for each of 64 indexes.
     private readonly Dictionary<RegisterKey, Manifest> _torn = [];
+    private readonly HashSet<RegisterKey> _gaps = [];
+    private readonly ILogSurvey? _logs;
 
     /// <param name="file">A stream that can seek.</param>
     /// <param name="wants">Selects the registers that are of interest; null for all.</param>
+    /// <param name="logs">Null to leave logs unchecked.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or not complete.</exception>
-    public ExportSurvey(Stream file, Func<RegisterKey, bool>? wants, CancellationToken cancellationToken)
+    public ExportSurvey(Stream file, Func<RegisterKey, bool>? wants, ILogSurvey? logs, CancellationToken cancellationToken)
     {
+        _logs = logs;
         using var reader = new ExportReader(file);
         VersionMax = reader.Header.VersionFloor;
         while (reader.Read() is { } line)
@@ -66,6 +70,9 @@ internal sealed class ExportSurvey
     /// <summary>True for a large value whose parts are not all in the file.</summary>
     public bool IsTorn(RegisterKey key) => _torn.ContainsKey(key);
 
+    /// <summary>True for a log whose parts are not all in the file. The rest of it is still of use.</summary>
+    public bool HasGap(RegisterKey key) => _gaps.Contains(key);
+
     private void Add(ExportLine line, Func<RegisterKey, bool> wants)
     {
         var key = new RegisterKey(line.Key!);
@@ -84,10 +91,16 @@ internal sealed class ExportSurvey
         else if (PartKeys.TryParse(key, out var part, out _))
         {
             _parts[(part.Id, part.Index / 64)] = BitsOf(part) | BitOf(part);
+            _logs?.AddPart(line.Owner, part, line.Part.GetValueOrDefault());
         }
         else if (line.Value is { } value && RootImport.ManifestOf(value) is { } manifest && !HasAll(manifest))
         {
             _torn[key] = manifest;
+        }
+        else if (_logs?.FindGap(key, line.Value.GetValueOrDefault(), HasAll) is { } gap)
+        {
+            _gaps.Add(key);
+            AddUnreadable(key, gap);
         }
     }
 

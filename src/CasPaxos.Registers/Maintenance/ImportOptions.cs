@@ -66,7 +66,7 @@ internal enum ImportResult
     /// <summary>The register has another value, or its fence was removed. It stays as it is.</summary>
     Conflict,
 
-    /// <summary>The file has no value for the register.</summary>
+    /// <summary>The file has no value for the register, or only some of the parts of its log.</summary>
     Unreadable,
 
     /// <summary>The options exclude the register.</summary>

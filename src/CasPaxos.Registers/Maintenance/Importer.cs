@@ -47,19 +47,14 @@ internal sealed class Importer
 
     private string Finished => $"finished: {_name}";
 
-    /// <summary>Checks the whole file and the cluster, and writes nothing.</summary>
+    /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
     /// <param name="registers">The cluster.</param>
     /// <param name="file">A stream that can seek. It must stay open and unchanged until the import has ended.</param>
+    /// <param name="survey">Of the file, with the registers that the options want.</param>
     /// <param name="options">What to import.</param>
-    /// <param name="cancellationToken">Stops the check.</param>
-    /// <exception cref="InvalidDataException">The file is damaged, or not complete.</exception>
+    /// <param name="stop">Stops the check.</param>
     /// <exception cref="InvalidOperationException">The file must not be imported into this cluster.</exception>
     /// <exception cref="RegisterException">Too few slots answer.</exception>
-    public static Task<Importer> CheckAsync(
-        RegisterClient registers, Stream file, ImportOptions options, CancellationToken cancellationToken) =>
-        CheckAsync(registers, file, new(file, options.Wants, cancellationToken), options, cancellationToken);
-
-    /// <summary>Does the same for a file that was surveyed with these options.</summary>
     public static async Task<Importer> CheckAsync(
         RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
     {
@@ -115,7 +110,8 @@ internal sealed class Importer
             return "A change of the members is under way. Finish or abort it first.";
         }
 
-        if (!IsOwn && FindRefusal(_registers.Time.GetUtcNow()) is { } refusal)
+        if (!IsOwn && (FindRefusal(_registers.Time.GetUtcNow())
+            ?? await VersionRaiser.FindRefusalAsync(_registers, cancellationToken)) is { } refusal)
         {
             return refusal;
         }
@@ -250,7 +246,8 @@ internal sealed class Importer
             await raiser.RaiseAsync(key, result == ImportResult.Conflict ? long.MaxValue : after, cancellationToken);
         }
 
-        return result;
+        // Without its root, a log with a gap would look empty to its application.
+        return result != ImportResult.Conflict && _survey.HasGap(key) ? ImportResult.Unreadable : result;
     }
 
     /// <returns>The result, and the version of the register before and after it.</returns>

@@ -18,9 +18,13 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Slots in grain storage cannot list their rows.</summary>
-    private int ListingSlots => registers.Configuration.Members.Count(static member => member.Incarnation != Guid.Empty
-        && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true);
+    /// <summary>Tells before an import begins why its rows could not be raised; null if they can.</summary>
+    public static async Task<string?> FindRefusalAsync(RegisterClient registers, CancellationToken cancellationToken)
+    {
+        var (members, query) = (registers.Configuration, new ListQuery(LockQueue.KeyPrefix) { Limit = 1 });
+        return CountListing(members) < members.ReadQuorum ? null : FindRefusal(
+            members, await registers.Lister.ScanAsync(query, members.All, isPatient: true, cancellationToken));
+    }
 
     /// <summary>
     /// Raises all locks, because the file shows only those that were held. Also raises the deleted registers that the
@@ -29,7 +33,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     /// <exception cref="InvalidOperationException">A slot that does not answer may have further rows.</exception>
     public async Task RaiseRowsAsync(ImportOptions options, Pace pace, CancellationToken cancellationToken)
     {
-        if (ListingSlots >= registers.Configuration.ReadQuorum)
+        if (CountListing(registers.Configuration) >= registers.Configuration.ReadQuorum)
         {
             await RaiseRowsAsync(LockQueue.KeyPrefix, static (_, _) => true, pace, cancellationToken);
             await RaiseRowsAsync(
@@ -76,14 +80,9 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
             var page = await pace.RetryAsync(
                 () => registers.Lister.ScanAsync(query, awaited, isPatient: true, cancellationToken),
                 cancellationToken);
-
-            // Each row has left at least a promise at a quorum, unless that was erased.
-            if (page.HasErased && page.Answered.Count < ListingSlots)
+            if (FindRefusal(registers.Configuration, page) is { } refusal)
             {
-                throw new InvalidOperationException(
-                    $"Only {page.Answered.Count} of {ListingSlots} slots answer. The others may still have a lock or " +
-                    "a register that was erased here, and its tokens or versions would fall. Start or replace them, " +
-                    "and run this again.");
+                throw new InvalidOperationException(refusal);
             }
 
             // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
@@ -95,6 +94,19 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
         }
         while (query.After is not null);
     }
+
+    /// <summary>Slots in grain storage cannot list their rows.</summary>
+    private static int CountListing(Configuration members) => members.Members.Count(static member =>
+        member.Incarnation != Guid.Empty
+        && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true);
+
+    /// <summary>Each row has left at least a promise at a quorum, unless that was erased.</summary>
+    private static string? FindRefusal(Configuration members, FoundPage page) =>
+        page.HasErased && page.Answered.Count < CountListing(members)
+            ? $"Only {page.Answered.Count} of {CountListing(members)} slots answer. The others may still have a lock " +
+                "or a register that was erased here, and its tokens or versions would fall. Start or replace them, " +
+                "and run this again."
+            : null;
 
     /// <returns>Null for a row with only a promise, and for one that cannot be read.</returns>
     private static RecordHead? HeadOf(ScannedRow row)

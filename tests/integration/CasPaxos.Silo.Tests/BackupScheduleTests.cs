@@ -128,7 +128,7 @@ public sealed class BackupScheduleTests : IDisposable
         using var other = new HttpClient { BaseAddress = silos.Silos.First(silo => silo != writer).HttpUrl };
         await AssertShownAsync(other);
         using var file = File.OpenRead(Files()[^1]);
-        Assert.Equal(10, new ExportSurvey(file, static key => key.Text.Length == 1, default).Wanted);
+        Assert.Equal(10, new ExportSurvey(file, static key => key.Text.Length == 1, logs: null, default).Wanted);
     }
 
     [SkippableFact]

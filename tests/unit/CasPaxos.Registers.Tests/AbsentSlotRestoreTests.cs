@@ -35,6 +35,7 @@ public sealed class AbsentSlotRestoreTests
         _slots[2].Down = true;
 
         Assert.Contains("Only 2 of 3 slots answer", await RefusalAsync(_target, file, Restore));
+        Assert.Equal(0, _target.Configuration.Floors.Version); // A restore that has begun would keep silos waiting.
 
         _slots[2].Down = false;
         await ImportAsync(_target, file, Restore);

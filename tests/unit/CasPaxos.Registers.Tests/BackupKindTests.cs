@@ -63,7 +63,7 @@ public sealed class BackupKindTests : IDisposable
 
         await Writer.FinishAsync(Exporter.ReadAsync(_cluster, "", null, pace), pace, default);
 
-        Assert.False(new ExportSurvey(_file, wants: null, default).Header.OneMoment);
+        Assert.False(new ExportSurvey(_file, wants: null, logs: null, default).Header.OneMoment);
     }
 
     private async Task<ExportHeader> BeginAsync(bool hasMoment)
@@ -79,6 +79,6 @@ public sealed class BackupKindTests : IDisposable
         var header = await Exporter.DescribeAsync(_cluster, ExportKind.Backup, "", default);
         await new Backup(_cluster, mode, new Pace(_cluster.Time), _warnings.Add)
             .WriteAsync(Writer, header, earlier, default);
-        return new ExportSurvey(_file, wants: null, default);
+        return new ExportSurvey(_file, wants: null, logs: null, default);
     }
 }

@@ -38,7 +38,7 @@ public sealed class ExportedPartsTests
     {
         await WriteAsync(_source, "a", 1);
         var file = await ExportAsync(_source);
-        var first = await Importer.CheckAsync(_target, new MemoryStream(file), Restore, default);
+        var first = await CheckAsync(_target, file, Restore);
         await first.RunAsync(new Pace(TimeProvider.System, rate: 1), default).FirstAsync();
 
         Assert.Equal((0, 1), (await SweepAsync(_target), await CountPartsAsync(_target)));
@@ -112,7 +112,7 @@ public sealed class ExportedPartsTests
         var lines = await Exporter.ReadAsync(_source, "", null, pace).SelectMany(static page => page).ToListAsync();
         await writer.FinishAsync(new[] { lines[1..] }.ToAsyncEnumerable(), pace, default);
 
-        Assert.Equal("a", Assert.Single(new ExportSurvey(file, null, default).Unreadable).Key.Text);
+        Assert.Equal("a", Assert.Single(new ExportSurvey(file, null, logs: null, default).Unreadable).Key.Text);
         Assert.Equal(
             "1 Created, 1 Unreadable", await ImportAsync(_target, file.ToArray(), Restore with { AcceptLoss = true }));
         Assert.Equal([PartStore.Loss], await PartStore.Of(_target).RestsAsync(default));

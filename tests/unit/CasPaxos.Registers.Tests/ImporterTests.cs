@@ -66,7 +66,7 @@ public sealed class ImporterTests
         var (file, used) = (await ExportAsync(_source), NewCluster());
         await PutAsync(used, "z=1");
         await used.DeleteAsync(new RegisterKey("z"));
-        var first = await Importer.CheckAsync(_target, new MemoryStream(file), Restore, default);
+        var first = await CheckAsync(_target, file, Restore);
         await first.RunAsync(new Pace(TimeProvider.System, rate: 1), default).FirstAsync();
 
         Assert.Equal("2 Created, 1 Unchanged", await ImportAsync(_target, file, Restore));

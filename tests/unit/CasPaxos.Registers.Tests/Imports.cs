@@ -44,9 +44,15 @@ internal static class Imports
         return file.ToArray();
     }
 
+    public static async Task<Importer> CheckAsync(RegisterClient cluster, byte[] file, ImportOptions options)
+    {
+        var stream = new MemoryStream(file);
+        return await Importer.CheckAsync(cluster, stream, new(stream, options.Wants, null, default), options, default);
+    }
+
     public static async Task<string> ImportAsync(RegisterClient cluster, byte[] file, ImportOptions options)
     {
-        var importer = await Importer.CheckAsync(cluster, new MemoryStream(file), options, default);
+        var importer = await CheckAsync(cluster, file, options);
         await importer.RunAsync(new Pace(cluster.Time), default).CountAsync();
         return string.Join(
             ", ", importer.Summary.Counts.Where(one => one.Value > 0).Select(one => $"{one.Value} {one.Key}"));

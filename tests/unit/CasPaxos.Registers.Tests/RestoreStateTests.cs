@@ -20,7 +20,7 @@ public sealed class RestoreStateTests
         var file = await ExportAsync(source);
         Assert.Equal(isMadeForIt, await WaitAsync(target));
 
-        var first = await Importer.CheckAsync(target, new MemoryStream(file), Restore, default);
+        var first = await CheckAsync(target, file, Restore);
         await first.RunAsync(new Pace(TimeProvider.System, rate: 1), default).FirstAsync();
         Assert.True(await WaitAsync(target));
         await ImportAsync(target, file, Import with { Prefix = "a" });
@@ -36,7 +36,7 @@ public sealed class RestoreStateTests
         var (source, target) = (NewCluster(), NewCluster());
         await PutAsync(source, "a=1", "b=1");
         var file = await ExportAsync(source);
-        var survey = new ExportSurvey(new MemoryStream(file), wants: null, default);
+        var survey = new ExportSurvey(new MemoryStream(file), wants: null, logs: null, default);
         await new MembershipChanges(target, new()).Commands.RecordAsync(
             static record => new(record.Configuration.RaiseVersionFloor(100)),
             "5e1264c",

@@ -60,7 +60,7 @@ public sealed class RestoredVersionTests
     {
         await PutAsync(_source, "a=1", "b=1");
         var (file, meanwhile) = (await ExportAsync(_source), NewCluster());
-        var first = await Importer.CheckAsync(_target, new MemoryStream(file), Restore, default);
+        var first = await CheckAsync(_target, file, Restore);
         await first.RunAsync(new Pace(TimeProvider.System, rate: 1), default).FirstAsync();
         await TokenAsync(_target);
         await ImportAsync(meanwhile, file, Restore);

@@ -20,6 +20,7 @@ public sealed class ReferenceTests
             ["CasPaxos.Coordination", "Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans"] =
         [
+            "CasPaxos.Logs",
             "CasPaxos.Orleans.Abstractions",
             "CasPaxos.Orleans.Direct",
             "CasPaxos.Postgres",
@@ -28,15 +29,14 @@ public sealed class ReferenceTests
         ],
         ["CasPaxos.Orleans.Clustering"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
-        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Logs", "CasPaxos.Orleans"],
+        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
         ["CasPaxos.Logs"] = ["CasPaxos.Coordination"],
         ["CasPaxos.Orleans.Streams"] =
-            ["CasPaxos.Logs", "CasPaxos.Orleans", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
+            ["CasPaxos.Orleans", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
         ["CasPaxos.Orleans.EventSourcing"] =
-            ["CasPaxos.Logs", "CasPaxos.Orleans", "Microsoft.Orleans.EventSourcing", "Microsoft.Orleans.Sdk"],
+            ["CasPaxos.Orleans", "Microsoft.Orleans.EventSourcing", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Journaling"] =
         [
-            "CasPaxos.Logs",
             "CasPaxos.Orleans",
             "Microsoft.Orleans.DurableJobs",
             "Microsoft.Orleans.Journaling",

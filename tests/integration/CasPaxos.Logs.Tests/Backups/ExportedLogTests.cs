@@ -1,3 +1,4 @@
+using CasPaxos.Logs.Formats;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
@@ -32,7 +33,7 @@ public sealed class ExportedLogTests
         var target = intoItsOwnCluster ? _source : NewCluster();
 
         var options = new ImportOptions("a test", LeftOut: []) { Overwrite = true, IsRestore = !intoItsOwnCluster };
-        await (await Importer.CheckAsync(target, file, options, default)).RunAsync(pace, default).CountAsync();
+        Assert.Equal(0, (await ImportAsync(target, file, options)).Problems);
 
         var restored = Open(target);
         string[] later = [.. Enumerable.Range(0, 30).Select(static i => $"later {i}")];
@@ -53,6 +54,77 @@ public sealed class ExportedLogTests
                 await log.AppendAsync(Numbered(next));
             }
         }
+    }
+
+    [Fact]
+    public async Task A_file_that_lacks_any_one_part_of_a_log_says_so()
+    {
+        var lines = await ListLongLogAsync();
+        var parts = lines.FindAll(static line => line.IsOfPart);
+
+        Assert.Empty(Survey(await WriteAsync(lines)).Unreadable);
+        Assert.Empty(Survey(await WriteAsync([.. Enumerable.Reverse(parts), .. lines])).Unreadable);
+        Assert.True(parts.Count >= 10, $"{parts.Count} parts");
+        foreach (var part in parts)
+        {
+            var found = Assert.Single(Survey(await WriteAsync(lines.Where(line => line != part))).Unreadable);
+            Assert.Equal(LogKeys.Of("log"), found.Key);
+            Assert.Matches("the part with entry [0-9]+ of this log|a part of this log's snapshot", found.Problem);
+        }
+    }
+
+    [Fact]
+    public async Task A_log_with_a_gap_is_reported_and_the_rest_of_it_is_restored()
+    {
+        var lines = await ListLongLogAsync();
+        var first = lines.First(static line => line.Bytes is > 1000 and < 2000 && line.IsOfPart);
+        var (file, target) = (await WriteAsync(lines.Where(line => line != first)), NewCluster());
+
+        var summary = await ImportAsync(target, file, new("a test", LeftOut: []) { IsRestore = true });
+
+        Assert.Equal(1, summary.Counts[ImportResult.Unreadable]);
+        await Assert.ThrowsAsync<LogDamagedException>(() => TextsAsync(Open(target), from: 10));
+        Assert.Equal(Numbers(31, 60), await TextsAsync(Open(target), from: 31));
+    }
+
+    /// <summary>Lists a log that has segments, a large batch and a large snapshot, and is trimmed.</summary>
+    private async Task<List<ExportLine>> ListLongLogAsync()
+    {
+        var log = Open(_source);
+        for (var i = 0; i < 60; i++)
+        {
+            await log.AppendAsync(i == 30 ? Batch(new string('x', 300_000)) : Numbered(i));
+        }
+
+        await log.SaveSnapshotAsync((await log.GetStateAsync())!, 10, new byte[300_000], trim: true);
+        var root = LogRootFormat.Decode(
+            Assert.IsType<Outcome.Applied>(await _source.GetAsync(LogKeys.Of("log"))).Current.Payload);
+        var lines = await Exporter.ReadAsync(_source, "", after: null, new Pace(_source.Time))
+            .SelectMany(static page => page).ToListAsync();
+
+        // The root still holds its closed segments, so their copies are spare.
+        var spare = root.Closed.Select(segment => Roots.PartKeys.Of(LogKeys.Of("log"), root.PartOf(segment)).Text);
+        return lines.FindAll(line => !spare.Contains(line.Key));
+    }
+
+    private async Task<MemoryStream> WriteAsync(IEnumerable<ExportLine> lines)
+    {
+        using var tally = new ExportTally();
+        var file = new MemoryStream();
+        var writer = new ExportWriter(file, tally);
+        await writer.BeginAsync(await Exporter.DescribeAsync(_source, ExportKind.Export, "", default), default);
+        IReadOnlyList<ExportLine>[] pages = [[.. lines]];
+        await writer.FinishAsync(pages.ToAsyncEnumerable(), new Pace(_source.Time), default);
+        return file;
+    }
+
+    private static ExportSurvey Survey(Stream file) => new(file, wants: null, new LogSurvey(), default);
+
+    private static async Task<ImportSummary> ImportAsync(RegisterClient target, Stream file, ImportOptions options)
+    {
+        var importer = await Importer.CheckAsync(target, file, Survey(file), options, default);
+        await importer.RunAsync(new Pace(target.Time), default).CountAsync();
+        return importer.Summary;
     }
 
     private static Log Open(RegisterClient cluster) =>
