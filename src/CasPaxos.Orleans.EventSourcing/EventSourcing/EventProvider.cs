@@ -3,7 +3,6 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -19,16 +18,8 @@ internal sealed class EventProvider(
     string serviceId, CasPaxosLogConsistencyOptions options, IRegisterClient registers, IServiceProvider services)
     : ILogViewAdaptorFactory, IDisposable
 {
-    /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
-    /// <remarks>Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.</remarks>
-    private readonly Lazy<LogClient> _logs = new(() =>
-    {
-        var logs = new LogClient(
-            registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null);
-        logs.BackgroundFailed +=
-            new LogFailureReports(services.GetRequiredService<ILogger<EventProvider>>(), registers.Time).Report;
-        return logs;
-    });
+    private readonly ProviderLogs _logs =
+        new(registers, services.GetRequiredService<ILogger<EventProvider>>(), options);
 
     private readonly EventReports _reports = new(services.GetRequiredService<ILogger<EventProvider>>());
 
@@ -56,7 +47,7 @@ internal sealed class EventProvider(
         ILogConsistencyProtocolServices protocol)
     {
         var grain = protocol.GrainId;
-        var log = _logs.Value.GetLog(NameOf(serviceId, grain));
+        var log = _logs.Client.GetLog(NameOf(serviceId, grain));
         var records = new EventRecords(options.GrainStorageSerializer);
         var codec = new SnapshotCodec<TView>(services.GetRequiredService<Serializer>(), options.SnapshotVersion);
         var source = options.TakeOver ? grainStorage ?? FindStorage(hostGrain.GetType()) : null;
@@ -87,10 +78,7 @@ internal sealed class EventProvider(
     public void Dispose()
     {
         _stop.Cancel();
-        if (_logs.IsValueCreated)
-        {
-            _logs.Value.Dispose();
-        }
+        _logs.Dispose();
     }
 
     private static string Escape(ReadOnlySpan<byte> bytes) =>

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Logging;
 using Orleans.Journaling;
@@ -20,23 +19,14 @@ internal sealed class JournalProvider(
     /// <summary>Logs are listed in the order of the beginning of their names, which is longer than this.</summary>
     private const int OrderedCharsMax = 512;
 
-    /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
-    /// <remarks>Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.</remarks>
-    private readonly Lazy<LogClient> _logs = new(() =>
-    {
-        var logs = new LogClient(
-            registers, options.TimeLimit == options.Timeout ? new LogOptions { Timeout = options.Timeout } : null);
-        logs.BackgroundFailed += new LogFailureReports(logger, registers.Time).Report;
-        return logs;
-    });
-
+    private readonly ProviderLogs _logs = new(registers, logger, options);
     private readonly JournalCalls _calls = new(logger);
     private readonly JournalOwners _owners = new();
 
     public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
         ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
         : new JournalStorage(
-            _logs.Value.GetLog(prefix + journalId.Value),
+            _logs.Client.GetLog(prefix + journalId.Value),
             new(() => _owners.Of(journalId.Value)),
             format,
             options.CompactionBytes,
@@ -48,7 +38,7 @@ internal sealed class JournalProvider(
         var (min, max) = (NameOf(query?.MinId), NameOf(query?.MaxId));
         var withMetadata = query?.IncludeMetadata == true;
         var after = IsOrdered(min) ? min![..^1] : null;
-        await using var logs = _logs.Value.ListAsync(NameOf(query?.Prefix) ?? prefix, after, cancellationToken)
+        await using var logs = _logs.Client.ListAsync(NameOf(query?.Prefix) ?? prefix, after, cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         while (await JournalCalls.OnceAsync(() => logs.MoveNextAsync().AsTask()))
         {
@@ -67,13 +57,7 @@ internal sealed class JournalProvider(
         }
     }
 
-    public void Dispose()
-    {
-        if (_logs.IsValueCreated)
-        {
-            _logs.Value.Dispose();
-        }
-    }
+    public void Dispose() => _logs.Dispose();
 
     /// <summary>Orleans compares ids in UTF-16, and logs are listed by UTF-8. With ASCII, the two agree.</summary>
     private static bool IsOrdered(string? bound) => bound is { Length: <= OrderedCharsMax } && Ascii.IsValid(bound);

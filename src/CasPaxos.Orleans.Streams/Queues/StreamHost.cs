@@ -1,5 +1,4 @@
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Logging;
 
@@ -8,12 +7,13 @@ namespace CasPaxos.Orleans.Streaming;
 /// <summary>What the queues of one provider share on a silo.</summary>
 internal sealed class StreamHost : IDisposable
 {
+    private readonly ProviderLogs _logs;
+
     public StreamHost(
         ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map, ILogger logger)
     {
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
-        (Logs, Time) = (new LogClient(registers), registers.Time);
-        Logs.BackgroundFailed += new LogFailureReports(logger, Time).Report;
+        (_logs, Time) = (new ProviderLogs(registers, logger), registers.Time);
         Catalog = new StreamCatalog(Logs);
     }
 
@@ -28,7 +28,7 @@ internal sealed class StreamHost : IDisposable
     /// <summary>Null if the provider has only explicit subscriptions.</summary>
     public required ImplicitSubscribers? Implicit { get; init; }
 
-    public LogClient Logs { get; }
+    public LogClient Logs => _logs.Client;
 
     public StreamCatalog Catalog { get; }
 
@@ -66,7 +66,7 @@ internal sealed class StreamHost : IDisposable
         }
     }
 
-    public void Dispose() => Logs.Dispose();
+    public void Dispose() => _logs.Dispose();
 
     private void Check(LogState state)
     {
