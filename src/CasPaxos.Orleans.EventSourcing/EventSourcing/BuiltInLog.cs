@@ -1,5 +1,7 @@
 using System.Data.Common;
 using System.Net.Sockets;
+using System.Reflection;
+using CasPaxos.Orleans.Storage;
 using Orleans.EventSourcing.LogStorage;
 using Orleans.EventSourcing.StateStorage;
 using Orleans.Storage;
@@ -17,19 +19,24 @@ internal sealed class BuiltInLog<TView, TEvent>(
 {
     /// <summary>Returns the record as entries of a log; none if there is no record.</summary>
     /// <exception cref="GrainStateUnavailableException">The storage does not answer.</exception>
-    public async Task<ReadOnlyMemory<byte>[]> ReadAsync() => await FindAsync() switch
+    public async Task<ReadOnlyMemory<byte>[]> ReadAsync()
     {
-        LogStateWithMetaDataAndETag<TEvent> found =>
-            [.. found.State.Log.Select(one => Exact(one, records.OfEvent(one), records.ReadEvent<TEvent>))],
-        GrainStateWithMetaDataAndETag<TView> { State: var found } =>
-        [
-            Exact(
-                found.State,
-                records.OfOrigin(found.GlobalVersion, found.State),
-                record => records.ReadOrigin<TView>(record).State),
-        ],
-        _ => [],
-    };
+        if (await FindAsync() is not { } found)
+        {
+            return [];
+        }
+
+        // A field that differs between two reads, such as a new id, is not stored. So nothing of it can be lost.
+        var unstored = await FindAsync() is { } again ? StateGraph.FindDifferences(found, again) : [];
+        if (found is LogStateWithMetaDataAndETag<TEvent> { State.Log: var log })
+        {
+            return [.. log.Select(one => Exact(one, records.OfEvent(one), records.ReadEvent<TEvent>, unstored))];
+        }
+
+        var kept = ((GrainStateWithMetaDataAndETag<TView>)found).State;
+        var origin = records.OfOrigin(kept.GlobalVersion, kept.State);
+        return [Exact(kept.State, origin, record => records.ReadOrigin<TView>(record).State, unstored)];
+    }
 
     public async Task ClearAsync() => await (await FindAsync() switch
     {
@@ -71,7 +78,9 @@ internal sealed class BuiltInLog<TView, TEvent>(
     {
         try
         {
-            await storage.ReadStateAsync(stateName, grain, record);
+            await (storage is MovingGrainStorage moving
+                ? moving.PeekAsync(stateName, grain, record)
+                : storage.ReadStateAsync(stateName, grain, record));
             return null;
         }
         catch (Exception failure) when (IsOfSerializer(failure))
@@ -95,11 +104,11 @@ internal sealed class BuiltInLog<TView, TEvent>(
 
     /// <summary>The old storage may have had a serializer that keeps more.</summary>
     private static ReadOnlyMemory<byte> Exact(
-        object stored, ReadOnlyMemory<byte> record, Func<ReadOnlyMemory<byte>, object> read)
+        object stored, ReadOnlyMemory<byte> record, Func<ReadOnlyMemory<byte>, object> read, FieldInfo[] unstored)
     {
         try
         {
-            StateGraph.RequireEqual(stored, read(record));
+            StateGraph.RequireEqual(stored, read(record), unstored);
             return record;
         }
         catch (Exception loss)

@@ -16,6 +16,8 @@ internal sealed class StateGraph
 
     private readonly Dictionary<object, object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<Type> _types = [];
+    private HashSet<FieldInfo> _ignored = [];
+    private bool _collects;
 
     /// <summary>Returns the application's types that occur in a state.</summary>
     /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
@@ -27,8 +29,23 @@ internal sealed class StateGraph
     }
 
     /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
-    public static void RequireEqual(object state, object? copy) =>
-        new StateGraph().Compare(state, copy, state.GetType(), depth: 0);
+    public static void RequireEqual(object state, object? copy, params FieldInfo[] ignored) =>
+        new StateGraph { _ignored = [.. ignored] }.Compare(state, copy, state.GetType(), depth: 0);
+
+    /// <summary>Returns the fields of the application's types in which two states differ.</summary>
+    public static FieldInfo[] FindDifferences(object left, object right)
+    {
+        var graph = new StateGraph { _collects = true };
+        try
+        {
+            graph.Compare(left, right, left.GetType(), depth: 0);
+            return [.. graph._ignored];
+        }
+        catch (InvalidDataException)
+        {
+            return [];
+        }
+    }
 
     private void Compare(object? left, object? right, MemberInfo place, int depth)
     {
@@ -54,7 +71,7 @@ internal sealed class StateGraph
         _types.UnionWith(layout.OwnTypes);
         foreach (var field in layout.Fields)
         {
-            Compare(field.GetValue(left), field.GetValue(right), field, depth + 1);
+            CompareField(left, right, field, depth + 1);
         }
 
         foreach (var comparer in layout.Comparers)
@@ -65,6 +82,21 @@ internal sealed class StateGraph
         if (layout.IsCollection)
         {
             CompareItems((IEnumerable)left, (IEnumerable)right, place, depth + 1);
+        }
+    }
+
+    private void CompareField(object left, object right, FieldInfo field, int depth)
+    {
+        try
+        {
+            if (!_ignored.Contains(field))
+            {
+                Compare(field.GetValue(left), field.GetValue(right), field, depth);
+            }
+        }
+        catch (InvalidDataException) when (_collects && !Layout.IsLibrary(field.DeclaringType!))
+        {
+            _ignored.Add(field);
         }
     }
 
@@ -156,10 +188,10 @@ internal sealed class StateGraph
                 HasEquals: IsLibrary(type) && !type.IsGenericType && collection is null);
         }
 
-        private static Type Definition(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
-
-        private static bool IsLibrary(Type type) =>
+        public static bool IsLibrary(Type type) =>
             type.IsArray || type.Namespace?.Split('.')[0] is "System" || type.Assembly == typeof(GrainId).Assembly;
+
+        private static Type Definition(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
 
         private static bool IsLibraryCollection(Type type) => type.IsArray
             || (type.IsClass && type.IsAssignableTo(typeof(IEnumerable))

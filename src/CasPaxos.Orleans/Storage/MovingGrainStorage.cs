@@ -32,6 +32,14 @@ internal sealed class MovingGrainStorage(
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
+    /// <summary>Reads a record whose type is a guess. A copy of it as the wrong type would lose its content.</summary>
+    public async Task PeekAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
+    {
+        var call = new Call(stateName, grainId, CancellationToken.None);
+        var copy = await HasMovedAsync(call) ? await ReadTargetAsync<T>(call) : null;
+        Assign(copy?.ETag is null ? await ReadSourceAsync<T>(call) : copy, grainState);
+    }
+
     public async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {

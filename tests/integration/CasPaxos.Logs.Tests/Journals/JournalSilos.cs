@@ -122,7 +122,7 @@ public sealed class JournalSilos : IAsyncLifetime
     }
 
     /// <summary>Stores no type names, and ignores unknown properties.</summary>
-    private sealed class LenientSerializer : IGrainStorageSerializer
+    internal sealed class LenientSerializer : IGrainStorageSerializer
     {
         public BinaryData Serialize<T>(T? input) => new(JsonSerializer.SerializeToUtf8Bytes(input));
 

@@ -1,4 +1,8 @@
+using CasPaxos.Orleans;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing.LogStorage;
 using Orleans.EventSourcing.StateStorage;
 using Orleans.Storage;
@@ -114,6 +118,46 @@ public sealed class TakeoverTests(JournalSilos silos)
 
         Assert.Contains("Secretive.Secret", $"{failure}", StringComparison.Ordinal);
         Assert.Contains(silos.Logged, line => line.StartsWith("4867", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_field_that_the_old_storage_has_not_kept_either_does_not_stop_a_takeover()
+    {
+        await StoreAsync([new Stamped { Number = 7 }]);
+
+        Assert.Equal([7], (await silos.First.Tally(_key).LookAsync()).Numbers);
+    }
+
+    [Fact]
+    public async Task A_state_is_taken_over_from_a_storage_that_is_moving_in()
+    {
+        await StoredByAsync("StateStorage", "Lenient");
+        var members = Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]);
+        var store = new MemoryAcceptor(members.Incarnations[0], members);
+        using (var prepared = await StartAsync(MovePhase.Prepare))
+        {
+            await prepared.StopAsync();
+        }
+
+        using var moving = await StartAsync(MovePhase.Move);
+
+        Assert.Equal([0, 1, 2], (await moving.Tally(_key, "Lenient").LookAsync()).Numbers);
+        await moving.StopAsync();
+
+        async Task<IHost> StartAsync(MovePhase phase)
+        {
+            var host = JournalSilos.BuildSilo(silo => silo
+                .AddCasPaxosLogConsistencyProvider(nameof(JournalSilos.Providers))
+                .AddCasPaxosGrainStorage("lenient", options =>
+                {
+                    (options.MoveFrom, options.MovePhase) = ("old", phase);
+                    options.GrainStorageSerializer = new JournalSilos.LenientSerializer();
+                })
+                .Services.AddSingleton<IRegisterClient>(new RegisterClient(members, [store]))
+                .AddKeyedSingleton("old", silos.First.Services.GetRequiredKeyedService<IGrainStorage>("lenient")));
+            await host.StartAsync();
+            return host;
+        }
     }
 
     private Task StoreAsync(List<Counted> events) => silos.First.Services.GetRequiredService<IGrainStorage>()

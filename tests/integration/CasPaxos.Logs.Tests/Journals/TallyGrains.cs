@@ -64,6 +64,14 @@ public sealed class Secretive : Counted
     internal int Secret { get; set; }
 }
 
+/// <summary>JSON does not keep its id, which differs in each instance.</summary>
+[GenerateSerializer]
+public sealed class Stamped : Counted
+{
+    [Id(0)]
+    internal Guid Instance { get; } = Guid.NewGuid();
+}
+
 [GenerateSerializer]
 public class Tally
 {
