@@ -46,7 +46,7 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         var (hold, delay) = (cache.Hold(), AfterHandshake);
         try
         {
-            await context.Invoke();
+            await InvokeAsync(context, cache);
         }
         catch (ClientNotAvailableException)
         {
@@ -69,7 +69,7 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         var cursor = batches[0].Delivery.Cursor;
         try
         {
-            await context.Invoke();
+            await InvokeAsync(context, cursor.Cache);
 
             // With a result, the consumer has refused the batch, and asks for another position.
             Array.ForEach(batches, batch => batch.Delivery.HasSucceeded = context.Result is null);
@@ -90,6 +90,21 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         {
             Array.ForEach(batches, batch => batch.Delivery.Failure = (context.TargetId, failure));
             return failure;
+        }
+    }
+
+    /// <summary>
+    /// An implicit subscriber resumes after its token, and an explicit one with it. The agent asks for the same cursor,
+    /// and skips the event only if that has it at once. Orleans marks implicit subscriptions in the last bit.
+    /// </summary>
+    private static async Task InvokeAsync(IOutgoingGrainCallContext context, QueueCache cache)
+    {
+        var subscription = context.Request.GetArgument(0) as GuidId; // The call clears its arguments.
+        await context.Invoke();
+        if (context.Result is { } answer && subscription?.Guid.ToByteArray()[^1] >= 0x80
+            && answer.GetType().GetProperty("Token")?.GetValue(answer) is StreamSequenceToken token and not QueueToken)
+        {
+            cache.BeginAfter(token);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using CasPaxos.Coordination;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
@@ -13,7 +14,7 @@ internal sealed record Burial(
 
 /// <summary>
 /// The undelivered entries of a queue, by stream. It derives the checkpoint from the cursors of the consumers. Used
-/// only on the scheduler of the pulling agent, except for <see cref="Hold"/>.
+/// only on the scheduler of the pulling agent, except for <see cref="Hold"/> and <see cref="BeginAfter"/>.
 /// </summary>
 internal sealed partial class QueueCache(
     StreamHost host, QueueName name, IQueueGrain queue, Serializer serializer, ILogger logger) : IQueueCache
@@ -25,6 +26,7 @@ internal sealed partial class QueueCache(
     private readonly HashSet<StreamBuffer> _busy = [];
     private readonly HashSet<StreamId> _woken = [];
     private readonly ConcurrentDictionary<CheckpointHold, bool> _holds = [];
+    private readonly ConditionalWeakTable<StreamSequenceToken, object?> _handled = [];
 
     /// <summary>The floors of streams without cursors. A replay need not search the log above them.</summary>
     private readonly Dictionary<StreamId, long> _floors = [];
@@ -32,6 +34,7 @@ internal sealed partial class QueueCache(
     private long _otherFloor;
     private long _next;
     private long _end;
+    private long _fullSince;
     private (StreamBuffer Stream, Position Start)? _continuation;
 
     public required bool CombinesBatches { get; init; }
@@ -140,6 +143,9 @@ internal sealed partial class QueueCache(
         return hold;
     }
 
+    /// <summary>Makes cursors for this very object begin after its event.</summary>
+    public void BeginAfter(StreamSequenceToken token) => _handled.TryAdd(token, null);
+
     /// <summary>After a cursor has thrown, the agent asks for another at once. That one gets this start.</summary>
     public void ContinueAt(StreamBuffer stream, Position start) => _continuation = (stream, start);
 
@@ -164,8 +170,7 @@ internal sealed partial class QueueCache(
             }
 
             stream.Waiting = stream.Waiting.Index == index ? stream.Waiting : (index, now);
-            if (IsFull && (stream.Bytes > host.Options.CacheBytes / 4
-                || Time.GetElapsedTime(stream.Waiting.Since, now) > StallTime))
+            if (IsFull && IsSlow(stream, now))
             {
                 stream.Drop(long.MaxValue); // A slow consumer must not stop the other streams of its queue.
             }
@@ -177,6 +182,7 @@ internal sealed partial class QueueCache(
             }
         }
 
+        _fullSince = IsFull ? _fullSince : now;
         (Delivered, IsFull) = (Math.Max(Delivered, oldest), bytes >= host.Options.CacheBytes);
         Replays = isComplete ? [.. replays] : [.. replays.UnionBy(Replays, static replay => replay.Stream)];
         if (_busy.Count == 0)
@@ -203,11 +209,7 @@ internal sealed partial class QueueCache(
         var start = StartOf(stream, token);
         var isBeyond = start.Index > Math.Max(_end, _next);
         var cursor = CreateCursor(stream, isBeyond ? new Position(stream.Oldest?.Index ?? _next, 0) : start);
-        if (!cursor.Pauses)
-        {
-            (cursor.Unchecked, cursor.SplitsFirst) = (isBeyond ? start : null, token is not (null or QueueToken));
-        }
-
+        cursor.Unchecked = isBeyond && !cursor.Pauses ? start : null;
         return cursor;
     }
 
@@ -237,11 +239,21 @@ internal sealed partial class QueueCache(
         LogFailed(failuresInRow % 10 == 0 ? LogLevel.Warning : LogLevel.Debug, name, failuresInRow, failure.Message);
     }
 
+    /// <summary>
+    /// Each stream that is dropped reads the whole queue again. So small ones stay while they move, even if they are
+    /// many.
+    /// </summary>
+    private bool IsSlow(StreamBuffer stream, long now) =>
+        stream.Bytes > host.Options.CacheBytes / (Time.GetElapsedTime(_fullSince, now) > StallTime ? 64 : 4)
+        || Time.GetElapsedTime(stream.Waiting.Since, now) > StallTime;
+
     private Position StartOf(StreamBuffer stream, StreamSequenceToken? token)
     {
         if (token is not QueueToken { Kind: not TokenKind.Arrived } delivered)
         {
-            return token is null ? new Position(_next, 0) : new Position(token.SequenceNumber, token.EventIndex);
+            return token is null
+                ? new Position(_next, 0)
+                : new Position(token.SequenceNumber, token.EventIndex + (_handled.TryGetValue(token, out _) ? 1 : 0));
         }
 
         if (stream.Cursors.Select(cursor => cursor.FindStart(token)).FirstOrDefault(static start => start is not null)
@@ -250,9 +262,8 @@ internal sealed partial class QueueCache(
             return undelivered;
         }
 
-        return delivered.Kind == TokenKind.Live && delivered.SequenceNumber < Delivered ? new Position(Delivered, 0)
-            : delivered.EndsEntry ? new Position(delivered.SequenceNumber + 1, 0)
-            : new Position(delivered.SequenceNumber, delivered.EventIndex + 1);
+        var isPassed = delivered.Kind == TokenKind.Live && delivered.SequenceNumber < Delivered;
+        return new Position(isPassed ? Delivered : delivered.SequenceNumber + 1, 0);
     }
 
     private StreamCursor CreateCursor(StreamBuffer stream, Position start)

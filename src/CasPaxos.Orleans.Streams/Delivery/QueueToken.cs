@@ -12,10 +12,6 @@ internal sealed class QueueToken(long index, int place, TokenKind kind) : EventS
     [Id(0)]
     public TokenKind Kind { get; } = kind;
 
-    /// <summary>True if it names the last event of its entry.</summary>
-    [Id(1)]
-    public bool EndsEntry { get; init; }
-
     protected override Type SequenceTokenCompatibilityDomain => typeof(EventSequenceToken);
 }
 

@@ -4,8 +4,8 @@ namespace CasPaxos.Orleans.Streaming;
 internal sealed class StreamBuffer(StreamId id, long floor)
 {
     /// <summary>
-    /// The last delivered entry stays if it is small. A reactivated consumer resumes from its token, and Orleans skips
-    /// that event only if a cursor has it at once.
+    /// The last delivered entry stays if it is small. A reactivated consumer resumes from its token, which then needs
+    /// no read of the log.
     /// </summary>
     private const int LastBytesMax = 4096;
 

@@ -26,12 +26,6 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     /// </summary>
     public Position? Unchecked { get; set; }
 
-    /// <summary>
-    /// True to hand out the first event alone. Orleans skips it if the token of an implicit subscription names it, and
-    /// must not skip the rest of its entry.
-    /// </summary>
-    public bool SplitsFirst { get; set; }
-
     /// <summary>True to begin with the oldest retained event, without an error.</summary>
     public bool TakesOldest { get; set; }
 
@@ -169,10 +163,8 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     private void HandOut(QueueEntry entry)
     {
         var first = entry.Index == _next.Index ? Math.Clamp(_next.Event, 0, entry.Count) : 0;
-        var last = SplitsFirst && entry.Index == _next.Index ? Math.Min(first, entry.Count - 1) : entry.Count - 1;
-        (SplitsFirst, TakesOldest) = (false, false);
-        _next = last + 1 < entry.Count ? new Position(entry.Index, last + 1) : new Position(entry.Index + 1, 0);
-        if (_next.Index > entry.Index && _loaded.Count > 0)
+        (TakesOldest, _next) = (false, new Position(entry.Index + 1, 0));
+        if (_loaded.Count > 0)
         {
             _loaded.RemoveAt(0);
             SkipScanned();
@@ -182,7 +174,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
             : _error is not null || _next.Index < stream.Floor ? _next.Index
             : stream.Find(_next.Index)?.Index ?? long.MaxValue;
         var kind = following >= cache.Delivered && _error is null ? TokenKind.Live : TokenKind.Replayed;
-        var token = new QueueToken(entry.Index, last, kind) { EndsEntry = _next.Index > entry.Index };
+        var token = new QueueToken(entry.Index, entry.Count - 1, kind);
         _handedOut.Add(new EventBatch(stream.Id, entry.Record, first, token, cache.Serializer, this));
     }
 
@@ -246,7 +238,8 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         for (var bytes = 0; _scanned < end && bytes < LoadedBytesMax; _scanned++)
         {
             var record = page.Records[_scanned - page.From];
-            if (EventRecord.TryRead(record) is { } read && read.Stream == stream.Id)
+            if (EventRecord.TryRead(record) is { } read && read.Stream == stream.Id
+                && (_scanned > _next.Index || _next.Event < read.Count))
             {
                 _loaded.Add(new QueueEntry(_scanned, read.Count, record));
                 bytes += record.Length;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Orleans.Serialization;
 
 namespace CasPaxos.Orleans.Streaming;
@@ -37,17 +38,21 @@ internal readonly record struct EventRecord(
 
         var (count, space, key, context) = (Number(0), Number(1), Number(2), Number(3));
         var body = data[HeaderBytes..];
-        return count < 1 || space is < 0 or > ushort.MaxValue || key < 1 || context < 0
+        return count < 1 || space is < 0 or > ushort.MaxValue || key < 0 || context < 0
             || (long)space + key + context > body.Length
             ? null
             : new EventRecord(
-                StreamId.Create(body.Span[..space], body.Span.Slice(space, key)),
+                StreamOf(body.Span[..space], body.Span.Slice(space, key)),
                 count,
                 body.Slice(space + key, context),
                 body[(space + key + context)..]);
 
         int Number(int field) => BinaryPrimitives.ReadInt32LittleEndian(data.Span[(1 + (field * sizeof(int)))..]);
     }
+
+    /// <summary>Orleans accepts an empty key only as text.</summary>
+    public static StreamId StreamOf(ReadOnlySpan<byte> space, ReadOnlySpan<byte> key) =>
+        key.IsEmpty ? StreamId.Create(Encoding.UTF8.GetString(space), "") : StreamId.Create(space, key);
 
     /// <summary>Returns the queue of a stream. Stored events depend on this function, so it must not change.</summary>
     public static int QueueOf(StreamId stream, int queues) =>

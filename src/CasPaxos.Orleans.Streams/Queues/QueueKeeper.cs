@@ -194,7 +194,7 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(static text => text.Split(':'))
             .Select(static parts => new Replay(
-                StreamId.Create(Convert.FromBase64String(parts[0]), Convert.FromBase64String(parts[1])),
+                EventRecord.StreamOf(Convert.FromBase64String(parts[0]), Convert.FromBase64String(parts[1])),
                 long.Parse(parts[2], CultureInfo.InvariantCulture))),
     ];
 }

@@ -39,9 +39,37 @@ public sealed class ReplayTests(StreamCluster cluster)
         await client.GetGrain<INumberReaderGrain>(id.GetKeyAsString()).ResumeAfterAsync(1);
         await stream.OnNextAsync(3);
 
-        // Only the last entry of a stream stays in memory. If it is the new one, the event of the token is repeated.
-        var again = (await inbox.WaitForAsync(3))[3..];
-        Assert.Equal([2, 3], again[0] == 1 ? again[1..] : again);
+        Assert.Equal([0, 1, 2, 2, 3], await inbox.WaitForAsync(3));
+    }
+
+    [Fact]
+    public async Task An_implicit_subscriber_does_not_get_the_event_of_its_token_again_from_the_log()
+    {
+        var id = NewStream(NumberReaderGrain.Namespace);
+        var (client, inbox) = (cluster.Silo.GetRequiredService<IClusterClient>(), NumberReaderGrain.InboxOf(id));
+        var stream = client.GetStreamProvider(Plain).GetStream<int>(id);
+        await stream.OnNextAsync(0);
+        await stream.OnNextAsync(1);
+        await inbox.WaitForAsync(1);
+        await cluster.DrainAsync(Plain); // Only the last entry stays in memory.
+
+        await client.GetGrain<INumberReaderGrain>(id.GetKeyAsString()).ResumeAfterAsync(0);
+        await stream.OnNextAsync(2);
+
+        Assert.Equal([0, 1, 1, 2], await inbox.WaitForAsync(2));
+    }
+
+    [Fact]
+    public async Task A_stream_with_an_empty_key_is_delivered()
+    {
+        var client = cluster.Silo.GetRequiredService<IClusterClient>();
+        var stream = client.GetStreamProvider(Plain).GetStream<int>(StreamId.Create(Open, ""));
+        var inbox = new Inbox<int>();
+        await cluster.Get<int>(Plain, stream.StreamId).SubscribeAsync(inbox);
+
+        await stream.OnNextAsync(1);
+
+        Assert.Equal([1], await inbox.WaitForAsync(1));
     }
 
     [Fact]
