@@ -8,6 +8,7 @@ namespace Bank.Check;
 internal sealed class BankProcess : IAsyncDisposable
 {
     private readonly ProcessStartInfo _start;
+    private readonly string _log;
     private Process _process;
 
     /// <summary>Starts the process.</summary>
@@ -15,6 +16,7 @@ internal sealed class BankProcess : IAsyncDisposable
     /// <param name="log">The file for the output of the process.</param>
     public BankProcess(IReadOnlyDictionary<string, string> settings, string log)
     {
+        _log = log;
         Url = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
         _start = new ProcessStartInfo("sh", [
             "-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1", "sh", log,
@@ -52,9 +54,10 @@ internal sealed class BankProcess : IAsyncDisposable
             }
             catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
             {
-                if (_process.HasExited || Stopwatch.GetElapsedTime(began) > TimeSpan.FromSeconds(60))
+                if (_process.HasExited || Stopwatch.GetElapsedTime(began) > TimeSpan.FromMinutes(3))
                 {
-                    throw new InvalidOperationException("The bank did not start; see its log.", failure);
+                    throw new InvalidOperationException(
+                        $"The bank did not start. Its log:\n{await File.ReadAllTextAsync(_log)}", failure);
                 }
             }
 

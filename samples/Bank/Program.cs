@@ -11,13 +11,6 @@ builder.Host.UseOrleans(silo =>
     silo.ConfigureEndpoints(
         "localhost", Port("SiloPort"), Port("GatewayPort"), System.Net.Sockets.AddressFamily.InterNetwork);
 
-    // With these settings, the other silos soon notice that a silo has failed, and activate its grains again.
-    silo.Configure<ClusterMembershipOptions>(options =>
-    {
-        options.ProbeTimeout = TimeSpan.FromSeconds(1);
-        options.NumMissedProbesLimit = 2;
-    });
-
     silo.AddCasPaxosLogConsistencyProviderAsDefault();
     silo.AddCasPaxosStreams(StatementGrain.Bookings, options => options.Queues = 2);
 

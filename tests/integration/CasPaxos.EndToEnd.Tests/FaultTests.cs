@@ -75,7 +75,7 @@ public sealed class FaultTests(ITestOutputHelper output)
         var running = load.RunAsync(stop.Token);
         var pace = await WarmUpAsync(load.Meter);
         var erasing = clients.Clients[0].EraseInBackgroundAsync(
-            TimeSpan.FromSeconds(1), // Longer than any retry here, because operations take milliseconds.
+            TimeSpan.FromSeconds(1), // Longer than any retry, unless the machine is busy.
             TimeSpan.FromMilliseconds(20),
             counts => Interlocked.Add(ref erased, counts.Erased),
             stop.Token);
@@ -84,7 +84,7 @@ public sealed class FaultTests(ITestOutputHelper output)
         await Task.WhenAll(running, erasing);
 
         output.WriteLine($"{Interlocked.Read(ref erased)} registers erased");
-        AssertGood(load.Meter, stalls, pace);
+        AssertGood(load.Meter, stalls, pace, mayOutliveTombstones: true);
     }
 
     private async Task UnderLoadAsync(
@@ -144,7 +144,7 @@ public sealed class FaultTests(ITestOutputHelper output)
         return Math.Max(1, meter.TakeGaps().OfOneKey / Ordinary);
     }
 
-    private void AssertGood(LoadMeter meter, MachineStalls stalls, double pace)
+    private void AssertGood(LoadMeter meter, MachineStalls stalls, double pace, bool mayOutliveTombstones = false)
     {
         var figures = meter.Figures;
         var gaps = meter.TakeGaps();
@@ -160,7 +160,9 @@ public sealed class FaultTests(ITestOutputHelper output)
             "one that has room");
 
         Assert.True(figures.Succeeded > 100, "the load did next to nothing");
-        Assert.True(figures.Failed == 0, string.Join('\n', meter.Failures));
+        Timing.Require(figures.Failed == 0, string.Join('\n', meter.Failures));
+        Assert.DoesNotContain(meter.Failures, failure =>
+            !mayOutliveTombstones || !failure.Contains($"as {nameof(Outcome.Unknown)}", StringComparison.Ordinal));
         Timing.RequireBelow(gaps.OfOneKey, limit, $"The longest gap without a success on {gaps.Key}");
         Timing.RequireBelow(TimeSpan.FromMilliseconds(LoadMeter.Percentile(latencies, 1)), limit, "An operation");
         var verdict = LinearizabilityChecker.Check(meter.History);

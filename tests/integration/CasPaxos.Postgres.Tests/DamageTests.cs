@@ -61,7 +61,8 @@ public sealed class DamageTests(SharedServer shared)
             2 => $"accepted_proposer = '{new Guid(random.Next(), 0, 0, new byte[8])}'",
             3 => $"value = substring(value FROM 1 FOR {random.Next(80)})",
             var other => $"""
-                value = set_byte(value, {random.Next(4096)} % greatest(octet_length(value), 1), {random.Next(256)})
+                value = CASE WHEN octet_length(value) > 0 -- A slot that lags may have only a promise.
+                    THEN set_byte(value, {random.Next(4096)} % octet_length(value), {random.Next(256)}) ELSE value END
                 """,
         };
         return sql.ToString(CultureInfo.InvariantCulture);
