@@ -65,9 +65,9 @@ public sealed class SiloHostOptions
 
     /// <summary>
     /// The time between two probes of a silo by others, and the wait for an answer, until Orleans has measured the
-    /// response times. It then uses between half of this value and four times it. Default 5 s, with nodes 3 s; 0.5 s to
-    /// 1 min. Registers stay available during a failure. A shorter time only moves the acceptors of a dead silo to
-    /// other silos sooner.
+    /// response times. It then uses between half of this value and four times it. Default 5 s; 0.5 s to 1 min.
+    /// Registers stay available during a failure. A shorter time only moves the acceptors of a dead silo to other silos
+    /// sooner.
     /// </summary>
     public TimeSpan ProbeTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

@@ -41,7 +41,7 @@ public sealed class Register<T>
     /// </summary>
     /// <remarks>
     /// For the guarantee, see <see cref="RegisterOperations"/>, <c>GetSealedAsync</c>. Cost: one durable write at each
-    /// acceptor, and one round trip if all slots answer and agree. Otherwise it waits for
+    /// database, and one round trip if all slots answer and agree. Otherwise it waits for
     /// <see cref="ProposerSettings.StragglerTimeout"/> and needs a second round trip.
     /// </remarks>
     public async Task<RegisterState<T>> ReadSealedAsync(CancellationToken cancellationToken = default) =>

@@ -29,7 +29,7 @@ public static class RegisterOperations
         /// A proposer that is only paused may begin a new attempt when it resumes, even with an ETag that is still
         /// valid. A live silo may do the same for a client that has died, until the operation times out. To exclude
         /// these attempts too, write to the register: a new version invalidates all earlier ETags.
-        /// Cost: one durable write at each acceptor, and one round trip if all slots answer and agree. Otherwise it
+        /// Cost: one durable write at each database, and one round trip if all slots answer and agree. Otherwise it
         /// waits for <see cref="ProposerSettings.StragglerTimeout"/> and needs a second round trip.
         /// </remarks>
         public Task<Outcome> GetSealedAsync(RegisterKey key, CancellationToken cancellationToken = default) =>
