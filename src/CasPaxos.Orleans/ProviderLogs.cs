@@ -25,12 +25,18 @@ internal sealed partial class ProviderLogs : IDisposable
         _client = new(() =>
         {
             // Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.
-            var isSet = options is not null && options.TimeLimit == options.Timeout;
-            var logs = new LogClient(registers, isSet ? new LogOptions { Timeout = options!.Timeout } : null);
+            if (options is not null && options.TimeLimit == options.Timeout)
+            {
+                Limits.Timeout = options.Timeout;
+            }
+
+            var logs = new LogClient(registers, Limits);
             logs.BackgroundFailed += Report;
             return logs;
         });
     }
+
+    public LogOptions Limits { get; } = new();
 
     public LogClient Client => _client.Value;
 

@@ -12,6 +12,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
     private readonly Lock _gate = new();
     private readonly Queue<OutgoingEvent> _waiting = [];
     private readonly Guid _id = Guid.NewGuid();
+    private readonly Linger _linger = new(time);
     private bool _isSending;
     private Guid _session;
     private long _number;
@@ -21,6 +22,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
         lock (_gate)
         {
             _waiting.Enqueue(outgoing);
+            _linger.Arrive(1);
             if (_isSending)
             {
                 return;
@@ -38,6 +40,16 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
         while (TakeBatch(failure) is { Count: > 0 } batch)
         {
             failure = await SendAsync(batch);
+            await (failure is null && !IsFull() ? _linger.WaitAsync() : Task.CompletedTask);
+        }
+    }
+
+    private bool IsFull()
+    {
+        lock (_gate)
+        {
+            var bytes = 0L;
+            return _waiting.Any(one => (bytes += one.Record.Length) >= QueueLog.BatchBytes);
         }
     }
 
@@ -68,7 +80,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
     private async Task<Exception?> SendAsync(List<OutgoingEvent> batch)
     {
         var request = new AppendRequest(_session, _id, ++_number, [.. batch.Select(static one => one.Record)]);
-        var (mayBeStored, attempts) = (false, 0);
+        var (mayBeStored, attempts, began) = (false, 0, time.GetTimestamp());
         while (true)
         {
             try
@@ -78,6 +90,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
                 var reply = await call.WaitAsync(timeout < Patience ? timeout : Patience, time);
                 if (reply.Session == request.Session)
                 {
+                    _linger.Expect(batch.Count, began);
                     Complete(batch, reply.Refusals, mayBeStored);
                     return null;
                 }

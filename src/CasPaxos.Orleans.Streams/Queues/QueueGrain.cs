@@ -44,7 +44,7 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
         try
         {
             var writer = await host.OpenAsync(_name, cancellationToken);
-            _log = new QueueLog(writer, writer.State!, _changed);
+            _log = new QueueLog(writer, writer.State!, _changed, host.Time);
             _keeper = new QueueKeeper(host, new StoredQueue(_name, writer.State!), _log);
         }
         catch (LogException failure)

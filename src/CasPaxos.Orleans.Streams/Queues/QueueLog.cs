@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.Streaming;
 /// The log of a queue, for its exclusive writer. It appends the records of all producers in batches, and keeps the
 /// newest ones in memory for the receiver. Used only on the scheduler of its grain.
 /// </summary>
-internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed)
+internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed, TimeProvider time)
 {
     /// <summary>A batch of up to 128 KiB takes one round.</summary>
     public const int BatchBytes = 96 * 1024;
@@ -18,6 +18,7 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
 
     private readonly Queue<Waiting> _waiting = [];
     private readonly List<(byte[] Record, long Offset)> _recent = [];
+    private readonly Linger _linger = new(time);
     private long _waitingBytes;
     private bool _isAppending;
 
@@ -44,6 +45,7 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
         var waiting = new Waiting(records, records.Sum(static record => (long)record.Length));
         _waiting.Enqueue(waiting);
         _waitingBytes += waiting.Bytes;
+        _linger.Arrive(records.Count);
         if (!_isAppending)
         {
             _ = AppendWaitingAsync();
@@ -116,11 +118,15 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
                     bytes += next.Bytes;
                 }
 
-                await AppendBatchAsync([.. batch.SelectMany(static waiting => waiting.Records)]);
+                byte[][] records = [.. batch.SelectMany(static waiting => waiting.Records)];
+                var began = time.GetTimestamp();
+                await AppendBatchAsync(records);
+                _linger.Expect(records.Length, began);
                 _waitingBytes -= bytes;
                 changed.Raise();
                 batch.ForEach(static waiting => waiting.SetResult());
                 batch.Clear();
+                await (_waitingBytes < BatchBytes ? _linger.WaitAsync() : Task.CompletedTask);
             }
         }
         catch (Exception failure)

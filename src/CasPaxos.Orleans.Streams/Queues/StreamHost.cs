@@ -7,13 +7,17 @@ namespace CasPaxos.Orleans.Streaming;
 /// <summary>What the queues of one provider share on a silo.</summary>
 internal sealed class StreamHost : IDisposable
 {
+    /// <summary>A busy queue would fill a usual tail in two appends, and each segment costs a write too.</summary>
+    private const int TailBytes = 16 * 1024;
+
     private readonly ProviderLogs _logs;
 
     public StreamHost(
         ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map, ILogger logger)
     {
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
-        (_logs, Time) = (new ProviderLogs(registers, logger), registers.Time);
+        Time = registers.Time;
+        _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes } };
         Catalog = new StreamCatalog(Logs);
     }
 
