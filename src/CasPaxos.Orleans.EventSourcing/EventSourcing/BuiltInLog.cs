@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Net.Sockets;
-using System.Reflection;
 using CasPaxos.Orleans.Storage;
 using Orleans.EventSourcing.LogStorage;
 using Orleans.EventSourcing.StateStorage;
@@ -27,7 +26,7 @@ internal sealed class BuiltInLog<TView, TEvent>(
         }
 
         // A field that differs between two reads, such as a new id, is not stored. So nothing of it can be lost.
-        var unstored = await FindAsync() is { } again ? StateGraph.FindDifferences(found, again) : [];
+        var unstored = await FindAsync() is { } again ? StateGraph.FindDifferences(found, again) : new();
         if (found is LogStateWithMetaDataAndETag<TEvent> { State.Log: var log })
         {
             return [.. log.Select(one => Exact(one, records.OfEvent(one), records.ReadEvent<TEvent>, unstored))];
@@ -104,7 +103,7 @@ internal sealed class BuiltInLog<TView, TEvent>(
 
     /// <summary>The old storage may have had a serializer that keeps more.</summary>
     private static ReadOnlyMemory<byte> Exact(
-        object stored, ReadOnlyMemory<byte> record, Func<ReadOnlyMemory<byte>, object> read, FieldInfo[] unstored)
+        object stored, ReadOnlyMemory<byte> record, Func<ReadOnlyMemory<byte>, object> read, ObjectFields unstored)
     {
         try
         {

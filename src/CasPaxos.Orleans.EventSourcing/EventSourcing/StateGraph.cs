@@ -16,7 +16,7 @@ internal sealed class StateGraph
 
     private readonly Dictionary<object, object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<Type> _types = [];
-    private HashSet<FieldInfo> _ignored = [];
+    private ObjectFields _ignored = new();
     private bool _collects;
 
     /// <summary>Returns the application's types that occur in a state.</summary>
@@ -29,21 +29,21 @@ internal sealed class StateGraph
     }
 
     /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
-    public static void RequireEqual(object state, object? copy, params FieldInfo[] ignored) =>
-        new StateGraph { _ignored = [.. ignored] }.Compare(state, copy, state.GetType(), depth: 0);
+    public static void RequireEqual(object state, object? copy, ObjectFields? ignored = null) =>
+        new StateGraph { _ignored = ignored ?? new() }.Compare(state, copy, state.GetType(), depth: 0);
 
-    /// <summary>Returns the fields of the application's types in which two states differ.</summary>
-    public static FieldInfo[] FindDifferences(object left, object right)
+    /// <summary>Returns the fields of the left state's objects in which the right one differs.</summary>
+    public static ObjectFields FindDifferences(object left, object right)
     {
         var graph = new StateGraph { _collects = true };
         try
         {
             graph.Compare(left, right, left.GetType(), depth: 0);
-            return [.. graph._ignored];
+            return graph._ignored;
         }
         catch (InvalidDataException)
         {
-            return [];
+            return new();
         }
     }
 
@@ -57,6 +57,7 @@ internal sealed class StateGraph
 
         if (depth > DepthMax)
         {
+            _collects = false; // This is no difference.
             throw new InvalidDataException($"At {NameOf(place)}, objects are nested deeper than {DepthMax}.");
         }
 
@@ -89,14 +90,15 @@ internal sealed class StateGraph
     {
         try
         {
-            if (!_ignored.Contains(field))
+            if (!_ignored.Contains(left, field))
             {
                 Compare(field.GetValue(left), field.GetValue(right), field, depth);
             }
         }
-        catch (InvalidDataException) when (_collects && !Layout.IsLibrary(field.DeclaringType!))
+        catch (InvalidDataException)
+            when (_collects && left is not ValueType && !Layout.IsLibrary(field.DeclaringType!))
         {
-            _ignored.Add(field);
+            _ignored.Add(left, field);
         }
     }
 
@@ -197,4 +199,15 @@ internal sealed class StateGraph
             || (type.IsClass && type.IsAssignableTo(typeof(IEnumerable))
                 && type.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
     }
+}
+
+/// <summary>Fields of single objects, which are told apart by their identity.</summary>
+internal sealed class ObjectFields
+{
+    private readonly Dictionary<object, List<FieldInfo>> _fields = new(ReferenceEqualityComparer.Instance);
+
+    public void Add(object owner, FieldInfo field) =>
+        _fields[owner] = [.. _fields.GetValueOrDefault(owner) ?? [], field];
+
+    public bool Contains(object owner, FieldInfo field) => _fields.GetValueOrDefault(owner)?.Contains(field) == true;
 }
