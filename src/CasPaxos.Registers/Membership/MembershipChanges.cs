@@ -16,6 +16,7 @@ namespace CasPaxos.Registers.Membership;
 internal sealed class MembershipChanges(RegisterClient registers, MembershipOptions options)
 {
     private const int DamagedTriesMax = 10;
+    private const int PhaseFactorMax = 32;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
@@ -276,8 +277,8 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
                     "copied. Write the register again with the newest version, and resume the change.");
             case not RewriteResult.Rewritten:
                 throw new AcceptorUnavailableException(
-                    $"Register '{key}' could not be rewritten in {options.TriesMax} tries, because too few slots " +
-                    "answered. The change waits, and can be resumed.",
+                    $"Register '{key}' could not be rewritten, because too few slots answered in time. The change " +
+                    "waits, and can be resumed.",
                     mayHaveTakenEffect: false);
         }
     }
@@ -294,7 +295,8 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
 
             // Large values may need longer than any fixed timeout. A long try counts as several.
             var hasTimedOut = registers.Time.GetElapsedTime(began) >= usual * factor * 0.9;
-            (tries, factor) = hasTimedOut ? (tries + factor, 2 * factor) : (tries + 1, factor);
+            tries += hasTimedOut ? Math.Max(1, factor / 4) : 1;
+            factor = hasTimedOut ? Math.Min(2 * factor, PhaseFactorMax) : factor;
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
                 || tries >= options.TriesMax
