@@ -119,8 +119,8 @@ public sealed class CasPaxosOptions
     /// <summary>How many scheduled backups a folder keeps. Default 7; 1 to 10,000.</summary>
     public int BackupsKept { get; set; } = 7;
 
-    /// <summary>Most registers that a scheduled backup reads in a second. Default 5,000; 1 or more.</summary>
-    public int BackupRate { get; set; } = 5_000;
+    /// <summary>Most registers that a scheduled backup reads in a second. Default 3,000; 1 or more.</summary>
+    public int BackupRate { get; set; } = Registers.Maintenance.Backup.RateDefault;
 
     /// <summary>The <see cref="BackupDirectory"/> without white space around it; null for none.</summary>
     internal string? BackupFolder => string.IsNullOrWhiteSpace(BackupDirectory) ? null : BackupDirectory.Trim();

@@ -132,7 +132,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 
         if (content.UnreadableCount > 0)
         {
-            LogFailed($"{path} lacks {content.UnreadableCount} unreadable registers. 'caspaxos verify' names them.");
+            LogFailed($"{path} lacks {content.UnreadableCount} registers. 'caspaxos check backup' names them.");
             BackupTelemetry.Failed();
             return record => record with { Written = header.Began, FailedOn = _silo };
         }

@@ -26,7 +26,7 @@ internal enum BackupMode
 internal sealed class Backup(RegisterClient registers, BackupMode mode, Pace pace, Action<string> warn)
 {
     /// <summary>The registers in a second, unless a rate is given. docs/benchmarks.md has the effect.</summary>
-    public const int RateDefault = 5_000;
+    public const int RateDefault = 3_000;
 
     /// <summary>A cluster that loses so many cuts in a row would probably lose the next one too.</summary>
     private const int CutsMax = 2;

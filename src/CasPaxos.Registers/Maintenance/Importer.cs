@@ -267,6 +267,11 @@ internal sealed class Importer
             (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (IsOwn || found.Current.Exists));
         fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // No fence is ever lowered.
         var (result, change) = Plan(found.Current, value, raisesFence: fence != found.Fence);
+        if (result == ImportResult.Overwritten && _survey.HasGap(key))
+        {
+            return (ImportResult.Conflict, version, version); // The log in the cluster may be whole.
+        }
+
         if (change is Change.CompareAndSwap && !_options.DryRun && RootImport.IsLog(value!.Value))
         {
             await TryAsync(new Change.Delete(found.Current.ETag)); // If that is refused, so is the creation.

@@ -87,6 +87,19 @@ public sealed class ExportedLogTests
         Assert.Equal(Numbers(31, 60), await TextsAsync(Open(target), from: 31));
     }
 
+    [Fact]
+    public async Task A_log_with_a_gap_does_not_overwrite_a_whole_one()
+    {
+        var lines = await ListLongLogAsync();
+        var file = await WriteAsync(lines.Where(static line => !line.IsOfPart));
+        await Open(_source).AppendAsync(Numbered(60));
+
+        var summary = await ImportAsync(_source, file, new("a test", LeftOut: []) { Overwrite = true });
+
+        Assert.Equal(1, summary.Counts[ImportResult.Conflict]);
+        Assert.Equal(Numbers(31, 61), await TextsAsync(Open(_source), from: 31));
+    }
+
     /// <summary>Lists a log that has segments, a large batch and a large snapshot, and is trimmed.</summary>
     private async Task<List<ExportLine>> ListLongLogAsync()
     {
