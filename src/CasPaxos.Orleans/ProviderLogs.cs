@@ -11,7 +11,7 @@ internal sealed partial class ProviderLogs : IDisposable
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _logger;
-    private readonly TimeProvider _time;
+    private readonly IRegisterClient _registers;
     private readonly Lock _gate = new();
 
     /// <summary>Made at the first use: a provider is created before its options are validated.</summary>
@@ -21,7 +21,7 @@ internal sealed partial class ProviderLogs : IDisposable
 
     public ProviderLogs(IRegisterClient registers, ILogger logger, DirectRegisterOptions? options = null)
     {
-        (_logger, _time) = (logger, registers.Time);
+        (_logger, _registers) = (logger, registers);
         _client = new(() =>
         {
             // Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.
@@ -54,10 +54,10 @@ internal sealed partial class ProviderLogs : IDisposable
         lock (_gate)
         {
             _count++;
-            if (_reportedAt is not { } last || _time.GetElapsedTime(last) >= Interval)
+            if (_reportedAt is not { } last || _registers.Time.GetElapsedTime(last) >= Interval)
             {
                 LogFailed(_count, log, failure.Message);
-                (_reportedAt, _count) = (_time.GetTimestamp(), 0);
+                (_reportedAt, _count) = (_registers.Time.GetTimestamp(), 0);
             }
         }
     }
