@@ -21,7 +21,8 @@ internal sealed class ExportSurvey
     /// <param name="logs">Null to leave logs unchecked.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or not complete.</exception>
-    public ExportSurvey(Stream file, Func<RegisterKey, bool>? wants, ILogSurvey? logs, CancellationToken cancellationToken)
+    public ExportSurvey(
+        Stream file, Func<RegisterKey, bool>? wants, ILogSurvey? logs, CancellationToken cancellationToken)
     {
         _logs = logs;
         using var reader = new ExportReader(file);
