@@ -36,6 +36,9 @@ public sealed class SingleActivationTests(Silos silos)
         Assert.Contains("fenced", (await Assert.ThrowsAsync<InconsistentStateException>(Grain.AddAsync)).Message);
         Assert.Equal(2, await twin.AddAsync());
         SoleGrain.Contexts[await second].Deactivate(default);
+
+        // The rival's release sends no notice to these silos, and they make no periodic reads.
+        await Eventually.HoldsAsync(async () => await Admin.ReadLockAsync(first.LockName) is []);
         Assert.Equal(3, await Grain.AddAsync());
         await rival.StopAsync();
     }
