@@ -78,11 +78,13 @@ public abstract class ClockTests(SharedCluster shared)
                 ? cluster.Client.GetGrain<IBackOfficeGrain>(Cluster.NewKey())
                 : cluster.Client.GetGrain<IFrontOfficeGrain>(Cluster.NewKey());
 
-            await clock.RemindAsync("once", Second, Day);
+            // Orleans leaves out a tick whose time has passed during the registration, so one is not enough.
+            await clock.RemindAsync("soon", Second, Second);
 
             await Eventually.ReachedAsync(clock.TicksAsync, ticks => ticks.Length > 0);
+            await clock.ForgetAsync("soon");
             await Cluster.ReactivateAsync(clock);
-            Assert.Equal(["once"], await clock.TicksAsync());
+            Assert.Equal(["soon"], (await clock.TicksAsync()).Distinct());
             Assert.Equal(inBackOffice, cluster.Addresses[Cluster.BackOffice].Equals(await clock.WhereAsync()));
         }));
     }
