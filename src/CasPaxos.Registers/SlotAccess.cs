@@ -64,29 +64,22 @@ internal sealed class SlotAccess(RegisterClient client)
     }
 
     /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
-    public async Task<RewriteResult> RewriteAsync(
-        RegisterKey key, Configuration joint, bool acceptsLoss, TimeSpan phaseTimeout, CancellationToken stop)
-    {
-        var rewriter = NewRewriter(key, joint, acceptsLoss, phaseTimeout);
-        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.Time);
-        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(stop)).Result;
-    }
+    public Task<RewriteResult> RewriteAsync(
+        RegisterKey key, Configuration joint, bool acceptsLoss, GrowingTimeout timeout, CancellationToken stop) =>
+        timeout.TryAsync(phaseTimeout => RunAsync(key, NewRewriter(key, joint, phaseTimeout, acceptsLoss), stop));
 
     /// <summary>Gives the record of a register at least this version (rule 30).</summary>
-    public async Task<RewriteResult> RaiseVersionAsync(
-        RegisterKey key, long version, TimeSpan phaseTimeout, CancellationToken cancellation)
-    {
-        var settings = client.Options.Proposer with { PhaseTimeout = phaseTimeout };
-        var rewriter = new Rewriter(key, new(Guid.NewGuid()), client.Microseconds(), client.Configuration, settings)
-        {
-            VersionMin = version,
-        };
-        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.Time);
-        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(cancellation)).Result;
-    }
+    public Task<RewriteResult> RaiseVersionAsync(
+        RegisterKey key, long version, GrowingTimeout timeout, CancellationToken stop) =>
+        timeout.TryAsync(phaseTimeout =>
+            RunAsync(key, NewRewriter(key, client.Configuration, phaseTimeout, versionMin: version), stop));
 
     public Rewriter NewRewriter(
-        RegisterKey key, Configuration configuration, bool acceptsLoss = false, TimeSpan? phaseTimeout = null)
+        RegisterKey key,
+        Configuration configuration,
+        TimeSpan? phaseTimeout = null,
+        bool acceptsLoss = false,
+        long versionMin = 0)
     {
         var settings = client.Options.Proposer with
         {
@@ -95,7 +88,14 @@ internal sealed class SlotAccess(RegisterClient client)
         return new(key, new ProposerId(Guid.NewGuid()), client.Microseconds(), configuration, settings)
         {
             AcceptsLoss = acceptsLoss,
+            VersionMin = versionMin,
         };
+    }
+
+    private async Task<RewriteResult> RunAsync(RegisterKey key, Rewriter rewriter, CancellationToken stop)
+    {
+        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.Time);
+        return ((Effect.Rewrite)await host.RunAsync().WaitAsync(stop)).Result;
     }
 
     private sealed class AwaitedReply()

@@ -2,6 +2,7 @@ using CasPaxos.Locks;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -49,10 +50,9 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     /// <exception cref="InvalidOperationException">The register cannot be read.</exception>
     public async Task RaiseAsync(RegisterKey key, long reached, CancellationToken cancellationToken)
     {
+        var timeout = new GrowingTimeout(registers.Options.Proposer.PhaseTimeout, registers.Time);
         for (var began = registers.Time.GetTimestamp(); reached < floor;)
         {
-            // Large values may need longer than the usual timeout, so each try may take as long as all before it.
-            var timeout = registers.Options.Proposer.PhaseTimeout + registers.Time.GetElapsedTime(began);
             switch (await registers.Slots.RaiseVersionAsync(key, floor, timeout, cancellationToken))
             {
                 case RewriteResult.Rewritten:

@@ -3,6 +3,7 @@ using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Registers.Membership;
@@ -16,7 +17,6 @@ namespace CasPaxos.Registers.Membership;
 internal sealed class MembershipChanges(RegisterClient registers, MembershipOptions options)
 {
     private const int DamagedTriesMax = 10;
-    private const int PhaseFactorMax = 32;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
@@ -287,19 +287,13 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     private async Task<RewriteResult> TryRewriteAsync(
         RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
     {
-        var usual = registers.Options.Proposer.PhaseTimeout;
-        for (int tries = 0, damaged = 0, factor = 1; ;)
+        var timeout = new GrowingTimeout(registers.Options.Proposer.PhaseTimeout, registers.Time);
+        for (var damaged = 0; ;)
         {
-            var began = registers.Time.GetTimestamp();
-            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, usual * factor, cancellationToken);
-
-            // Large values may need longer than any fixed timeout. A long try counts as several.
-            var hasTimedOut = registers.Time.GetElapsedTime(began) >= usual * factor * 0.9;
-            tries += hasTimedOut ? Math.Max(1, factor / 4) : 1;
-            factor = hasTimedOut ? Math.Min(2 * factor, PhaseFactorMax) : factor;
+            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, timeout, cancellationToken);
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
-                || tries >= options.TriesMax
+                || timeout.Tries >= options.TriesMax
                 || damaged == DamagedTriesMax)
             {
                 return result;
