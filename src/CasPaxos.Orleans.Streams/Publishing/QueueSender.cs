@@ -13,6 +13,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
     private readonly Queue<OutgoingEvent> _waiting = [];
     private readonly Guid _id = Guid.NewGuid();
     private readonly Linger _linger = new(time);
+    private long _waitingBytes;
     private bool _isSending;
     private Guid _session;
     private long _number;
@@ -22,6 +23,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
         lock (_gate)
         {
             _waiting.Enqueue(outgoing);
+            _waitingBytes += outgoing.Record.Length;
             _linger.Arrive(1);
             if (_isSending)
             {
@@ -48,9 +50,15 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
     {
         lock (_gate)
         {
-            var bytes = 0L;
-            return _waiting.Any(one => (bytes += one.Record.Length) >= QueueLog.BatchBytes);
+            return _waitingBytes >= QueueLog.BatchBytes;
         }
+    }
+
+    private OutgoingEvent Dequeue()
+    {
+        var outgoing = _waiting.Dequeue();
+        _waitingBytes -= outgoing.Record.Length;
+        return outgoing;
     }
 
     /// <summary>Takes the next events. After a failure, those that have waited too long fail with it.</summary>
@@ -61,13 +69,13 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
         {
             while (failure is not null && _waiting.TryPeek(out var late) && IsLate(late))
             {
-                _waiting.Dequeue().Fail(failure, mayBeStored: false);
+                Dequeue().Fail(failure, mayBeStored: false);
             }
 
             while (_waiting.TryPeek(out var next)
                 && ((bytes += next.Record.Length) <= QueueLog.BatchBytes || batch.Count == 0))
             {
-                batch.Add(_waiting.Dequeue());
+                batch.Add(Dequeue());
             }
 
             _isSending = batch.Count > 0;
