@@ -71,6 +71,13 @@ internal partial class CasPaxosMembershipTable(
     public async Task<bool> InsertRowAsync(
         MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken = default)
     {
+        // Orleans evicts a silo that is still joining MaxJoinAttemptTime after its start. But this one may have waited
+        // far longer for a quorum, an init or a restore. The entry itself changes, because Orleans gossips it.
+        if (entry.SiloAddress.Equals(_self) && entry.StartTime < entry.IAmAliveTime)
+        {
+            entry.StartTime = entry.IAmAliveTime;
+        }
+
         _restored ??= RestoredMembership.VersionOf(
             (await registers.ReadAsync(RestoredMembership.Key, timeout, cancellationToken)).Payload);
         var version = Math.Max(tableVersion.Version, _restored.Value + 1);

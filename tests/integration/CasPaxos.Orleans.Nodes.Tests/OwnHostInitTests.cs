@@ -54,6 +54,29 @@ public sealed class OwnHostInitTests : IDisposable
         await Task.WhenAll(first.Built.StopAsync(), second.Built.StopAsync());
     }
 
+    /// <summary>Orleans evicts a joining silo whose start is older than MaxJoinAttemptTime.</summary>
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task The_time_that_a_node_has_waited_does_not_count_as_time_of_joining()
+    {
+        using var first = Build(0, "first");
+        using var second = Build(1, "second");
+        var started = Task.WhenAll(first.Built.StartAsync(), second.Built.StartAsync());
+        await Task.WhenAll(UntilListensAsync(0), UntilListensAsync(1));
+        var waitedUntil = DateTime.UtcNow;
+
+        using (var init = Build(0, "init"))
+        {
+            await init.Services.InitializeCasPaxosAsync();
+        }
+
+        await started.WaitAsync(TimeSpan.FromMinutes(3));
+        var table = await first.Services.GetRequiredService<IMembershipTable>().ReadAllAsync();
+        await Task.WhenAll(first.Built.StopAsync(), second.Built.StopAsync());
+
+        Assert.Equal([true, true], table.Members.Select(row => row.Item1.StartTime >= waitedUntil));
+    }
+
     [Fact]
     public void Nodes_without_the_membership_warn_of_a_grain_directory()
     {
