@@ -174,6 +174,14 @@ internal static partial class CommandLineProgram
             return $"There is no command {parsed.UnmatchedTokens[0]}.";
         }
 
+        // Only a plain word is quoted. Anything else may be a misplaced connection string.
+        if (parsed.CommandResult.Command.Subcommands.Count > 0
+            && parsed.UnmatchedTokens is [var word, ..]
+            && word.All(static letter => char.IsAsciiLetter(letter) || letter == '-'))
+        {
+            return $"There is no command {string.Join(' ', [.. PathOf(parsed), word])}.";
+        }
+
         return parsed.Errors.Count == 0 ? null : Readable(parsed.Errors[0].Message);
     }
 

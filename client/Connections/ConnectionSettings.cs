@@ -177,11 +177,13 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         };
 
         // No address contains a separator, but a connection string may.
-        static string[] Split(string kind, string value) =>
-            (kind == "--gateway" && value.Length > 0) || NodeAccess.IsAddress(value) ? SplitList(value) : [value];
+        static IEnumerable<string> Split(string kind, string value) =>
+            kind == "--gateway" && value.Length > 0 ? SplitList(value)
+            : (kind == "--clustering-connection" ? [value] : ConnectionText.SplitIfAllAreSlots(value))
+                .SelectMany(static part => NodeAccess.IsAddress(part) ? SplitList(part) : [part]);
 
         static string[] SplitList(string text) =>
-            text.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+            text.Split([ConnectionText.Separator, ',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
         static ConnectionOrigin Option(string name) => new ConnectionOrigin.Given($"{name} on the command line");
 

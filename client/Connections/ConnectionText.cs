@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using Npgsql;
 
 namespace CasPaxos.Client;
 
 /// <summary>Reads and masks connection strings.</summary>
-internal static class ConnectionText
+internal static partial class ConnectionText
 {
     /// <summary>Separates the connection strings in an environment variable.</summary>
     public const char Separator = '|';
@@ -71,4 +72,17 @@ internal static class ConnectionText
         parts.Add(text[begin..]);
         return [.. parts.Select(part => part.Trim()).Where(part => part.Length > 0)];
     }
+
+    /// <summary>
+    /// Splits the value of an option. There, a password may contain the <see cref="Separator"/> without quotes. So the
+    /// value stays whole unless each part is an address or names a host.
+    /// </summary>
+    public static string[] SplitIfAllAreSlots(string text) =>
+        Split(text) is { Length: > 1 } parts
+        && Array.TrueForAll(parts, static part => NodeAccess.IsAddress(part) || HostKey().IsMatch(part))
+            ? parts
+            : [text];
+
+    [GeneratedRegex(@"(^|;)\s*(Host|Server)\s*=", RegexOptions.IgnoreCase)]
+    private static partial Regex HostKey();
 }

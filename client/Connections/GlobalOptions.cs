@@ -58,8 +58,8 @@ internal static class GlobalOptions
     public static readonly Option<string[]> Direct = new("--direct")
     {
         Description = "Connects without silos: the PostgreSQL database of a slot, or the address of its node. Repeat " +
-            "it for each slot, in order, or separate addresses by commas. CASPAXOS_DIRECT, separated by |; quoted " +
-            "values may contain this character.",
+            "it for each slot, in order, or separate the slots by |, as in CASPAXOS_DIRECT. Quoted values may " +
+            "contain this character. Commas separate addresses too.",
         HelpName = "STRING",
         Recursive = true,
     };

@@ -25,7 +25,7 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
     public static NodeAccess Read(
         IReadOnlyList<string> addresses, string? secret, TlsSettings? tls, TimeSpan timeout)
     {
-        var nodes = addresses.Select((text, index) => ReadAddress(text, index + 1)).ToList();
+        var nodes = addresses.Select((text, index) => ReadAddress(text, index + 1, addresses.Count)).ToList();
         var encrypted = nodes.Exists(node => node.Scheme == Uri.UriSchemeHttps);
         if (encrypted && nodes.Exists(node => node.Scheme == Uri.UriSchemeHttp))
         {
@@ -74,12 +74,13 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
     /// <summary>
     /// Reads an address. The error does not quote the text, which may be a connection string with a password.
     /// </summary>
-    private static Uri ReadAddress(string text, int number) =>
+    private static Uri ReadAddress(string text, int number, int count) =>
         IsAddress(text) && Uri.TryCreate(text, UriKind.Absolute, out var address)
         && address is { PathAndQuery: "/", UserInfo: "", Fragment: "" }
             ? address
             : throw CommandFailedException.Usage(
-                $"Node {number} is not an address such as http://node0:7070 or http://[fd00::5]:7070.");
+                $"Address {number} of {count} is not like http://node0:7070 or http://[fd00::5]:7070. Separate " +
+                "addresses by commas.");
 
     private static NodeTls ToNodeTls(TlsSettings tls) => new(tls.Host!)
     {

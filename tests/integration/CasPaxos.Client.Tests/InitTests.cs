@@ -107,6 +107,21 @@ public sealed class InitTests : IDisposable
         Assert.Equal([$"{Secret}\n"], settings.Nodes!.Options.Security.Secrets!());
     }
 
+    [Theory]
+    [InlineData("http://a:1|http://b:1", "http://a:1", "http://b:1")]
+    [InlineData("http://a:1 | http://b:1, http://c:1", "http://a:1", "http://b:1", "http://c:1")]
+    [InlineData("Host=a;Port=1|Port=2; server = b", "Host=a;Port=1", "Port=2; server = b")]
+    [InlineData("http://a:1|Host=b;Password='x|y z'", "http://a:1", "Host=b;Password='x|y z'")]
+    [InlineData("Host=a;Password=x|y", "Host=a;Password=x|y")]
+    [InlineData("Password=x|y;Host=a", "Password=x|y;Host=a")]
+    public void One_option_may_name_several_slots_as_the_variable_does(string option, params string[] slots)
+    {
+        var settings = (ConnectionSettings.Direct)ConnectionSettings.Read(
+            CommandLineProgram.CreateRoot().Parse(["status", "--direct", option]), With(Secret).GetValueOrDefault);
+
+        Assert.Equal(slots, settings.Slots);
+    }
+
     private static Dictionary<string, string> With(string secret) => new() { ["CASPAXOS_SECRET"] = secret };
 
     private static void AssertTold(CliResult result, int exitCode, string text) =>
