@@ -154,9 +154,10 @@ internal static class StreamsCommand
             : [.. IdsOf(context).Select(id => LetterName.Parse(provider, id)).Distinct()];
         var changed = await change(letters, context.Token);
         var absent = letters.Count - changed;
+        var rest = absent > 0 ? $", {absent:N0} not found. 'caspaxos streams dead-letters' lists them." : ".";
         return context.Finish(
             absent > 0 && !context.Get(All) ? ExitCodes.Absent : ExitCodes.Applied,
             new { changed, absent },
-            [$"Dead letters: {changed:N0} {result}" + (absent > 0 ? $", {absent:N0} not found." : ".")]);
+            [$"Dead letters: {changed:N0} {result}{rest}"]);
     }
 }

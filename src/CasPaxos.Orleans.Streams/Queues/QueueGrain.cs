@@ -259,8 +259,8 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     private OrleansException Unavailable(Exception failure) => new($"The {_name} is unavailable: {failure.Message}");
 
     [LoggerMessage(4840, LogLevel.Warning,
-        "An event of the stream provider '{Provider}' has become dead letter {Id}. Consumer {Consumer} failed: " +
-        "{Error} 'caspaxos streams resend' publishes it again.")]
+        "An event of the stream provider '{Provider}' has become dead letter {Id}. " +
+        "'caspaxos streams resend' publishes it again. Consumer {Consumer} failed: {Error}")]
     private partial void LogBuried(string provider, string id, string consumer, string error);
 
     [LoggerMessage(4841, LogLevel.Information, "This silo gives up {Queue}. {Reason}")]

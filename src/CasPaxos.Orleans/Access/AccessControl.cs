@@ -72,7 +72,7 @@ internal sealed partial class AccessControl : IDisposable
 
         var problem = token is not null ? "The token is unknown."
             : certificate is not null ? "No rule names the certificate."
-            : "The caller has sent neither a token nor a certificate.";
+            : "The caller has sent neither a token nor a certificate. An Orleans client sets CasPaxos:Client:Token.";
         if (count)
         {
             _audit.Unrecognised(remote, problem);
