@@ -28,8 +28,7 @@ internal static class RetryCommandLine
             else if (ConnectionText.MaskOf(option) is { } mask)
             {
                 var value = end < 0 ? arguments.ElementAtOrDefault(++i) ?? "" : argument[(end + 1)..];
-                words.Add(option);
-                words.Add(ShellText.Quote(mask(value)));
+                words.AddRange(mask(value).Select(masked => $"{option} {ShellText.Quote(masked)}"));
             }
             else
             {

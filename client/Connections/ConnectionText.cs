@@ -9,11 +9,15 @@ internal static partial class ConnectionText
     /// <summary>Separates the connection strings in an environment variable.</summary>
     public const char Separator = '|';
 
-    /// <summary>Returns the method that masks the value of an option; null if the option has no secret.</summary>
-    public static Func<string, string>? MaskOf(string option) => option switch
+    /// <summary>
+    /// Returns the method that masks the value of an option, with one result for each slot in it. Null if the option
+    /// has no secret.
+    /// </summary>
+    public static Func<string, IEnumerable<string>>? MaskOf(string option) => option switch
     {
-        "--tls-password" => static _ => Redaction.Mask,
-        "--direct" or "--clustering-database" or "--clustering-connection" or "--from" => Mask,
+        "--tls-password" => static _ => [Redaction.Mask],
+        "--direct" or "--clustering-database" => static text => SplitIfAllAreSlots(text).Select(Mask),
+        "--clustering-connection" or "--from" => static text => [Mask(text)],
         _ => null,
     };
 

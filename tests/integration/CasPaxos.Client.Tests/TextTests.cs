@@ -52,6 +52,18 @@ public sealed class TextTests
             line);
     }
 
+    [Fact]
+    public void The_retry_keeps_each_slot_of_one_option_and_masks_its_password()
+    {
+        var line = RetryCommandLine.Of(
+            ["put", "k", "v", "--direct", "http://a:1|Host=b;Password=geheim|Host=c;Password=geheim"],
+            "put",
+            new Outcome.Unknown(new OperationId(Guid.NewGuid()), ETag.Absent, ""));
+
+        Assert.EndsWith(
+            "k v --direct http://a:1 --direct 'Host=b;Password=***' --direct 'Host=c;Password=***'", line);
+    }
+
     [Theory]
     [InlineData("a|b", "a", "b")]
     [InlineData(" a | | b |", "a", "b")]
