@@ -12,6 +12,9 @@ public sealed class ShrinkTests
 {
     private const int DataBytes = 24 * 1024 * 1024;
 
+    /// <summary>The rows that stay, with their overhead, and the 8 MiB that a store does not give back.</summary>
+    private const int ShrunkBytesMax = (DataBytes / 5) + (8 * 1024 * 1024);
+
     [Fact]
     public Task A_file_shrinks_while_it_serves_and_keeps_its_rows() =>
         AssertShrinksAsync(valueBytes: 100_000, isMigrated: false, erases: false);
@@ -53,7 +56,7 @@ public sealed class ShrinkTests
 
         await DeleteMostAsync(stores, valueBytes: 20_000);
 
-        await Eventually.ReachedAsync(() => Task.FromResult(SizeOf(stores)), static size => size < DataBytes / 3);
+        await Eventually.ReachedAsync(() => Task.FromResult(SizeOf(stores)), static size => size < ShrunkBytesMax);
     }
 
     [Fact]
@@ -98,7 +101,7 @@ public sealed class ShrinkTests
             await store.Shrinker.LookAsync();
             return SizeOf(stores);
         }),
-        static size => size < DataBytes / 3);
+        static size => size < ShrunkBytesMax);
 
     private static async Task<TestStores> FillAsync(int valueBytes, bool isMigrated = false, FaultyFiles? files = null)
     {
@@ -127,9 +130,9 @@ public sealed class ShrinkTests
     /// <returns>The rows afterwards.</returns>
     private static async Task<List<string>> DeleteMostAsync(TestStores stores, int valueBytes, bool erases = false)
     {
+        Assert.True(SizeOf(stores) > DataBytes * 0.9);
         await WriteAsync(
             stores, DataBytes / valueBytes, i => i % 10 == 0 ? null : AcceptCall($"key/{i}", B(2), Tombstone));
-        Assert.True(SizeOf(stores) > DataBytes * 0.9);
         await WriteAsync(
             stores, DataBytes / valueBytes, i => i % 10 == 0 || !erases ? null : EraseCall($"key/{i}", B(2)));
         return await RowsAsync(stores);
