@@ -160,9 +160,9 @@ public abstract class StateTests(SharedCluster shared)
 
         foreach (var silo in cluster.Addresses.Reverse())
         {
-            await traveller.MigrateAsync(silo, $"for {silo}");
-            await Eventually.ReachedAsync(traveller.WhereAsync, silo.Equals);
-            Assert.Equal($"for {silo}", await traveller.LuggageAsync());
+            // Orleans may give a migration up, and then activates the grain anew.
+            var detour = cluster.Addresses.First(other => !other.Equals(silo));
+            await Eventually.HoldsAsync(() => traveller.TravelAsync(silo, detour));
             await traveller.WriteAsync($"on {silo}"); // With the ETag that the activation has brought along.
         }
 

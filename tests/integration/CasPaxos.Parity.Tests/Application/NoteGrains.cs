@@ -96,9 +96,11 @@ public sealed class LetterGrain([PersistentState("envelope")] IPersistentState<N
 
 public interface ITravellerGrain : INote, IGrainWithStringKey
 {
-    Task MigrateAsync(SiloAddress destination, string luggage);
-
-    Task<string?> LuggageAsync();
+    /// <summary>
+    /// True if the activation has migrated here with its luggage. Otherwise it sets out for the destination. One that
+    /// was only activated there takes the detour first.
+    /// </summary>
+    Task<bool> TravelAsync(SiloAddress destination, SiloAddress detour);
 }
 
 /// <summary>Takes a value along that is only in memory.</summary>
@@ -107,15 +109,20 @@ public sealed class TravellerGrain([PersistentState("note")] IPersistentState<No
 {
     private string? _luggage;
 
-    public Task MigrateAsync(SiloAddress destination, string luggage)
+    public Task<bool> TravelAsync(SiloAddress destination, SiloAddress detour)
     {
-        _luggage = luggage;
-        RequestContext.Set(global::Orleans.Runtime.Placement.IPlacementDirector.PlacementHintKey, destination);
-        MigrateOnIdle();
-        return Task.CompletedTask;
-    }
+        var isThere = destination.Equals(GrainContext.Address.SiloAddress);
+        if (isThere && _luggage == $"for {destination}")
+        {
+            return Task.FromResult(true);
+        }
 
-    public Task<string?> LuggageAsync() => Task.FromResult(_luggage);
+        var next = isThere ? detour : destination;
+        _luggage = $"for {next}";
+        RequestContext.Set(global::Orleans.Runtime.Placement.IPlacementDirector.PlacementHintKey, next);
+        MigrateOnIdle();
+        return Task.FromResult(false);
+    }
 
     public void OnDehydrate(IDehydrationContext dehydrationContext) =>
         dehydrationContext.TryAddValue("luggage", _luggage);
