@@ -92,7 +92,13 @@ public sealed class AspireTests : IDisposable
 
     private async Task<string> DotnetAsync(params string[] arguments)
     {
-        await using var dotnet = new LoggedProcess(_folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", .. arguments]);
+        // Aspire would give its web servers any ports from 10,000 on, also those that other tests are about to use.
+        var variables = new Dictionary<string, string>
+        {
+            ["ASPIRE_PROXYLESS_ENDPOINT_PORT_RANGE"] = $"{FreePorts.Spare.First}-{FreePorts.Spare.Last}",
+        };
+        await using var dotnet = new LoggedProcess(
+            _folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", .. arguments], variables);
         dotnet.Start();
         Assert.True(await dotnet.WaitForExitAsync(TimeSpan.FromMinutes(5)) == 0, dotnet.ReadLog());
         return dotnet.ReadLog();

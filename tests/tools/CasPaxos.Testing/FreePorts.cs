@@ -19,6 +19,9 @@ public static class FreePorts
     /// </summary>
     private static readonly (FileStream Claim, int First) Range = ClaimRange();
 
+    /// <summary>Ports that no suite gets, for a program that chooses its own. Outgoing connections get none.</summary>
+    public static (int First, int Last) Spare => (First + (Ranges * RangeSize), 32_767);
+
     /// <summary>
     /// Returns a free port, and never the same one twice. All ports are below the range for outgoing connections.
     /// Otherwise such a connection could take the port of a server while the server restarts.
