@@ -166,8 +166,18 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
         {
             _commandsUntilRetry = _options.SnapshotEvery;
             var (_, index, value) = _replica;
-            _snapshot = _log.Register.Context.Start(_log.Name, stop =>
-                _log.SaveSnapshotAsync(state, index, _options.StateSerializer.Serialize(value), trim: true, stop));
+            _snapshot = _log.Register.Context.Start(_log.Name, stop => SnapshotAsync(state, index, value, stop));
+        }
+    }
+
+    private async Task SnapshotAsync(LogState state, long index, TState value, CancellationToken stop)
+    {
+        await _log.SaveSnapshotAsync(state, index, _options.StateSerializer.Serialize(value), trim: false, stop);
+
+        // The latest commands stay. A replica that was overtaken needs them to find out whether its own was applied.
+        if (state.SnapshotIndex is { } previous)
+        {
+            await _log.TrimAsync(state, previous, stop);
         }
     }
 }

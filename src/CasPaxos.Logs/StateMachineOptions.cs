@@ -7,7 +7,10 @@ namespace CasPaxos.Logs;
 /// <typeparam name="TCommand">The type of the commands.</typeparam>
 public sealed class StateMachineOptions<TState, TCommand>
 {
-    /// <summary>After so many commands, a snapshot replaces them. Default 1,000; 1 or more.</summary>
+    /// <summary>
+    /// After so many commands, a snapshot is saved, and those before the previous one are removed. Default 1,000; 1 or
+    /// more. With a small value, racing replicas may not find out whether a command was applied.
+    /// </summary>
     public int SnapshotEvery { get; init; } = 1000;
 
     /// <summary>Converts snapshots. Default: JSON.</summary>

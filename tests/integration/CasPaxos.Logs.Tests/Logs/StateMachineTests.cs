@@ -25,8 +25,13 @@ public sealed class StateMachineTests
         }));
 
         Assert.Equal(Enumerable.Range(2, 60), balances.SelectMany(static seen => seen).Order());
-        await Eventually.ReachedAsync(() => _cluster.Open().GetStateAsync(), static state => state!.First >= 10);
-        Assert.Equal((61, 61), (await late.ReadAsync(), await NewAccount().ReadAsync()));
+        var (writer, balance) = (NewAccount(), 0);
+        await Eventually.HoldsAsync(async () =>
+        {
+            balance = await writer.ExecuteAsync(1);
+            return (await _cluster.Open().GetStateAsync())!.First > 1;
+        });
+        Assert.Equal((balance, balance), (await late.ReadAsync(), await NewAccount().ReadAsync()));
     }
 
     [Fact]
@@ -98,9 +103,10 @@ public sealed class StateMachineTests
         Assert.Equal("log", await reported.Task.WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
+    /// <summary>A race of 61 commands meets a snapshot, but no trim, which could leave an outcome unknown.</summary>
     private ReplicatedStateMachine<int, int> NewAccount() => new(
         _cluster.Open(),
         static () => 0,
         static (balance, by) => balance + by >= 0 ? balance + by : throw new InvalidOperationException("Overdrawn."),
-        new() { SnapshotEvery = 10 });
+        new() { SnapshotEvery = 31 });
 }

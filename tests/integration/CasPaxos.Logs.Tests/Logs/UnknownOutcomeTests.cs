@@ -1,4 +1,5 @@
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using static CasPaxos.Logs.Tests.Logs.MemoryLogs;
 
 namespace CasPaxos.Logs.Tests.Logs;
@@ -105,6 +106,30 @@ public sealed class UnknownOutcomeTests
 
         Assert.Equal(11, await machine.ExecutePreparedAsync(command));
         Assert.Equal(111, await machine.ExecuteAsync(100));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_next_snapshot_leaves_the_commands_that_show_what_became_of_one_in_doubt(bool wasApplied)
+    {
+        var (log, faults) = _cluster.OpenFaulty();
+        var machine = new ReplicatedStateMachine<int, int>(log, () => 0, (sum, by) => sum + by);
+        var other = new ReplicatedStateMachine<int, int>(
+            _cluster.Open(), () => 0, (sum, by) => sum + by, new() { SnapshotEvery = 30 });
+        await machine.ExecuteAsync(1);
+        var command = machine.Prepare(100);
+        faults.LoseNextChange(wasApplied);
+        await Assert.ThrowsAsync<LogOutcomeUnknownException>(() => machine.ExecutePreparedAsync(command));
+        faults.IsCutOff = false;
+
+        for (var i = 0; i < 40; i++)
+        {
+            await other.ExecuteAsync(1);
+        }
+
+        await Eventually.ReachedAsync(() => _cluster.Open().GetStateAsync(), static state => state!.SnapshotIndex > 0);
+        Assert.Equal(141, await machine.ExecutePreparedAsync(command));
     }
 
     [Fact]
