@@ -159,7 +159,7 @@ internal sealed class MovingGrainStorage(
                 held);
     }
 
-    /// <summary>Creates the register from a state of the source; null if that is refused.</summary>
+    /// <summary>Creates the register from a state of the source; null if another may have been first.</summary>
     private async Task<IGrainState<T>?> TryCopyAsync<T>(Call call, GrainState<T> seen)
     {
         var copy = Assign(seen, new GrainState<T>());
@@ -174,7 +174,12 @@ internal sealed class MovingGrainStorage(
         {
             return null;
         }
-        catch (Exception failure) when (failure is GrainStateOutcomeUnknownException || MoveGate.IsOutage(failure))
+        catch (GrainStateOutcomeUnknownException failure)
+        {
+            // Faster silos can hide whose copy was first. That does not matter once the register exists.
+            return await ReadTargetAsync<T>(call) is { ETag: not null } ? null : throw Unavailable(call, failure);
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure))
         {
             throw Unavailable(call, failure); // A copy changes no state.
         }

@@ -178,6 +178,38 @@ public sealed class MoveTests : IDisposable
         Assert.Null((await ended.ActivateAsync(woken)).ETag); // DeleteStateOnClear applies again.
     }
 
+    [Theory]
+    [InlineData(true, "changed")]
+    [InlineData(false, "changed")]
+    [InlineData(true, "before")]
+    [InlineData(false, null)]
+    public async Task A_read_whose_copy_has_no_answer_succeeds_if_the_register_exists(bool arrives, string? expected)
+    {
+        await Old.SetAsync(_grain, "before");
+        var other = (await _cluster.RollAsync(MovePhase.Prepare, MovePhase.Move)).Storage;
+        await other.SetAsync(Storages.NewGrain(), "first copy");
+        var client = new Intercepted(_cluster.Registers.Client());
+        var reader = _cluster.Join(MovePhase.Move, registers: client).Storage;
+        await reader.SetAsync(Storages.NewGrain(), "admitted");
+        client.Commit = async send =>
+        {
+            await (arrives ? send() : Task.CompletedTask);
+            await (expected == "changed" ? other.SetAsync(_grain, expected) : Task.CompletedTask);
+            return null;
+        };
+
+        var read = reader.TextAsync(_grain);
+
+        if (expected is null)
+        {
+            await Assert.ThrowsAsync<GrainStateUnavailableException>(() => read);
+        }
+        else
+        {
+            Assert.Equal(expected, await read);
+        }
+    }
+
     /// <summary>The source is slow, and some silos die right after they have changed it.</summary>
     [Theory]
     [InlineData(1)]
