@@ -169,11 +169,6 @@ internal static partial class CommandLineProgram
             return $"There is no option {name} here. Write -- before a key or a value that begins with a dash.";
         }
 
-        if (parsed.CommandResult.Command is RootCommand && parsed.UnmatchedTokens.Count > 0)
-        {
-            return $"There is no command {parsed.UnmatchedTokens[0]}.";
-        }
-
         // Only a plain word is quoted. Anything else may be a misplaced connection string.
         if (parsed.CommandResult.Command.Subcommands.Count > 0
             && parsed.UnmatchedTokens is [var word, ..]

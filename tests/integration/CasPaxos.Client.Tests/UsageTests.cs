@@ -64,6 +64,7 @@ public sealed class UsageTests
     [InlineData("There is no command gett", "gett", "k")]
     [InlineData("There is no command streams dead-letter.", "streams", "dead-letter")]
     [InlineData("Required command", "--json")]
+    [InlineData("Required command", "Host=a;Password=geheim")]
     [InlineData("Required argument 'KEY' missing", "get")]
     [InlineData("no option --stlae", "get", "--stlae", "k")]
     [InlineData("no option --jsn", "put", "k", "--jsn")]
