@@ -218,7 +218,8 @@ public sealed class Log
         LogState state, long index, ReadOnlyMemory<byte> data, bool trim, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(index);
-        return new LogState(await Trimmer.SaveSnapshotAsync(RootOf(state), index, data, trim, cancellationToken));
+        return new LogState(
+            await Trimmer.SaveSnapshotAsync(RootOf(state), index, data, trim ? index : null, cancellationToken));
     }
 
     /// <summary>Reads the snapshot of a state; null if it has none.</summary>

@@ -170,14 +170,11 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
         }
     }
 
-    private async Task SnapshotAsync(LogState state, long index, TState value, CancellationToken stop)
-    {
-        await _log.SaveSnapshotAsync(state, index, _options.StateSerializer.Serialize(value), trim: false, stop);
-
-        // The latest commands stay. A replica that was overtaken needs them to find out whether its own was applied.
-        if (state.SnapshotIndex is { } previous)
-        {
-            await _log.TrimAsync(state, previous, stop);
-        }
-    }
+    /// <summary>
+    /// Trims only up to the previous snapshot. A replica that was overtaken needs the latest commands to find out
+    /// whether its own was applied.
+    /// </summary>
+    private Task<LogRoot> SnapshotAsync(LogState state, long index, TState value, CancellationToken stop) =>
+        _log.Trimmer.SaveSnapshotAsync(
+            state.Root, index, _options.StateSerializer.Serialize(value), trimBefore: state.SnapshotIndex, stop);
 }

@@ -28,11 +28,11 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
     }
 
     public async Task<LogRoot> SaveSnapshotAsync(
-        LogRoot seen, long index, ReadOnlyMemory<byte> data, bool trim, CancellationToken cancellationToken)
+        LogRoot seen, long index, ReadOnlyMemory<byte> data, long? trimBefore, CancellationToken cancellationToken)
     {
         var (log, version) = (seen.Id, seen.Version);
-        var boundary = trim
-            ? await FindBoundaryAsync(await register.ReadAsync(log, cancellationToken), index, cancellationToken)
+        var boundary = trimBefore is { } before
+            ? await FindBoundaryAsync(await register.ReadAsync(log, cancellationToken), before, cancellationToken)
             : null;
         var change = new BlobChange(
             Own(data),

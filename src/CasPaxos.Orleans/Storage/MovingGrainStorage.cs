@@ -185,7 +185,7 @@ internal sealed class MovingGrainStorage(
         }
     }
 
-    /// <summary>Reads the register after a copy was refused.</summary>
+    /// <summary>Reads the register after a copy that was refused, or may have been.</summary>
     private async Task<IGrainState<T>> ReadWinnerAsync<T>(Call call) =>
         await ReadTargetAsync<T>(call) is { ETag: not null } current
             ? current

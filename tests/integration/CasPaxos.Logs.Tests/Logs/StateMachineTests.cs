@@ -35,6 +35,25 @@ public sealed class StateMachineTests
     }
 
     [Fact]
+    public async Task A_snapshot_removes_the_commands_before_the_previous_one_in_the_same_change()
+    {
+        var (log, trims) = (_cluster.Open(), new List<(long First, long? Snapshot)>());
+        for (var snapshot = 31; snapshot <= 93; snapshot += 31)
+        {
+            var account = NewAccount();
+            for (var i = 0; i < 31; i++)
+            {
+                await account.ExecuteAsync(1);
+            }
+
+            var state = await Eventually.ReachedAsync(() => log.GetStateAsync(), one => one!.SnapshotIndex == snapshot);
+            trims.Add((state!.First, state.SnapshotIndex));
+        }
+
+        Assert.Equal([(0, 31), (31, 62), (62, 93)], trims);
+    }
+
+    [Fact]
     public async Task Only_the_current_state_refuses_a_command_and_nothing_is_appended()
     {
         var (behind, other) = (NewAccount(), NewAccount());
