@@ -195,7 +195,8 @@ internal static class ExportCommand
                 end,
                 damage is null ? new { } : new { damage }),
             [
-                $"Wrote {(file is null ? "to standard output" : path)}. Registers: {end.Registers:N0}.{unreadable}",
+                $"Wrote {(file is null ? "to standard output" : path)}. Registers: {end.Registers:N0}." +
+                    Job.DescribeParts(end.Parts) + unreadable,
                 .. (damage ?? []).Select(static one => $"DAMAGED: {ShellText.Escape(one)}"),
                 header.Note,
             ]);

@@ -52,6 +52,9 @@ internal static class Job
         + (progress.Rate is { } rate ? $", {rate:N0} a second" : "")
         + (progress.SecondsLeft is { } left ? $", about {Describe(TimeSpan.FromSeconds(left))} left" : "");
 
+    /// <summary>Ends a result. The progress counts parts as registers, so without them some would seem lost.</summary>
+    public static string DescribeParts(long parts) => parts == 0 ? "" : $" Parts of large values and logs: {parts:N0}.";
+
     public static string Describe(TimeSpan time) =>
         time.TotalMinutes < 2 ? $"{time.TotalSeconds:N0} s" : $"{time.TotalMinutes:N0} min";
 

@@ -149,7 +149,8 @@ internal static class RestoreCommand
             [
                 ExportSource.Describe(summary.File),
                 (summary.DryRun ? "Nothing was changed. Without --dry-run: " : "Registers: ")
-                + string.Join(", ", counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + ".",
+                + string.Join(", ", counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + "."
+                + Job.DescribeParts(summary.Parts),
             ]);
     }
 

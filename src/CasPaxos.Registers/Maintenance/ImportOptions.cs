@@ -93,6 +93,9 @@ internal sealed record ImportSummary(ExportHeader File, bool DryRun)
     public Dictionary<ImportResult, long> Counts { get; } =
         Enum.GetValues<ImportResult>().ToDictionary(static result => result, static _ => 0L);
 
+    /// <summary>The parts of large values and logs. They do not count as registers.</summary>
+    public long Parts { get; set; }
+
     /// <summary>The registers that have not got the value of the file.</summary>
     public long Problems => Counts[ImportResult.Conflict] + Counts[ImportResult.Unreadable];
 }

@@ -82,6 +82,7 @@ internal sealed class Importer
                 async line => new ImportProblem(line.Key!, await pace.RetryAsync(
                     () => ImportAsync(line, raising, cancellationToken), cancellationToken))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
+            Summary.Parts += page.Count - results.Length;
             Summary.After = page.FindLast(static line => !line.IsOfPart)?.Key ?? Summary.After;
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);

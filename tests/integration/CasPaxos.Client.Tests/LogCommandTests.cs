@@ -62,6 +62,8 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         var back = await CliProcess.RunAsync(["restore", folder.PathOf("b"), "--direct", target.ConnectionStrings[0]]);
 
         Assert.True((saved.ExitCode, back.ExitCode) == (0, 0), $"{saved}\n{back}");
+        var parts = File.ReadLines(folder.PathOf("b")).Count(static line => line.Contains("\"part\":"));
+        Assert.All([saved, back], run => Assert.Contains($"Parts of large values and logs: {parts}.", run.Text));
         var log = after.GetLog("kept");
         var restored = await AppendAsync(log, 30, 60);
         Assert.Equal((state.Id, 700_000), (restored.Id, (await log.ReadSnapshotAsync(restored))!.Data.Length));
