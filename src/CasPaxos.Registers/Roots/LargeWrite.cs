@@ -126,6 +126,11 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
         {
             Outcome.Applied applied => applied.Current,
             Outcome.Refused { Reason: RefusalReason.Exists } refused => refused.Current,
+
+            // Faster writers can hide whose placeholder was first. That does not matter once the register exists.
+            Outcome.Unknown when !cancellationToken.IsCancellationRequested
+                && await ExecuteAsync(NewOperation(new Change.Read())) is Outcome.Applied { Current.Exists: true } read
+                => read.Current,
             _ => default(Snapshot?),
         };
         return found is not { } root

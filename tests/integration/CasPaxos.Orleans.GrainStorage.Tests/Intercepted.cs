@@ -10,6 +10,9 @@ internal sealed class Intercepted(RegisterClient client) : IRegisterClient, IHas
     /// <summary>Replaces the sending of each compare-and-swap. Null as its result loses the answer.</summary>
     public Func<Func<Task<Outcome>>, Task<Outcome?>>? Commit { get; set; }
 
+    /// <summary>The same for each creation.</summary>
+    public Func<Func<Task<Outcome>>, Task<Outcome?>>? Create { get; set; }
+
     public PartStore? Parts { get; init; } = client.Parts;
 
     public TimeProvider Time => client.Time;
@@ -17,9 +20,15 @@ internal sealed class Intercepted(RegisterClient client) : IRegisterClient, IHas
     public async Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
     {
-        return operation.Change is Change.CompareAndSwap swap && Commit is { } commit
-            ? await commit(SendAsync) ?? new Outcome.Unknown(operation.Id, swap.Expected, "lost")
-            : await SendAsync();
+        var (replacement, since) = operation.Change switch
+        {
+            Change.CompareAndSwap swap => (Commit, swap.Expected),
+            Change.Create => (Create, ETag.Absent),
+            _ => default,
+        };
+        return replacement is null
+            ? await SendAsync()
+            : await replacement(SendAsync) ?? new Outcome.Unknown(operation.Id, since, "lost");
 
         Task<Outcome> SendAsync() => client.ExecuteAsync(key, operation, timeout, cancellationToken);
     }

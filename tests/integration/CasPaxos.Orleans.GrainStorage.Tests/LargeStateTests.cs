@@ -154,6 +154,28 @@ public sealed class LargeStateTests : IDisposable
         Assert.False(Assert.IsType<Outcome.Applied>(await _client.GetAsync(Key)).Current.Exists);
     }
 
+    [Theory]
+    [InlineData(true, false, null)]
+    [InlineData(true, true, typeof(InconsistentStateException))]
+    [InlineData(false, false, typeof(GrainStateUnavailableException))]
+    public async Task A_first_write_reads_what_became_of_its_placeholder(bool arrives, bool hasRival, Type? expected)
+    {
+        var writer = new Intercepted(_client)
+        {
+            Create = async send =>
+            {
+                await (arrives ? send() : Task.CompletedTask);
+                await (hasRival ? _storage.SetAsync(_grain, Large('r')) : Task.CompletedTask);
+                return null;
+            },
+        };
+
+        var failure = await Record.ExceptionAsync(() => Make(writer).SetAsync(_grain, Large('a')));
+
+        Assert.Equal(expected, failure?.GetType());
+        Assert.Equal(arrives ? Large(hasRival ? 'r' : 'a') : null, await _storage.TextAsync(_grain));
+    }
+
     [Fact]
     public async Task A_slow_writer_whose_upload_was_ended_uploads_again()
     {
