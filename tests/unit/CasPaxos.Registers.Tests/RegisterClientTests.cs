@@ -217,7 +217,8 @@ public sealed class RegisterClientTests
         var cluster = new Cluster();
         var clients = Enumerable.Range(0, 6).Select(_ => cluster.Client()).ToArray();
 
-        await Parallel.ForAsync(0, 600, async (i, _) =>
+        // More workers could pass a stalled one so often that its outcome is unknown.
+        await Parallel.ForAsync(0, 600, new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (i, _) =>
             Assert.IsType<Outcome.Applied>(await clients[i % clients.Length].IncrementAsync(Key)));
 
         Assert.Equal("600", Text(await cluster.Client().GetAsync(Key)));

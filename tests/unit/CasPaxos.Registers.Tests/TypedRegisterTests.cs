@@ -42,7 +42,9 @@ public sealed class TypedRegisterTests
         var registers = Enumerable.Range(0, 4)
             .Select(_ => cluster.Client().Register<Basket>(new RegisterKey("basket/1"))).ToArray();
 
-        await Parallel.ForAsync(0, 100, async (i, _) => await registers[i % 4].UpdateAsync(
+        // More workers could pass a stalled one so often that its outcome is unknown.
+        var workers = new ParallelOptions { MaxDegreeOfParallelism = 6 };
+        await Parallel.ForAsync(0, 100, workers, async (i, _) => await registers[i % 4].UpdateAsync(
             state => state.Exists ? state.Value! with { Items = state.Value.Items + 1 } : new Basket("ada", 1)));
 
         Assert.Equal(100, (await registers[0].ReadAsync()).Value!.Items);
