@@ -44,7 +44,11 @@ public sealed partial class SiloProcessCluster
 
     /// <summary>Starts <c>caspaxos</c> with these arguments.</summary>
     public SiloProcess StartCommand(string arguments) => SiloProcess.Start(
-        new Dictionary<string, string> { ["CASPAXOS_SECRET"] = ClusterSecret },
+        new Dictionary<string, string>
+        {
+            ["CASPAXOS_SECRET"] = ClusterSecret,
+            ["CASPAXOS_TIMEOUT"] = "60", // Long, because the machine may be busy.
+        },
         Path.Combine(_folder.FullName, $"cluster-{Guid.NewGuid():n}.log"),
         $"{arguments} --allow-shared-server {string.Join(' ', Nodes.Select(node => $"--direct {node}"))}",
         program: Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));

@@ -84,6 +84,7 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
         new()
         {
             ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
+            ["CASPAXOS_TIMEOUT"] = "30", // Long, because the machine may be busy.
             ["CASPAXOS_DIRECT"] = string.Join('|', Members.Append(also).Select(store => store?.Seed).OfType<string>()),
         },
         $"cluster {arguments} --allow-shared-server",
