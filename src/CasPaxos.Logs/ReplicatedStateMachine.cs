@@ -174,7 +174,17 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
     /// Trims only up to the previous snapshot. A replica that was overtaken needs the latest commands to find out
     /// whether its own was applied.
     /// </summary>
-    private Task<LogRoot> SnapshotAsync(LogState state, long index, TState value, CancellationToken stop) =>
-        _log.Trimmer.SaveSnapshotAsync(
-            state.Root, index, _options.StateSerializer.Serialize(value), trimBefore: state.SnapshotIndex, stop);
+    private async Task SnapshotAsync(LogState state, long index, TState value, CancellationToken stop)
+    {
+        var data = _options.StateSerializer.Serialize(value);
+        try
+        {
+            await _log.Trimmer.SaveSnapshotAsync(state.Root, index, data, trimBefore: state.SnapshotIndex, stop);
+        }
+        catch (LogDamagedException)
+        {
+            // Commands at the previous snapshot are lost. This one stands for them, so that new replicas can start.
+            await _log.Trimmer.SaveSnapshotAsync(state.Root, index, data, trimBefore: index, stop);
+        }
+    }
 }

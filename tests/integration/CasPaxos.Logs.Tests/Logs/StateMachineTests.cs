@@ -1,4 +1,5 @@
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Logs.Tests.Logs;
@@ -51,6 +52,30 @@ public sealed class StateMachineTests
         }
 
         Assert.Equal([(0, 31), (31, 62), (62, 93)], trims);
+    }
+
+    [Fact]
+    public async Task A_snapshot_gets_past_lost_commands()
+    {
+        var log = _cluster.Open(options: new() { TailBytes = 1 });
+        var machine = new ReplicatedStateMachine<int, int>(log, () => 0, (a, b) => a + b, new() { SnapshotEvery = 31 });
+        for (var i = 0; i < 61; i++)
+        {
+            await machine.ExecuteAsync(1);
+        }
+
+        await Eventually.ReachedAsync(() => log.GetStateAsync(), static state => state!.SnapshotIndex == 31);
+        await Eventually.HoldsAsync(async () => (await MemoryLogs.PartsAsync(_cluster.Registers, log)).Count >= 60);
+        var lost = (await MemoryLogs.PartsAsync(_cluster.Registers, log))[31];
+        await PartStore.Of(_cluster.Registers).Registers.DeleteAsync(lost);
+        var balance = 0;
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            balance = await machine.ExecuteAsync(1);
+            return (await log.GetStateAsync())!.First > 31;
+        });
+        Assert.Equal(balance, await NewAccount().ReadAsync());
     }
 
     [Fact]
