@@ -218,7 +218,13 @@ public sealed class DataSourceTests(SharedServer shared)
 
     private static async Task PutAsync(PostgresCluster cluster, string key = "key")
     {
-        var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors]);
+        // A request that seems slow is repeated on a second connection, which the tests would count.
+        var patient = new RegisterClientOptions
+        {
+            Timeout = TimeSpan.FromMinutes(2),
+            Proposer = new() { PhaseTimeout = TimeSpan.FromMinutes(1) },
+        };
+        var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors], options: patient);
         Assert.IsType<Outcome.Applied>(await client.PutAsync(new RegisterKey(key), "value"u8.ToArray()));
     }
 
