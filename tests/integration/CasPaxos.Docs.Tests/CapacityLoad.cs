@@ -3,6 +3,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
@@ -10,8 +11,6 @@ namespace CasPaxos.Docs.Tests;
 internal static class CapacityLoad
 {
     public const int KeyBytes = 32;
-
-    public static readonly RegisterClientOptions Patient = new() { Timeout = TimeSpan.FromMinutes(2) };
 
     /// <summary>
     /// Writes to an embedded store, and prints the sizes of the memory, a record, the log and the file. It is a process
@@ -32,7 +31,7 @@ internal static class CapacityLoad
             [new SqliteSlotStore(options, 0)], new ClusterInit(null, null, false, true), default);
         await using (var acceptor = new SqliteAcceptor(options, configuration, 0, new SlotServers(true)))
         {
-            var client = new RegisterClient(configuration, [acceptor], options: Patient);
+            var client = new RegisterClient(configuration, [acceptor], options: PatientOptions.Client);
             await client.IncrementAsync(new RegisterKey("warm-up"));
             var before = GC.GetTotalMemory(forceFullCollection: true);
             await WriteAsync(client, numbers[0], numbers[1], numbers[2]);

@@ -48,7 +48,8 @@ public sealed class CapacityTests(ITestOutputHelper output)
             Settings = new Dictionary<string, string> { ["autovacuum"] = "off" }, // It would run at random moments.
         });
         Describe(count, bytes, changes);
-        var client = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors, options: Patient);
+        var client = new RegisterClient(
+            postgres.Cluster.Configuration, postgres.Cluster.Acceptors, options: PatientOptions.Client);
         await WriteAsync(client, count, bytes, changes);
         Compare("table of a database", await AskAsync(postgres, "pg_total_relation_size('caspaxos.register')"));
 

@@ -15,7 +15,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     [SkippableFact] // Trap T-O2
     public async Task Of_two_first_writers_exactly_one_wins_a_hundred_times()
     {
-        await using var clients = await TestClients.OpenAsync(fixture.Cluster, 2);
+        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
         for (var race = 0; race < 100; race++)
         {
             var key = new RegisterKey(string.Create(CultureInfo.InvariantCulture, $"race/{race}"));
@@ -34,7 +34,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     [SkippableFact]
     public async Task Values_of_every_size_up_to_the_limit_come_back_as_they_were()
     {
-        await using var clients = await TestClients.OpenAsync(fixture.Cluster, 2);
+        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
         foreach (var size in (int[])[0, 1, 127, 128, 8000, 9000, 100_000, ChangeCatalog.PayloadBytesDefault])
         {
             var key = new RegisterKey(string.Create(CultureInfo.InvariantCulture, $"size/{size}"));
@@ -54,7 +54,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     [SkippableFact]
     public async Task Listing_erasing_and_writing_again_work_on_servers()
     {
-        await using var clients = await TestClients.OpenAsync(fixture.Cluster, 1);
+        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 1);
         var client = clients.Recorded[0];
         string[] names = ["list/a", "list/\u00e4", "list/\uFFFD", "list/\U0001F600", "list/\0zero", "lisu"];
         foreach (var name in names)
@@ -138,7 +138,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
             most++;
         }
 
-        await using var clients = await TestClients.OpenAsync(fixture.Cluster, 1, history: history);
+        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 1, history: history);
         var sum = long.Parse(Text(await clients.Recorded[0].GetAsync(key)), CultureInfo.InvariantCulture);
         Assert.True(proxied.Proxies.Sum(proxy => proxy.Cuts) >= 20, "hardly a reply was lost");
         Assert.InRange(sum, least, most); // No acknowledged change is lost, and none is applied twice.

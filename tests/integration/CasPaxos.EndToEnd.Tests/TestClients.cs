@@ -24,13 +24,18 @@ internal sealed class TestClients : IAsyncDisposable
     /// <param name="count">How many clients.</param>
     /// <param name="options">Limits; null for the defaults.</param>
     /// <param name="history">The history of other clients of the same registers; null for a new one.</param>
+    /// <param name="acceptors">Limits of the connections; null for the defaults.</param>
     public static async Task<TestClients> OpenAsync(
-        PostgresTestCluster cluster, int count, RegisterClientOptions? options = null, RecordedHistory? history = null)
+        PostgresTestCluster cluster,
+        int count,
+        RegisterClientOptions? options = null,
+        RecordedHistory? history = null,
+        PostgresAcceptorOptions? acceptors = null)
     {
         var clients = new TestClients(history ?? new RecordedHistory());
         for (var i = 0; i < count; i++)
         {
-            var opened = await PostgresCluster.OpenAsync(cluster.ConnectionStrings);
+            var opened = await PostgresCluster.OpenAsync(cluster.ConnectionStrings, acceptors);
             clients._opened.Add(opened);
             var client = new RegisterClient(opened.Configuration, opened.Acceptors, catalog: null, options);
             clients.Clients.Add(client);
@@ -39,6 +44,11 @@ internal sealed class TestClients : IAsyncDisposable
 
         return clients;
     }
+
+    /// <summary>Opens clients for operations that must succeed, even if the machine stalls.</summary>
+    public static Task<TestClients> OpenPatientAsync(
+        PostgresTestCluster cluster, int count, RecordedHistory? history = null) =>
+        OpenAsync(cluster, count, PatientOptions.Client, history, PatientOptions.Acceptors);
 
     /// <summary>Checks the history of all recorded clients together.</summary>
     public void AssertLinearizable()

@@ -115,7 +115,8 @@ public sealed class ClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_hung_or_was_cut_off_votes_again_when_it_is_back()
     {
-        using var cluster = await GrpcCluster.OpenAsync(_addresses, Options);
+        using var cluster = await GrpcCluster.OpenAsync(
+            _addresses, Options with { ConnectTimeout = TimeSpan.FromSeconds(30) });
         var client = Client(cluster, TimeSpan.FromSeconds(1));
         _nodes[0].Pause();
         _proxies[1].Mode = ProxyMode.Refuse;

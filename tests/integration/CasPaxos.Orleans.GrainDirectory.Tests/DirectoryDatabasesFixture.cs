@@ -70,7 +70,8 @@ internal static class Make
     public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
 
     public static Task<PostgresTestCluster> PostgresAsync() =>
-        PostgresTestCluster.StartAsync(server: new PostgresServerOptions { InMemory = true });
+        PostgresTestCluster.StartAsync(
+            acceptors: PatientOptions.Acceptors, server: new PostgresServerOptions { InMemory = true });
 
     public static void Add(IList<string> to, IEnumerable<string> connectionStrings)
     {

@@ -27,11 +27,11 @@ internal static class SiloHost
             Make.Configure(
                 silo, arguments[3], arguments[5..], passive: bool.Parse(arguments[4]), slot: Number(arguments[2]));
 
-            // The other silos must soon notice that a silo was killed.
+            // The other silos must soon notice that a silo was killed, but must not take a stall for a death.
             silo.Configure<ClusterMembershipOptions>(options =>
             {
                 options.ProbeTimeout = TimeSpan.FromSeconds(2);
-                options.NumMissedProbesLimit = 2;
+                options.NumMissedProbesLimit = 4;
                 options.TableRefreshTimeout = TimeSpan.FromSeconds(2);
             });
             silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));

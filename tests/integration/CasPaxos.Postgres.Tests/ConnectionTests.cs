@@ -103,6 +103,7 @@ public sealed class ConnectionTests(SharedServer shared)
 
     [SkippableFact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Timing")]
     public async Task A_server_that_is_160_ms_away_is_reached_with_the_default_limits()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -66,15 +66,15 @@ public sealed class DataSourceTests(SharedServer shared)
             StatementTimeout = TimeSpan.FromSeconds(60),
             ConnectTimeout = TimeSpan.FromSeconds(60),
         };
-        await using var busy = await OpenAsync(database, options);
-        await using var other = await OpenAsync(database, options);
+        await using var busy = await PostgresCluster.OpenAsync([database], options);
+        await using var other = await PostgresCluster.OpenAsync([database], options);
         await PutAsync(busy);
         await using var connection = await blocker.OpenConnectionAsync();
         await using var transaction = await connection.BeginTransactionAsync();
         await using var lockRow = new NpgsqlCommand(
             "SELECT FROM caspaxos.register WHERE key = 'key' FOR UPDATE", connection);
         await lockRow.ExecuteNonQueryAsync();
-        var client = new RegisterClient(busy.Configuration, [.. busy.Acceptors]);
+        var client = new RegisterClient(busy.Configuration, [.. busy.Acceptors], options: PatientOptions.Client);
         var blocked = client.PutAsync(Key, "blocked"u8.ToArray());
 
         await PutAsync(other, "another key");
@@ -95,7 +95,7 @@ public sealed class DataSourceTests(SharedServer shared)
         var slots = new ConcurrentBag<int>();
         await using var cluster = await PostgresCluster.OpenAsync(
             [server.ConnectionString(user: "rotating")],
-            new PostgresAcceptorOptions
+            PatientOptions.Acceptors with
             {
                 ConfigureDataSource = (slot, builder) =>
                 {
@@ -151,8 +151,8 @@ public sealed class DataSourceTests(SharedServer shared)
     {
         var database = await NewClusterAsync();
         await using var source = NpgsqlDataSource.Create(database);
-        await using var first = await PostgresCluster.OpenAsync([source]);
-        await using var second = await PostgresCluster.OpenAsync([source]);
+        await using var first = await PostgresCluster.OpenAsync([source], TestAcceptor.Patient);
+        await using var second = await PostgresCluster.OpenAsync([source], TestAcceptor.Patient);
         await PutAsync(first);
         await PutAsync(second);
         await UntilAsync(database, 1);
@@ -174,7 +174,7 @@ public sealed class DataSourceTests(SharedServer shared)
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await PostgresCluster.InitializeAsync([server.ConnectionString()]);
         await using var source = NpgsqlDataSource.Create(server.ConnectionString());
-        await using var cluster = await PostgresCluster.OpenAsync([source]);
+        await using var cluster = await PostgresCluster.OpenAsync([source], TestAcceptor.Patient);
         await PutAsync(cluster);
 
         await server.ExecuteAsync("ALTER SYSTEM SET full_page_writes = off");
@@ -213,18 +213,18 @@ public sealed class DataSourceTests(SharedServer shared)
         return database;
     }
 
+    /// <summary>Adds time for stalls. Different timeouts stay different, because they select the pool.</summary>
     private static Task<PostgresCluster> OpenAsync(string database, PostgresAcceptorOptions options) =>
-        PostgresCluster.OpenAsync([database], options);
+        PostgresCluster.OpenAsync([database], options with
+        {
+            StatementTimeout = options.StatementTimeout + PatientOptions.Acceptors.StatementTimeout,
+            ConnectTimeout = options.ConnectTimeout + PatientOptions.Acceptors.ConnectTimeout,
+        });
 
     private static async Task PutAsync(PostgresCluster cluster, string key = "key")
     {
         // A request that seems slow is repeated on a second connection, which the tests would count.
-        var patient = new RegisterClientOptions
-        {
-            Timeout = TimeSpan.FromMinutes(2),
-            Proposer = new() { PhaseTimeout = TimeSpan.FromMinutes(1) },
-        };
-        var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors], options: patient);
+        var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors], options: PatientOptions.Client);
         Assert.IsType<Outcome.Applied>(await client.PutAsync(new RegisterKey(key), "value"u8.ToArray()));
     }
 

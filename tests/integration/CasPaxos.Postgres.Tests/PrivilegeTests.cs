@@ -2,6 +2,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
 using Npgsql;
 using static CasPaxos.Postgres.Tests.TestAcceptor;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -74,7 +75,7 @@ public sealed class PrivilegeTests(SharedServer shared)
         await using var owner = await shared.NewAcceptorAsync();
         var login = await shared.NewLoginAsync(owner, "sweeper", "caspaxos_acceptor");
         await using var cluster = await PostgresCluster.OpenAsync([login], Patient);
-        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors);
+        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors, options: PatientOptions.Client);
         foreach (var key in new[] { "a", "b", "c" })
         {
             await DoAsync(client, key, new Change.Put(Bytes("v")));

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
 using Npgsql;
 
 namespace CasPaxos.Postgres.Tests;
@@ -8,12 +9,7 @@ namespace CasPaxos.Postgres.Tests;
 internal sealed class TestAcceptor : IAcceptor, IAsyncDisposable
 {
     /// <summary>Long timeouts, because the machine may be busy. For tests that are not about timeouts.</summary>
-    public static readonly PostgresAcceptorOptions Patient = new()
-    {
-        ConnectionsMax = 8,
-        StatementTimeout = TimeSpan.FromSeconds(20),
-        ConnectTimeout = TimeSpan.FromSeconds(20),
-    };
+    public static readonly PostgresAcceptorOptions Patient = PatientOptions.Acceptors with { ConnectionsMax = 8 };
 
     private readonly PostgresCluster _cluster;
     private readonly NpgsqlDataSource _inspector;

@@ -127,16 +127,17 @@ public sealed class AccessTests(SiloFixture silo)
             .. silo.Postgres.Servers.Select(server => $"\\b{server.Port}\\b"),
             .. silo.Postgres.Cluster.Configuration.Incarnations.Select(incarnation => $"{incarnation}"),
         ]));
+        const int At = SiloFixture.Impatient;
         await Task.WhenAll(silo.Postgres.Servers.Skip(1).Select(server => server.KillAsync()));
         try
         {
             var texts = new List<string>();
             await Eventually.HoldsAsync(async () =>
             {
-                using var put = await silo.SendAsync(HttpMethod.Put, "registers/no-quorum", [1]);
-                using var get = await silo.SendAsync(HttpMethod.Get, "registers/no-quorum-either");
-                using var list = await silo.SendAsync(HttpMethod.Get, "registers");
-                using var ready = await silo.SendAsync(HttpMethod.Get, "health/ready");
+                using var put = await silo.SendAsync(HttpMethod.Put, "registers/no-quorum", [1], At);
+                using var get = await silo.SendAsync(HttpMethod.Get, "registers/no-quorum-either", silo: At);
+                using var list = await silo.SendAsync(HttpMethod.Get, "registers", silo: At);
+                using var ready = await silo.SendAsync(HttpMethod.Get, "health/ready", silo: At);
                 foreach (var answer in (HttpResponseMessage[])[put, get, list, ready])
                 {
                     texts.Add($"{answer.Headers}{await answer.Content.ReadAsStringAsync()}");

@@ -342,20 +342,21 @@ public sealed class HttpApiTests(SiloFixture silo)
     public async Task Without_a_quorum_it_is_unavailable_or_unknown_and_a_retry_later_tells_the_truth()
     {
         SiloFixture.Need();
+        const int At = SiloFixture.Impatient;
         var path = NewPath();
-        using var warm = await silo.SendAsync(HttpMethod.Post, path + "/increment");
+        using var warm = await silo.SendAsync(HttpMethod.Post, path + "/increment", silo: At);
         var servers = silo.Postgres.Servers;
         await Task.WhenAll(servers[1].KillAsync(), servers[2].KillAsync());
 
-        var incrementing = silo.SendAsync(HttpMethod.Post, path + "/increment?by=10");
-        var putting = silo.SendAsync(HttpMethod.Put, NewPath(), [1]);
-        using var list = await silo.SendAsync(HttpMethod.Get, "registers?prefix=" + path);
+        var incrementing = silo.SendAsync(HttpMethod.Post, path + "/increment?by=10", silo: At);
+        var putting = silo.SendAsync(HttpMethod.Put, NewPath(), [1], silo: At);
+        using var list = await silo.SendAsync(HttpMethod.Get, "registers?prefix=" + path, silo: At);
         using var fresh = await putting;
         using var unknown = await incrementing;
-        using var unavailable = await silo.SendAsync(HttpMethod.Get, path);
+        using var unavailable = await silo.SendAsync(HttpMethod.Get, path, silo: At);
         await Task.Delay(1100); // The silo may answer with a readiness that is a second old.
-        using var ready = await silo.SendAsync(HttpMethod.Get, "health/ready");
-        using var live = await silo.SendAsync(HttpMethod.Get, "health/live");
+        using var ready = await silo.SendAsync(HttpMethod.Get, "health/ready", silo: At);
+        using var live = await silo.SendAsync(HttpMethod.Get, "health/live", silo: At);
         await Task.WhenAll(servers[1].RestartAsync(), servers[2].RestartAsync());
         await silo.Silos.Silos[1].WaitUntilReadyAsync();
         await silo.Silos.Silos[0].WaitUntilReadyAsync();
@@ -364,7 +365,7 @@ public sealed class HttpApiTests(SiloFixture silo)
             HttpMethod.Post,
             path + "/increment?by=10",
             null,
-            silo: 1,
+            silo: 0,
             ("Operation-Id", body.RootElement.GetProperty("operationId").GetString()!),
             ("Operation-Since", body.RootElement.GetProperty("since").GetString()!));
 

@@ -49,7 +49,11 @@ internal sealed class OrleansClient : IAsyncDisposable
             client.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
             client.Configure<ConnectionOptions>(
                 connections => connections.OpenConnectionTimeout = limit / 2);
-            client.AddCasPaxos(options => options.Token = token);
+            client.AddCasPaxos(options =>
+            {
+                options.Token = token;
+                options.Timeout = SiloFixture.OperationTimeout;
+            });
             if (tls || certificate is not null)
             {
                 client.UseTls(options =>

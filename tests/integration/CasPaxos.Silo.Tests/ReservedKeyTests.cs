@@ -4,6 +4,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Silo.Tests;
 
@@ -100,6 +101,6 @@ public sealed class ReservedKeyTests(SiloFixture silo)
     private RegisterClient Databases()
     {
         var cluster = silo.Postgres.Cluster;
-        return new RegisterClient(cluster.Configuration, cluster.Acceptors);
+        return new RegisterClient(cluster.Configuration, cluster.Acceptors, options: PatientOptions.Client);
     }
 }

@@ -13,6 +13,12 @@ public sealed class SiloFixture : IAsyncLifetime
     /// <summary>The limit of the second silo.</summary>
     public const int GatewayConnectionsMax = 32;
 
+    /// <summary>The silo with a short timeout, for tests that wait for all of it because there is no quorum.</summary>
+    public const int Impatient = 1;
+
+    /// <summary>The timeout of the other silos and of clients. It outlasts a stall of the machine.</summary>
+    public static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(15);
+
     private PostgresTestCluster? _postgres;
     private SiloProcessCluster? _silos;
 
@@ -29,18 +35,21 @@ public sealed class SiloFixture : IAsyncLifetime
             return;
         }
 
-        _postgres = await PostgresTestCluster.StartAsync(server: new PostgresServerOptions { InMemory = true });
+        _postgres = await PostgresTestCluster.StartAsync(
+            acceptors: PatientOptions.Acceptors, server: new PostgresServerOptions { InMemory = true });
         _silos = await SiloProcessCluster.StartAsync(_postgres, new SiloProcessClusterOptions
         {
             Settings = new Dictionary<string, string>
             {
                 ["CasPaxos:ValueBytesMax"] = $"{ValueBytesMax}",
+                ["CasPaxos:Timeout"] = $"{OperationTimeout}",
             },
             SettingsOf = static silo => silo switch
             {
-                1 => new Dictionary<string, string>
+                Impatient => new Dictionary<string, string>
                 {
                     ["CasPaxos:GatewayConnectionsMax"] = $"{GatewayConnectionsMax}",
+                    ["CasPaxos:Timeout"] = "00:00:05",
                 },
                 2 => AccessTests.Rules,
                 _ => new Dictionary<string, string> { ["Silo:HttpLeasesMax"] = "2" },

@@ -1,5 +1,6 @@
 using System.Text;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Sqlite.Tests;
@@ -48,7 +49,7 @@ public sealed class KilledStore : IAsyncLifetime
 
     private async Task WriteAsync(TestStores stores, string prefix, IEnumerable<int> numbers, int round)
     {
-        var client = new RegisterClient(stores.Configuration, [stores.Acceptor]);
+        var client = new RegisterClient(stores.Configuration, [stores.Acceptor], options: PatientOptions.Client);
         foreach (var keys in numbers.Select(number => $"{prefix}/{number:0000}").Chunk(50))
         {
             Array.ForEach(keys, key => Values[key] = ValueOf(key, round));

@@ -3,6 +3,7 @@ using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Storage;
+using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Sqlite.Tests;
@@ -29,12 +30,15 @@ public sealed class MinorityTests
     {
         await using var stores = await TestStores.CreateAsync(slots: 3, inMemory: true);
         var key = new RegisterKey("a");
-        await new RegisterClient(stores.Configuration, [stores[0], stores[1], stores[2]]).PutAsync(key, Bytes("v"));
+        await new RegisterClient(
+            stores.Configuration, [stores[0], stores[1], stores[2]], options: PatientOptions.Client)
+            .PutAsync(key, Bytes("v"));
         await DamageAsync(stores, damage);
 
         using var opened = await ClusterSlots.OpenAsync(
             TestStores.Slots(stores.Options), (_, _, _) => null, allowSharedServer: true, default);
-        var client = new RegisterClient(opened.Configuration, [.. opened.Slots.Select(slot => slot.Acceptor)]);
+        var client = new RegisterClient(
+            opened.Configuration, [.. opened.Slots.Select(slot => slot.Acceptor)], options: PatientOptions.Client);
 
         Assert.IsType<Outcome.Applied>(await client.PutAsync(key, Bytes("w")));
         Assert.StartsWith($"Slot 0 ({stores.Options[0].Path})", opened.Warnings[0], StringComparison.Ordinal);
