@@ -20,6 +20,9 @@ internal abstract class AcceptorGrain(
     RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
     : Grain, IAcceptorGrain
 {
+    /// <summary>The shortest record that a summary replaces. A small register has 1 KiB of operation ids.</summary>
+    private const int SummarizedBytesMin = 2048;
+
     private static readonly TimeSpan HomeCheck = TimeSpan.FromSeconds(2);
 
     private AcceptorAddress _address;
@@ -50,10 +53,21 @@ internal abstract class AcceptorGrain(
 
     public async Task<Answer<AcceptorReplyMessage[]>> AskAsync(Guid nonce, AcceptorBatch batch)
     {
-        var replies = Find(batch.Incarnation) is { } served
-            ? await served.AskAsync(Array.ConvertAll(batch.Calls, call => call.ToCall(batch.Epoch)))
-            : Array.ConvertAll(batch.Calls, _ => NotMember(batch));
-        return new(nonce, Array.ConvertAll(replies, AcceptorReplyMessage.From));
+        if (Find(batch.Incarnation) is not { } served)
+        {
+            return new(nonce, Array.ConvertAll(batch.Calls, _ => AcceptorReplyMessage.From(NotMember(batch))));
+        }
+
+        var calls = Array.ConvertAll(batch.Calls, call => call.ToCall(batch.Epoch));
+        var replies = await served.AskAsync(calls);
+        var messages = new AcceptorReplyMessage[replies.Length];
+        for (var i = 0; i < messages.Length; i++)
+        {
+            messages[i] = AcceptorReplyMessage.From(
+                Summaries.Shorten(calls[i].Key, calls[i].Request, replies[i], SummarizedBytesMin));
+        }
+
+        return new(nonce, messages);
     }
 
     public async Task<Answer<ScanPageMessage>> ScanAsync(Guid nonce, ScanRequestMessage request)

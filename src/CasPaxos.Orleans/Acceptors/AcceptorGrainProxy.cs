@@ -21,7 +21,7 @@ internal sealed class AcceptorGrainProxy(
     IAcceptorGrain grain,
     TimeSpan timeout,
     Func<ServedStore?>? findLocal = null,
-    GrainBypass? bypass = null) : IAcceptor
+    GrainBypass? bypass = null) : IAcceptor, INearAcceptor
 {
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), TimeProvider.System);
@@ -29,15 +29,21 @@ internal sealed class AcceptorGrainProxy(
     /// <summary>A store that is only slow would get the same requests again if they were given up early.</summary>
     private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
 
+    private volatile bool _isNear;
+
+    public bool IsNear => _isNear;
+
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
         RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
         if (bypass?.IsPlaced != false && findLocal?.Invoke() is { } local)
         {
+            _isNear = true;
             return await CallAsync(local.AskAsync(batch), _storeTimeout, cancellationToken);
         }
 
+        _isNear = false;
         if (bypass?.Choose(ProbeAsync) is { } store)
         {
             // The store has time limits of its own. It is slowest when all grains write their last states.

@@ -52,12 +52,13 @@ internal readonly record struct AcceptorCallMessage(
     [property: Id(2)] BallotMessage Ballot,
     [property: Id(3)] ReadOnlyMemory<byte> Value,
     [property: Id(4)] BallotMessage Next,
-    [property: Id(5)] long Version)
+    [property: Id(5)] long Version,
+    [property: Id(6)] bool AllowsSummary = false)
 {
     public static AcceptorCallMessage From(AcceptorCall call) => call.Request switch
     {
-        AcceptorRequest.Prepare prepare =>
-            new(RequestKind.Prepare, call.Key.Text, BallotMessage.From(prepare.Ballot), null, default, 0),
+        AcceptorRequest.Prepare(_, var ballot) { AllowsSummary: var allows } =>
+            new(RequestKind.Prepare, call.Key.Text, BallotMessage.From(ballot), null, default, 0, allows),
         AcceptorRequest.Accept accept => new(
             RequestKind.Accept,
             call.Key.Text,
@@ -65,7 +66,8 @@ internal readonly record struct AcceptorCallMessage(
             accept.Value,
             BallotMessage.From(accept.Next),
             0),
-        AcceptorRequest.Read => new(RequestKind.Read, call.Key.Text, default, null, default, 0),
+        AcceptorRequest.Read read =>
+            new(RequestKind.Read, call.Key.Text, default, null, default, 0, read.AllowsSummary),
         AcceptorRequest.Erase erase =>
             new(RequestKind.Erase, call.Key.Text, BallotMessage.From(erase.Accepted), null, default, erase.Version),
         _ => throw new UnreachableException(),
@@ -75,9 +77,9 @@ internal readonly record struct AcceptorCallMessage(
     /// <exception cref="ArgumentException">The message is invalid: the sender has another version.</exception>
     public AcceptorCall ToCall(long epoch) => new(new RegisterKey(Key), Kind switch
     {
-        RequestKind.Prepare => new AcceptorRequest.Prepare(epoch, Ballot.ToBallot()),
+        RequestKind.Prepare => new AcceptorRequest.Prepare(epoch, Ballot.ToBallot()) { AllowsSummary = AllowsSummary },
         RequestKind.Accept => new AcceptorRequest.Accept(epoch, Ballot.ToBallot(), Value, Next.ToBallot()),
-        RequestKind.Read => new AcceptorRequest.Read(epoch),
+        RequestKind.Read => new AcceptorRequest.Read(epoch) { AllowsSummary = AllowsSummary },
         RequestKind.Erase => new AcceptorRequest.Erase(epoch, Ballot.ToBallot(), Version),
         _ => throw new ArgumentException($"No request has the number {(int)Kind}."),
     });

@@ -27,6 +27,7 @@ internal enum ReplyKind : byte
 }
 
 /// <summary>The reply of an acceptor grain to one request.</summary>
+/// <remarks>A summary has the length of the whole value. Only silos that have asked for one get one.</remarks>
 [GenerateSerializer, Immutable, Alias("caspaxos.AcceptorReply")]
 internal readonly record struct AcceptorReplyMessage(
     [property: Id(0)] ReplyKind Kind,
@@ -34,7 +35,8 @@ internal readonly record struct AcceptorReplyMessage(
     [property: Id(2)] byte[]? Value,
     [property: Id(3)] string? Reason,
     [property: Id(4)] long VersionFloor = 0,
-    [property: Id(5)] BallotMessage AcceptedBallot = default)
+    [property: Id(5)] BallotMessage AcceptedBallot = default,
+    [property: Id(6)] int WholeLength = 0)
 {
     public static AcceptorReplyMessage From(AcceptorReply reply) => reply switch
     {
@@ -55,6 +57,12 @@ internal readonly record struct AcceptorReplyMessage(
             WireBytes.Of(report.Value),
             null,
             report.VersionFloor),
+        AcceptorReply.Summary summary => new(
+            summary.IsPromise ? ReplyKind.Promised : ReplyKind.Report,
+            BallotMessage.From(summary.AcceptedBallot),
+            WireBytes.Of(summary.Head),
+            null,
+            WholeLength: summary.Length),
         AcceptorReply.Erased => Plain(ReplyKind.Erased, CasPaxos.Ballot.Zero),
         AcceptorReply.Kept kept => Plain(ReplyKind.Kept, kept.AcceptedBallot),
         AcceptorReply.Fenced fenced => new(ReplyKind.Fenced, new BallotMessage(fenced.Epoch, Guid.Empty), null, null),
@@ -66,6 +74,8 @@ internal readonly record struct AcceptorReplyMessage(
 
     public AcceptorReply ToReply() => Kind switch
     {
+        ReplyKind.Promised or ReplyKind.Report when WholeLength > 0 =>
+            new AcceptorReply.Summary(Kind == ReplyKind.Promised, Ballot.ToBallot(), Value, WholeLength),
         ReplyKind.Promised => new AcceptorReply.Promised(Ballot.ToBallot(), Value, VersionFloor),
         ReplyKind.Accepted => new AcceptorReply.Accepted(Ballot.ToBallot()),
         ReplyKind.Refused => new AcceptorReply.Refused(Ballot.ToBallot(), AcceptedBallot.ToBallot()),

@@ -9,8 +9,11 @@ namespace CasPaxos.Registers.Acceptors;
 /// </summary>
 /// <param name="acceptor">The acceptor.</param>
 /// <param name="current">Returns the newest configuration that the client knows.</param>
-internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration> current) : IAcceptor, ISnapshotSource
+internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration> current)
+    : IAcceptor, ISnapshotSource, INearAcceptor
 {
+    public bool IsNear => acceptor is INearAcceptor { IsNear: true };
+
     public ISnapshotStore? Snapshots => (acceptor as ISnapshotSource)?.Snapshots;
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(

@@ -54,9 +54,9 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
 
     private TimeSpan Silence => time.GetElapsedTime(Volatile.Read(ref _silentSince));
 
-    /// <summary>True for a reply that counts towards a quorum.</summary>
+    /// <summary>True for a reply that can count towards a quorum.</summary>
     public static bool IsVote(AcceptorReply reply) =>
-        reply is AcceptorReply.Accepted or AcceptorReply.Promised or AcceptorReply.Report;
+        reply is AcceptorReply.Accepted or AcceptorReply.Promised or AcceptorReply.Report or AcceptorReply.Summary;
 
     /// <summary>Returns the timestamp of the latest vote of the slot; 0 if there was none.</summary>
     /// <param name="forWrites">True to ignore reads, which a slot with a full disk still answers.</param>
@@ -83,7 +83,7 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
         Interlocked.Decrement(ref _underWay);
         switch (replies.FirstOrDefault(IsVote))
         {
-            case AcceptorReply.Report:
+            case AcceptorReply.Report or AcceptorReply.Summary { IsPromise: false }:
                 Volatile.Write(ref _readAt, now);
                 break;
             case not null:

@@ -295,6 +295,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private IReadOnlyList<Effect> Admit()
     {
         _proposer.TellTime(Ballot.CounterAt(_time.GetUtcNow()));
+        _proposer.HasNearSlot = _shard.HasNearSlot;
         return _proposer.Admit(Admission.AttemptDuration);
     }
 
@@ -338,6 +339,9 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                 case Effect.Damaged damaged:
                     Volatile.Write(ref _lastFailure, Alarms.DamageAt(damaged.Slot));
                     _hosts.Alarms.Damaged(_key, damaged.Slot);
+                    break;
+                case Effect.NearSlotMissed:
+                    _shard.AvoidNearSlot();
                     break;
                 case Effect.Contradicted contradicted:
                     _hosts.Alarms.Contradicted(_key, contradicted.Ballot);

@@ -14,6 +14,7 @@ internal sealed class Shard
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
     private volatile Members _members;
+    private long _avoidedUntil;
 
     public Shard(
         Configuration configuration,
@@ -30,6 +31,13 @@ internal sealed class Shard
 
     /// <summary>The queues of the newest configuration, in the order of the slots.</summary>
     public IEnumerable<AcceptorQueue> Queues => _members.Queues.OfType<AcceptorQueue>();
+
+    /// <inheritdoc cref="Proposer.HasNearSlot"/>
+    public bool HasNearSlot => _members.Queues.Any(static queue => queue?.Acceptor is INearAcceptor { IsNear: true })
+        && _time.GetTimestamp() >= Volatile.Read(ref _avoidedUntil);
+
+    /// <summary>For a second, all slots send their values. So a slow near slot delays few operations (T-O7).</summary>
+    public void AvoidNearSlot() => Volatile.Write(ref _avoidedUntil, _time.GetTimestamp() + _time.TimestampFrequency);
 
     /// <summary>Returns the queue of a slot; null if its acceptor has left the cluster since.</summary>
     public AcceptorQueue? Find(Configuration configuration, int slot)

@@ -38,6 +38,17 @@ public abstract partial record AcceptorReply
     public sealed partial record Report(Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, long VersionFloor = 0)
         : AcceptorReply;
 
+    /// <summary>
+    /// A promise or a report without most of its value; see <see cref="Summaries"/>. It is a vote only together with a
+    /// copy of the value from another slot (rule 13).
+    /// </summary>
+    /// <param name="IsPromise">True for the reply to a prepare.</param>
+    /// <param name="AcceptedBallot">The ballot accepted last.</param>
+    /// <param name="Head">The beginning of the value, with the checksum of all of it.</param>
+    /// <param name="Length">The length of the whole value.</param>
+    public sealed record Summary(bool IsPromise, Ballot AcceptedBallot, ReadOnlyMemory<byte> Head, int Length)
+        : AcceptorReply;
+
     /// <summary>The acceptor has no row for the register, or no longer has one.</summary>
     public sealed record Erased : AcceptorReply;
 

@@ -6,6 +6,9 @@ namespace CasPaxos.Acceptors;
 /// <param name="Epoch">The configuration epoch of the sender. Acceptors serve only their own epoch (rule 6).</param>
 public abstract partial record AcceptorRequest(long Epoch)
 {
+    /// <summary>True if the sender of a prepare or a read takes an <see cref="AcceptorReply.Summary"/> too.</summary>
+    public bool AllowsSummary { get; init; }
+
     /// <summary>Asks for the promise to accept nothing below a ballot (paper §2.2, step 2).</summary>
     /// <param name="Epoch">The configuration epoch of the sender.</param>
     /// <param name="Ballot">The ballot of the attempt; above <see cref="CasPaxos.Ballot.Zero"/>.</param>

@@ -22,10 +22,13 @@ internal abstract class Phase(long id, Configuration configuration, List<Pending
     /// <summary>True if a slot refused because of another proposer's ballot.</summary>
     public bool Conflict { get; set; }
 
-    /// <summary>True if the short timer is running instead of the long one.</summary>
+    /// <summary>True if the phase ends before its long timer, so its end is no timeout.</summary>
     public bool IsHurried { get; set; }
 
-    /// <summary>Slots whose reply may still arrive.</summary>
+    /// <summary>Null until a slot has sent a summary.</summary>
+    public HeldSummaries? Summaries { get; set; }
+
+    /// <summary>Slots whose reply may still arrive, or whose summary waits for a copy.</summary>
     public SlotSet Outstanding => Configuration.All.Except(Answered);
 
     /// <summary>False for a slot that has already answered, or that does not exist.</summary>

@@ -95,7 +95,7 @@ public sealed partial class Proposer
         Statistics.ReadRounds++;
         Begin(
             new ReadPhase(++_lastAttempt, _configuration, operations, _checksum),
-            new AcceptorRequest.Read(_configuration.Epoch));
+            new AcceptorRequest.Read(_configuration.Epoch) { AllowsSummary = HasNearSlot });
     }
 
     private void BeginPrepare(List<PendingOperation> operations)
@@ -113,7 +113,7 @@ public sealed partial class Proposer
         var ballot = NextBallot();
         Begin(
             new PreparePhase(++_lastAttempt, _configuration, operations, ballot, _checksum),
-            new AcceptorRequest.Prepare(_configuration.Epoch, ballot));
+            new AcceptorRequest.Prepare(_configuration.Epoch, ballot) { AllowsSummary = HasNearSlot });
     }
 
     private void BeginAccept(Configuration configuration, Ballot ballot, Proposal proposal)
@@ -369,6 +369,11 @@ public sealed partial class Proposer
         if (!phase.IsHurried)
         {
             _backoff.AddTimeout();
+        }
+
+        if (TryAskForCopies(phase))
+        {
+            return;
         }
 
         if (phase is ReadPhase read)

@@ -3,7 +3,7 @@ using CasPaxos.Records;
 
 namespace CasPaxos.Proposers;
 
-// How a proposer evaluates reports: damaged values, contradictions, and records that it does not understand.
+// How a proposer evaluates reports: summaries, damaged values, contradictions, and records of unknown formats.
 public sealed partial class Proposer
 {
     /// <summary>
@@ -20,6 +20,67 @@ public sealed partial class Proposer
     /// </param>
     internal static bool IsImplausible(Ballot winner, long first) =>
         winner.Counter - Ballot.CounterSlack - (Ballot.CounterSlack / 100) > first;
+
+    /// <summary>Holds a summary back until its value has arrived. The phase sees only whole replies.</summary>
+    private void OnReplyOrSummary(Phase phase, int slot, AcceptorReply reply)
+    {
+        if (reply is AcceptorReply.Summary summary
+            && ((phase as ReadPhase)?.Reports ?? (phase as PreparePhase)?.Promises) is { } reports)
+        {
+            (phase.Summaries ??= new HeldSummaries(phase, reports)).Add(slot, summary);
+        }
+        else
+        {
+            OnReply(phase, slot, reply);
+        }
+
+        while (_phase == phase && phase.Summaries?.TakeCompleted() is (var sender, var whole))
+        {
+            OnReply(phase, sender, whole);
+        }
+
+        if (_phase != phase || phase.Summaries is not { } held)
+        {
+            return;
+        }
+
+        if (held.Waiting.Count > 0 && held.Waiting == phase.Outstanding)
+        {
+            phase.IsHurried = true; // No copy can arrive any more.
+            OnPhaseTimeout(phase);
+        }
+        else if (held.LackCopy)
+        {
+            ShortenTimer(phase);
+        }
+    }
+
+    /// <summary>Repeats a phase without summaries, if only their values are missing for a quorum.</summary>
+    private bool TryAskForCopies(Phase phase)
+    {
+        if (phase.Summaries is not { Waiting.Count: > 0 } held)
+        {
+            return false;
+        }
+
+        HasNearSlot = false;
+        _effects.Add(new Effect.NearSlotMissed());
+        if (!held.LackCopy || phase.Conflict)
+        {
+            return false; // After a conflict, only the counter of a failed attempt can win (trap T-P13).
+        }
+
+        if (phase is ReadPhase)
+        {
+            BeginRead(phase.Operations);
+        }
+        else
+        {
+            BeginPrepare(phase.Operations);
+        }
+
+        return true;
+    }
 
     /// <summary>
     /// Counts the report of a slot. Returns true if too many values are damaged to form a quorum. The value of the

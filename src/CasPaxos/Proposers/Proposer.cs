@@ -92,6 +92,12 @@ public sealed partial class Proposer
     /// <summary>True while an attempt is in flight, and therefore admitted.</summary>
     public bool IsAttempting => _phase is not null;
 
+    /// <summary>
+    /// Set it if one slot never answers with a summary. The others then need not send their values
+    /// (<see cref="Summaries"/>). <see cref="Effect.NearSlotMissed"/> resets it. Safety does not depend on it.
+    /// </summary>
+    public bool HasNearSlot { get; set; }
+
     /// <summary>Submits an operation. An <see cref="Effect.Answer"/> follows, now or later.</summary>
     /// <param name="ticket">The caller's name for this call. Never reuse it with this proposer.</param>
     /// <param name="operation">The operation to apply.</param>
@@ -158,7 +164,7 @@ public sealed partial class Proposer
         {
             if (_phase.Awaits(slot))
             {
-                OnReply(_phase, slot, reply);
+                OnReplyOrSummary(_phase, slot, reply);
                 Advance();
             }
         }

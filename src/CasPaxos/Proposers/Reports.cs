@@ -103,6 +103,21 @@ internal sealed class Reports(ValueChecksum checksum)
         return null;
     }
 
+    /// <summary>Finds the intact value that a summary stands for; null if no slot has reported it.</summary>
+    public AcceptorReply.Report? FindCopy(AcceptorReply.Summary summary)
+    {
+        foreach (var (copy, _) in _groups)
+        {
+            if (copy.AcceptedBallot == summary.AcceptedBallot
+                && copy.Value.Length == summary.Length && copy.Value.Span.StartsWith(summary.Head.Span))
+            {
+                return copy;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>
     /// Decodes the record of a report. If nothing was accepted, returns an absent register at the greatest version
     /// floor.

@@ -22,6 +22,8 @@ internal static class Describe
         AcceptorReply.Promised promised =>
             $"promised, has {Held(promised.AcceptedBallot, promised.Value, promised.VersionFloor)}",
         AcceptorReply.Report report => $"reports {Held(report.AcceptedBallot, report.Value, report.VersionFloor)}",
+        AcceptorReply.Summary summary =>
+            $"{(summary.IsPromise ? "promised, has" : "reports")} {summary.AcceptedBallot}, without its value",
         AcceptorReply.Accepted accepted => $"accepted, promises {accepted.Promise}",
         AcceptorReply.Refused refused => $"refused for {refused.Winner}, accepted at most {refused.AcceptedBallot}",
         AcceptorReply.Erased => "erased",

@@ -95,6 +95,12 @@ internal sealed class Network(World world)
             world.Statistics.Add(Count.RequestsFenced);
         }
 
+        if (store.Index != request.Sender.Node % world.Scenario.Slots)
+        {
+            reply = Summaries.Shorten(world.Keys[request.Register], request.Request, reply, bytesMin: 0);
+            world.Statistics.Add(Count.ValuesSummarized, reply is AcceptorReply.Summary ? 1 : 0);
+        }
+
         if (!world.Settling && random.Chance(faults.ReplyDrop))
         {
             world.Statistics.Add(Count.RepliesDropped);

@@ -16,6 +16,7 @@ internal sealed class ProposerInstance : IReplyTarget
     private readonly Dictionary<long, int> _sealing = []; // By ticket: when a sealed read began.
     private bool _isGone;
     private long _lastTicket;
+    private long _avoidsNearSlotUntil;
 
     public ProposerInstance(World world, ProposerNode node, int register, ProposerId id, long counter)
     {
@@ -105,6 +106,7 @@ internal sealed class ProposerInstance : IReplyTarget
         if (!_isGone)
         {
             _proposer.TellTime(_world.Scenario is { Memory: not null, Counters: 2 } ? _world.Events.Now : 0);
+            _proposer.HasNearSlot = _world.Scenario.Summarizes && _world.Events.Now >= _avoidsNearSlotUntil;
             CarryOut(_proposer.Admit());
         }
     });
@@ -167,6 +169,10 @@ internal sealed class ProposerInstance : IReplyTarget
                     break;
                 case Effect.Damaged:
                     _world.Statistics.Add(Count.DamageFound);
+                    break;
+                case Effect.NearSlotMissed:
+                    _world.Statistics.Add(Count.NearSlotsMissed);
+                    _avoidsNearSlotUntil = _world.Events.Now + (20 * Scenario.Millisecond);
                     break;
                 case Effect.Contradicted contradicted:
                     _world.Invariants.Violate(

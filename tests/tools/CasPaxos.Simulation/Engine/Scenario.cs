@@ -101,6 +101,9 @@ internal sealed record Scenario
     /// <summary>True if most requests claim to be of the sole writer. Safety must not depend on its truth.</summary>
     public bool ClaimsSoleWriter { get; init; }
 
+    /// <summary>True if each node gets values from one store, and summaries from the others.</summary>
+    public bool Summarizes { get; init; }
+
     /// <summary>Longest one-way time of a message that is not delayed by a fault.</summary>
     public required long LatencyMax { get; init; }
 

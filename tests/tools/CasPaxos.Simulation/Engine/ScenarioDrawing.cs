@@ -29,6 +29,7 @@ internal static class ScenarioDrawing
             LyingSlot = LyingSlotOf(seed, scenario),
             ErasesLive = seed % 4 == 3,
             ClaimsSoleWriter = seed % 5 == 2,
+            Summarizes = seed % 23 == 11,
             Memory = MemoryPlan.Of(seed),
         };
     }

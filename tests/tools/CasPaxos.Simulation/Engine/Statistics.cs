@@ -62,6 +62,8 @@ internal enum Count
     RecordsWithFingerprints,
     ReadsAnswered,
     SealedReadsAnswered,
+    ValuesSummarized,
+    NearSlotsMissed,
     AcceptsSealedOut,
     PromisesInMemory,
     PromisesAboveTheClock,

@@ -104,6 +104,11 @@ internal static class ProposerMutants
                 "if (read.Reports.FindAgreed(configuration) is { } agreed)",
                 "if (configuration.IsPrepareQuorum(read.Reports.Slots) && read.Reports.Highest is var agreed)")),
         new(
+            "summary-of-any-copy",
+            "A summary counts as a vote for the value of another slot, whichever that is.",
+            new Patch(
+                "core/Reports.cs", "if (copy.AcceptedBallot ==", "if (_groups.Count > 0 || copy.AcceptedBallot ==")),
+        new(
             "read-quorum-too-small",
             "A read answers when an accept quorum agrees, even if that is smaller than a prepare quorum.",
             new Patch("core/Half.cs", "Math.Max(PrepareQuorum, AcceptQuorum)", "AcceptQuorum")),

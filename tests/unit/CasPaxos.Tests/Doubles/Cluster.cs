@@ -139,7 +139,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>Returns null if the acceptor is down.</summary>
+    /// <summary>Returns null if the acceptor is down. Slot 0 is near, and never sends a summary.</summary>
     public AcceptorReply? Handle(string register, Letter letter)
     {
         if (_down.Contains(letter.Slot))
@@ -149,7 +149,8 @@ internal sealed class Cluster
 
         var kind = letter.Request.GetType();
         Worked[kind] = Worked.GetValueOrDefault(kind) + 1;
-        return Databases[letter.Slot].Handle(register, letter.Request);
+        var reply = Databases[letter.Slot].Handle(register, letter.Request);
+        return letter.Slot == 0 ? reply : Summaries.Shorten(new(register), letter.Request, reply, bytesMin: 0);
     }
 }
 

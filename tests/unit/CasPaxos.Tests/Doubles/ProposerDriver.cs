@@ -143,6 +143,8 @@ internal sealed class ProposerDriver(Cluster cluster, string register, Proposer 
             case Effect.Damaged damaged:
                 Damaged.Add(damaged.Slot);
                 break;
+            case Effect.NearSlotMissed:
+                break;
             case Effect.Contradicted contradicted:
                 Contradicted.Add(contradicted.Ballot);
                 break;
