@@ -39,7 +39,7 @@ internal sealed class ActivationLocks(
     /// <summary>Orleans abandons an activation whose call hangs, and never stops its stages.</summary>
     public void OnDeactivating(IActivationWorkingSetMember member)
     {
-        if (member is IGrainContext context && context.GetComponent<LockHandle>() is { } handle)
+        if (member is IGrainContext context && FindLock(context) is { } handle)
         {
             _ = Task.WhenAny(context.Deactivated, Task.Delay(collection.Value.DeactivationTimeout))
                 .ContinueWith(_ => handle.ReleaseAsync(), TaskScheduler.Default);
@@ -50,13 +50,17 @@ internal sealed class ActivationLocks(
     /// <exception cref="GrainStateUnavailableException">The lock is lost. The call was not executed.</exception>
     public static void ThrowIfLost(IGrainContext context)
     {
-        if (context.GetComponent<LockHandle>() is { IsHeld: false })
+        if (FindLock(context) is { IsHeld: false })
         {
             Deactivate(context);
             throw new GrainStateUnavailableException(
                 $"This activation of {context.GrainId} has lost its lock, and did not execute the call. Try again.");
         }
     }
+
+    /// <summary>Each call of each grain comes here. The search for a missing component is slow.</summary>
+    private static LockHandle? FindLock(IGrainContext context) =>
+        ActivationFence.IsUsed ? context.GetComponent<LockHandle>() : null;
 
     private async Task<FencingToken> AcquireAsync(IGrainContext context, CancellationToken stop)
     {
@@ -73,8 +77,8 @@ internal sealed class ActivationLocks(
                 return acquired;
             },
             stop);
-        context.SetComponent(handle);
         context.SetFencingToken(handle.Token);
+        context.SetComponent(handle);
         handle.Lost.UnsafeRegister(_ => Deactivate(context), state: null);
         return handle.Token;
     }
