@@ -32,6 +32,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_lost_lock_ends_the_command_and_its_children_even_if_they_ignore_SIGTERM()
     {
         using var holder = Start("lock", "cli/b", "--", "sh", "-c", "(trap '' TERM; echo up >&2; sleep 999) & wait");

@@ -20,6 +20,7 @@ public sealed class FirstStartTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_with_secret_files_answers_probes_before_its_init_and_refuses_undecodable_urls_after_it()
     {
         var settings = await WriteSettingsAsync();

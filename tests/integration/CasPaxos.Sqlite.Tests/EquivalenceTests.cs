@@ -48,6 +48,7 @@ public sealed class EquivalenceTests
 
     // A row may be in memory, on its way into the table, or there.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Reads_and_scans_beside_the_writer_see_all_that_was_answered_before_them()
     {
         await using var stores = await TestStores.CreateAsync();

@@ -45,6 +45,7 @@ public sealed class CampaignTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Some_seeds_have_no_fault_at_all_and_answer_everything()
     {
         var calm = 0;

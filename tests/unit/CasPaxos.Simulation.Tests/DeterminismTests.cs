@@ -9,6 +9,7 @@ public sealed class DeterminismTests
     private const string Expected = "422ea740d0977210 e062b061b42e2928 b7410893c51f075abdc23cedf84e3301";
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_of_locks_or_watches_has_the_same_result_every_time() => Assert.All(
         Enumerable.Range(1, 20),
         seed => Assert.Equal(Coordinating.CoordinationRun.Run(seed), Coordinating.CoordinationRun.Run(seed)));
