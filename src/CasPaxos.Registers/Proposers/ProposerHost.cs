@@ -376,6 +376,10 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         var change = bytes - _bytes;
         _bytes = bytes;
         _hosts.BytesChanged(change);
+        if (change > 0 && !IsInUse)
+        {
+            _hosts.NewcomerGrew(bytes);
+        }
     }
 
     private void Fail(Exception exception)

@@ -16,6 +16,12 @@ internal sealed class ProposerHosts
     /// </summary>
     internal const int NewcomersMax = 2048;
 
+    /// <summary>If new hosts have large values, fewer of them stay, down to <see cref="NewcomersMin"/>.</summary>
+    private const long NewcomerBytesMax = 8 * 1024 * 1024;
+
+    /// <summary>A grain that has just read its state may be about to write it.</summary>
+    private const int NewcomersMin = 128;
+
     private readonly ConcurrentDictionary<RegisterKey, ProposerHost> _hosts = new();
     private readonly ConcurrentQueue<RegisterKey> _newcomers = new();
     private readonly Func<RegisterKey, ProposerHost> _make;
@@ -23,6 +29,7 @@ internal sealed class ProposerHosts
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private long _bytes;
+    private long _newcomerBytes; // A moving average. A lost update does no harm.
     private long _sweptAt;
     private int _made;
     private int _sweeping;
@@ -91,6 +98,9 @@ internal sealed class ProposerHosts
         }
     }
 
+    /// <summary>Records the size of a host whose register is not in use yet.</summary>
+    public void NewcomerGrew(long bytes) => _newcomerBytes += (bytes - _newcomerBytes) / 16;
+
     private ProposerHost Make(RegisterKey key)
     {
         // Counting takes all locks of the dictionary, so it is not done for each new host.
@@ -108,8 +118,8 @@ internal sealed class ProposerHosts
 
     private void RemoveNewcomer()
     {
-        if (_newcomers.Count > NewcomersMax && _newcomers.TryDequeue(out var key)
-            && Find(key) is { IsInUse: false } host)
+        var most = Math.Clamp(NewcomerBytesMax / Math.Max(1, _newcomerBytes), NewcomersMin, NewcomersMax);
+        if (_newcomers.Count > most && _newcomers.TryDequeue(out var key) && Find(key) is { IsInUse: false } host)
         {
             if (host.TryRetire())
             {

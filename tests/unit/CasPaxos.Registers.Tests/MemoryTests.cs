@@ -30,6 +30,22 @@ public sealed class MemoryTests
     }
 
     [Fact]
+    public async Task Few_large_values_are_remembered_that_were_used_only_once()
+    {
+        var (client, value) = (_cluster.Client(time: new FakeTimeProvider()), new byte[64 * 1024]);
+        await client.PutAsync(Register(0), value);
+        await client.PutAsync(Register(0), value);
+
+        for (var i = 1; i < 400; i++)
+        {
+            Assert.IsType<Outcome.Applied>(await client.PutAsync(Register(i), value));
+        }
+
+        Assert.NotNull(client.Statistics(Register(0)));
+        Assert.InRange(Remembered(client, 400), 64, 160);
+    }
+
+    [Fact]
     public async Task Small_values_are_remembered()
     {
         var client = _cluster.Client();
