@@ -66,7 +66,7 @@ public abstract record Effect
     public sealed record Damaged(int Slot) : Effect;
 
     /// <summary>
-    /// A summary has found no copy: the near slot is slow, fails or lags behind. The host should not set
+    /// A quorum of summaries has found no copy: the near slot is slow, fails or lags behind. The host should not set
     /// <see cref="Proposer.HasNearSlot"/> for a while, because each miss costs a wait and a round.
     /// </summary>
     public sealed record NearSlotMissed : Effect;

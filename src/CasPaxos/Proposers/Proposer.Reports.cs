@@ -58,14 +58,14 @@ public sealed partial class Proposer
     /// <summary>Repeats a phase without summaries, if only their values are missing for a quorum.</summary>
     private bool TryAskForCopies(Phase phase)
     {
-        if (phase.Summaries is not { Waiting.Count: > 0 } held)
+        if (phase.Summaries is not { LackCopy: true })
         {
             return false;
         }
 
         HasNearSlot = false;
         _effects.Add(new Effect.NearSlotMissed());
-        if (!held.LackCopy || phase.Conflict)
+        if (phase.Conflict)
         {
             return false; // After a conflict, only the counter of a failed attempt can win (trap T-P13).
         }

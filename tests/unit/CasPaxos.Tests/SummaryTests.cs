@@ -55,6 +55,16 @@ public sealed class SummaryTests
     }
 
     [Fact]
+    public void A_sealed_read_repairs_another_slot_that_lags_and_does_not_blame_the_near_one()
+    {
+        _writer.DoThrough(Put(New), 0, 1);
+
+        Assert.Equal(New, Show(_reader.Do(new Change.SealedRead())));
+        Assert.Equal(_cluster.Row(0)!.Accepted, _cluster.Row(2)!.Accepted);
+        Assert.Empty(_reader.Effects.OfType<Effect.NearSlotMissed>());
+    }
+
+    [Fact]
     public void A_silent_near_slot_costs_a_short_wait_and_a_round()
     {
         var read = _reader.Submit(new Change.Read());
