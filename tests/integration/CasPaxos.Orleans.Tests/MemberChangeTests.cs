@@ -11,7 +11,9 @@ public sealed class MemberChangeTests : IAsyncLifetime
 {
     private readonly ServiceCluster _silos = new()
     {
-        Configure = options => options.MemberChangeRest = TimeSpan.FromSeconds(1),
+        // A change is refused if a slot is late once.
+        Configure = options =>
+            (options.MemberChangeRest, options.AcceptorTimeout) = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30)),
     };
 
     private PostgresServer? _empty;
