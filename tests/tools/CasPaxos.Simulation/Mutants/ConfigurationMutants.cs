@@ -130,7 +130,7 @@ internal static class ConfigurationMutants
             new Patch(
                 Controlling,
                 "ScenarioDrawing.Quorums(_random, after)",
-                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 4_600 },
+                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 22_700 },
         New(
             "promises-not-listed",
             "Rows that hold only a promise are not listed.",
