@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -161,8 +162,8 @@ public sealed class DatabaseFaultTests
             .. postgres.Servers.Select((server, slot) => server.ConnectionString()
                 .Replace($"{server.Port}", $"{proxies[slot].Port}", StringComparison.Ordinal)),
         ]);
-        var storage = Make(new RegisterClient(opened.Configuration, opened.Acceptors), options =>
-            options.Timeout = TimeSpan.FromSeconds(1));
+        CasPaxosGrainStorageOptions options = null!;
+        var storage = Make(new RegisterClient(opened.Configuration, opened.Acceptors), used => options = used);
         var direct = Make(new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors));
         var grain = NewGrain();
         var state = NewState("one");
@@ -170,7 +171,9 @@ public sealed class DatabaseFaultTests
         var before = state.ETag;
 
         Array.ForEach(proxies, proxy => proxy.Mode = ProxyMode.LoseReplies);
+        options.Timeout = TimeSpan.FromSeconds(2); // Only for the write that must fail.
         await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(() => storage.WriteAsync(grain, state, "two"));
+        options.Timeout = Ample;
         Array.ForEach(proxies, proxy => proxy.Mode = ProxyMode.Pass);
         Array.ForEach(proxies, proxy => proxy.CutAll());
         Assert.Equal(before, state.ETag);

@@ -44,7 +44,7 @@ internal sealed class MemoryLogs
     public Log Open(string name = "log", LogOptions? options = null) =>
         new LogClient(NewRegisters(), options).GetLog(name);
 
-    /// <summary>Returns a log whose requests for its root can be disturbed. Its steps time out soon.</summary>
+    /// <summary>Returns a log whose requests for its root can be disturbed. Only a cut makes it time out.</summary>
     public (Log Log, FaultyRegisters Faults) OpenFaulty(string? refusal = null)
     {
         var faults = new FaultyRegisters(Registers);
@@ -98,9 +98,10 @@ internal sealed class CountingAcceptor : IAcceptor
 /// <summary>Loses the answer to one change, and then every request, as when a process is cut off.</summary>
 internal sealed class FaultyRegisters(IRegisterClient registers) : IRegisterClient
 {
+    private readonly Clock _clock = new();
     private bool? _applies;
 
-    public TimeProvider Time => registers.Time;
+    public TimeProvider Time => _clock;
 
     public bool IsCutOff { get; set; }
 
@@ -116,6 +117,7 @@ internal sealed class FaultyRegisters(IRegisterClient registers) : IRegisterClie
         Task<Outcome> Send() => registers.ExecuteAsync(key, operation, timeout: null, cancellationToken);
         if (IsCutOff)
         {
+            _clock.PassSecond();
             return new Outcome.Unavailable("Cut off.");
         }
 
@@ -136,4 +138,14 @@ internal sealed class FaultyRegisters(IRegisterClient registers) : IRegisterClie
         registers.ListAsync(query, cancellationToken);
 
     public Exception ToException(RegisterKey key, Outcome outcome) => registers.ToException(key, outcome);
+
+    /// <summary>Its timers are real. But a stall of the machine uses up no timeout.</summary>
+    private sealed class Clock : TimeProvider
+    {
+        private long _timestamp;
+
+        public override long GetTimestamp() => Volatile.Read(ref _timestamp);
+
+        public void PassSecond() => Interlocked.Add(ref _timestamp, TimestampFrequency);
+    }
 }
