@@ -118,7 +118,7 @@ prepare() {
     printf '%5d s  %s\n' $((SECONDS - began)) "$1" | tee -a "$results/times"
 }
 
-# shellcheck disable=SC2317 # Called by prepare, like the next two.
+# shellcheck disable=SC2317 # Called by prepare, like the next one.
 install_programs() {
     local missing=false
     if ! command -v dotnet >/dev/null; then
@@ -135,11 +135,6 @@ install_programs() {
     fi
     $missing || return 0
     [ -z "${CI:-}" ] && echo "The tests that need these programs will be skipped."
-}
-
-# shellcheck disable=SC2317
-build_solution() {
-    scripts/restore.sh "$solution" && dotnet build "$solution" -c Release --no-restore
 }
 
 # shellcheck disable=SC2317
@@ -175,7 +170,7 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 
 prepare "install" install_programs
 if $build; then
-    prepare "restore and build" build_solution
+    prepare "restore and build" scripts/build.sh "$solution"
     prepare "precompile" precompile
 fi
 

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Restores and builds a project or solution with a compiler server of its own, and ends this server afterwards.
+#
+#   scripts/build.sh PROJECT
+#
+# Some build machines switch the server off, so that no process outlives a build. Then each project starts the compiler
+# and the analyzers again, and the build takes several times as long.
+set -euo pipefail
+folder=$(dirname "${BASH_SOURCE[0]}")
+
+"$folder/restore.sh" "$1"
+
+server=caspaxos-compiler-$$
+compiler=$(dotnet msbuild "$folder/audit.proj" -getProperty:MSBuildToolsPath)/Roslyn/bincore/VBCSCompiler.dll
+trap 'dotnet "$compiler" "-pipename:$server" -shutdown >/dev/null || true' EXIT
+dotnet build "$1" -c Release --no-restore -p:UseSharedCompilation=true "-p:SharedCompilationId=$server"
