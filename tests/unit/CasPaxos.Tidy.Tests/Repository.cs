@@ -1,3 +1,5 @@
+using System.IO.Enumeration;
+
 namespace CasPaxos.Tidy.Tests;
 
 /// <summary>The checkout from which the tests were built.</summary>
@@ -5,12 +7,17 @@ internal static class Repository
 {
     public static string Root { get; } = FindRoot(AppContext.BaseDirectory);
 
-    public static IEnumerable<string> Files(params string[] patterns) =>
-        patterns.SelectMany(pattern => Directory.EnumerateFiles(Root, pattern, SearchOption.AllDirectories))
-            .Where(file => !Relative(file).Split('/').Any(part => part is "bin" or "obj" or ".git" or "artifacts"))
-            .Order(StringComparer.Ordinal);
+    /// <summary>Listed once, and without entering the folders of a build, which hold most of the files.</summary>
+    private static readonly string[] Sources = [.. FilesBelow(Root).Order(StringComparer.Ordinal)];
+
+    public static IEnumerable<string> Files(params string[] patterns) => Sources.Where(file => patterns.Any(
+        pattern => FileSystemName.MatchesSimpleExpression(pattern, Path.GetFileName(file), ignoreCase: false)));
 
     public static string Relative(string file) => Path.GetRelativePath(Root, file).Replace('\\', '/');
+
+    private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateDirectories(folder)
+        .Where(inner => Path.GetFileName(inner) is not ("bin" or "obj" or ".git" or "artifacts"))
+        .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(folder));
 
     private static string FindRoot(string folder) =>
         File.Exists(Path.Combine(folder, "CasPaxos.Orleans.sln"))
