@@ -87,6 +87,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Silos_are_found_by_the_registers_that_hold_their_membership()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

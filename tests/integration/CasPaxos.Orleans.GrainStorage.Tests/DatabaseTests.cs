@@ -151,6 +151,7 @@ public sealed class DatabaseFaultTests
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_write_whose_answers_were_cut_off_is_found_by_its_retry()
     {
         Need();

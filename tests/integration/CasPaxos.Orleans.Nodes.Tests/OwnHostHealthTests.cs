@@ -19,6 +19,7 @@ public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, IL
     private IReadOnlyList<CertificateInUse> Certificates { get; set; } = [];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Certificates_warn_and_then_degrade_and_a_node_without_its_log_is_not_ready()
     {
         var folder = Directory.CreateTempSubdirectory("caspaxos-health-");

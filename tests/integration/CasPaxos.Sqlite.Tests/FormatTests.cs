@@ -62,6 +62,7 @@ public sealed class FormatTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_disk_that_is_full_at_any_step_of_the_migration_loses_nothing_and_says_so()
     {
         using var files = new FaultyFiles();

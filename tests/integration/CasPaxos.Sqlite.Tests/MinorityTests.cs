@@ -12,6 +12,7 @@ namespace CasPaxos.Sqlite.Tests;
 public sealed class MinorityTests
 {
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("log", "its log")]
     [InlineData("log header", "has a damaged header")]
     [InlineData("log of a store without a file", "missing or empty")]

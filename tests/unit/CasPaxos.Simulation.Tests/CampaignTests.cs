@@ -1,5 +1,6 @@
 namespace CasPaxos.Simulation.Tests;
 
+[Trait("Category", "Slow")]
 public sealed class CampaignTests
 {
     private static readonly Lazy<(Statistics Statistics, List<SeedResult> Violations)> Shared = new(() =>
@@ -17,7 +18,6 @@ public sealed class CampaignTests
 
     /// <summary>A sample of the seeds. The command line runs the others.</summary>
     [Fact]
-    [Trait("Category", "Slow")]
     public void A_thousand_seeds_are_linearizable_and_break_no_invariant()
     {
         var violations = Shared.Value.Violations;
@@ -35,7 +35,6 @@ public sealed class CampaignTests
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public void Most_operations_succeed_so_that_histories_say_something()
     {
         var statistics = Shared.Value.Statistics;
@@ -45,7 +44,6 @@ public sealed class CampaignTests
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public void Some_seeds_have_no_fault_at_all_and_answer_everything()
     {
         var calm = 0;

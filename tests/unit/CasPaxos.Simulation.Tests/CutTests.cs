@@ -3,6 +3,7 @@ namespace CasPaxos.Simulation.Tests;
 public sealed class CutTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public void Cuts_show_one_moment_while_writers_overtake_them() => Run(seeds: 20);
 
     [Fact]

@@ -28,6 +28,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_trace_changes_nothing()
     {
         for (var seed = 1L; seed <= 40; seed++)
@@ -43,6 +44,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Seeds_that_run_side_by_side_do_not_disturb_each_other()
     {
         var alone = new Statistics();
@@ -57,6 +59,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Different_seeds_make_different_traces()
     {
         var traces = Enumerable.Range(1, 40).Select(seed => Text(SeedRunner.Run(seed, traced: true))).ToHashSet();
