@@ -191,7 +191,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
         var current = Remember(refused.Current);
         return context.Now < deadline || earlier is not null
             ? current
-            : throw Failure(attempt, "Other writers were always faster.");
+            : throw Failure(attempt, "Another writer changed it first, and no time was left to try again.");
     }
 
     /// <summary>Starts the background work that an applied change needs.</summary>
