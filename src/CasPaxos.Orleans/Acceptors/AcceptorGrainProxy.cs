@@ -181,7 +181,7 @@ internal sealed class AcceptorGrainProxy(
     /// </summary>
     private static AcceptorReplyMessage OfTwo(AcceptorCallMessage call, AcceptorReplyMessage reply) =>
         call.Kind == RequestKind.Prepare && reply.Kind == ReplyKind.Refused && reply.Ballot == call.Ballot
-            ? new(ReplyKind.Failed, default, null, "sent twice, and the answer to the first copy is lost")
+            ? new(ReplyKind.Failed, default, null, "it works, but answered so late that it was asked twice")
             : reply;
 
     /// <summary>Calls with a new nonce, and rejects an answer without it.</summary>
