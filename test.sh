@@ -154,16 +154,6 @@ run_program() {
     run "$1" ${commands[$1]}
 }
 
-# Lists the slow tests. Only the test runner knows how many cases a theory has, and which tests a class inherits.
-list_slow_tests() {
-    local name files=()
-    for name in $(included "${suites[@]}"); do
-        ! grep -rqF --include='*.cs' '"Slow"' "${suite_files[$name]%/bin/*}" || files+=("${suite_files[$name]}")
-    done
-    [ ${#files[@]} -eq 0 ] ||
-        nice -n 19 dotnet test "${files[@]}" --list-tests --filter Category=Slow >"$results/slow" 2>&1 </dev/null
-}
-
 # Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
 export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
@@ -175,12 +165,9 @@ if $build; then
 fi
 
 echo "== suites"
-{
-    for name in $(included "${simulations[@]}"); do
-        run_program "$name"
-    done
-    [ "$mode" != default ] || list_slow_tests
-} &
+for name in $(included "${simulations[@]}"); do
+    run_program "$name"
+done &
 
 # Suites wait often, for servers to start and for timeouts. So more of them run than there are cores.
 for name in $(included "${suites[@]}"); do
@@ -198,7 +185,7 @@ for name in $(included "${programs[@]}" "${simulations[@]}"); do
     count_program "$name"
 done
 if [ "$mode" = default ]; then
-    left_out="$(cat "$results/slow" 2>/dev/null | grep -c '^    CasPaxos\.') slow tests were left out, and so were the"
-    left_out+=" model, the lock campaign, and most seeds and mutants. ./test.sh --all runs them."
+    left_out="The tests that are marked as slow were left out, and so were the model, the lock campaign, and most"
+    left_out+=" seeds and mutants. ./test.sh --all runs them."
 fi
 finish

@@ -56,7 +56,7 @@ export -f compile
 # Libraries that only one or two processes load gain less than it costs to compile them.
 find {silo,client,samples/*,tests/{fault,integration}/*,tests/tools/*.Chaos}/bin/Release/net10.0 -maxdepth 1 |
     grep -iE '/(CasPaxos|Orleans|Npgsql|Grpc|Google|Microsoft\.(Data|Extensions)|System\.CommandLine)[^/]*\.dll$' |
-    grep -vE '(Tests|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' | xargs cksum |
+    grep -vE '(Tests|Redis|\.AI\.\w+|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' | xargs cksum |
     while read -r sum size file; do
         echo "$file" >>"$work/$sum-$size-${file##*/}.list"
     done
