@@ -31,6 +31,7 @@ public sealed class ManyWaitersTests : MemoryCluster
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData(1, 1)]
     [InlineData(3, 3)]
     [InlineData(1, 1024)]

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 namespace CasPaxos.Orleans.Clustering.Tests;
 
 /// <summary>The health check covers every provider that has its own databases.</summary>
+[Trait("Category", "Slow")]
 public sealed class ProviderHealthTests
 {
     [SkippableFact]

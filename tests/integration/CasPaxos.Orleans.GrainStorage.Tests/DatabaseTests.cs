@@ -12,6 +12,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 /// <summary>The conformance tests with real databases.</summary>
 [Collection(SharedDatabasesTests.Name)]
+[Trait("Category", "Slow")]
 public sealed class PostgresConformanceTests(SharedDatabases databases) : ConformanceSuite
 {
     private IGrainStorage? _storage;

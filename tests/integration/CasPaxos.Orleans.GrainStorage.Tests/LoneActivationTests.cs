@@ -11,6 +11,7 @@ public sealed class LoneActivationTests
     private const int Steps = 60;
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, true)]

@@ -66,6 +66,7 @@ public sealed class StorageServerCollection : ICollectionFixture<StorageServer>;
 
 /// <summary>The suite with slots in PostgreSQL.</summary>
 [Collection(StorageServer.Collection)]
+[Trait("Category", "Slow")]
 public sealed class StoragePostgresTests(StorageServer shared) : AcceptorSuite, IAsyncLifetime
 {
     private readonly List<PostgresCluster> _open = [];

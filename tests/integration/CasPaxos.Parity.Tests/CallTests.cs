@@ -128,5 +128,6 @@ public abstract class CallTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : CallTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : CallTests(adoNet);
 }

@@ -93,5 +93,6 @@ public abstract class ClockTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : ClockTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ClockTests(adoNet);
 }

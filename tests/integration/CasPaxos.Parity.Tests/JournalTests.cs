@@ -71,5 +71,6 @@ public abstract class JournalTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : JournalTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : JournalTests(adoNet);
 }

@@ -57,5 +57,6 @@ public abstract class ObserverTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : ObserverTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ObserverTests(adoNet);
 }

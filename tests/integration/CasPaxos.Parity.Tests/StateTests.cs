@@ -195,5 +195,6 @@ public abstract class StateTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : StateTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : StateTests(adoNet);
 }

@@ -81,9 +81,9 @@ public abstract class StopTests
         await belongings.AssertAfterKillAsync();
     }
 
-    protected abstract Task<IProviders> ProvidersAsync(int nodes);
-
-    private async Task StopTogetherAsync()
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task All_silos_stop_together_and_start_again()
     {
         await using var cluster = await Cluster.StartAsync(await ProvidersAsync(3), silos: 3);
         var belongings = await Belongings.CreateAsync(cluster);
@@ -94,21 +94,16 @@ public abstract class StopTests
         await belongings.AssertAllAsync(0, 1, 2);
     }
 
+    protected abstract Task<IProviders> ProvidersAsync(int nodes);
+
     public sealed class OnNodes : StopTests
     {
-        [Fact]
-        public Task All_silos_stop_together_and_start_again() => StopTogetherAsync();
-
         protected override Task<IProviders> ProvidersAsync(int nodes) =>
             Task.FromResult<IProviders>(new NodeProviders(nodes));
     }
 
     public sealed class OnAdoNet : StopTests
     {
-        [SkippableFact]
-        [Trait("Category", "Slow")]
-        public Task All_silos_stop_together_and_start_again() => StopTogetherAsync();
-
         protected override Task<IProviders> ProvidersAsync(int nodes) => AdoNetProviders.StartAsync();
     }
 }

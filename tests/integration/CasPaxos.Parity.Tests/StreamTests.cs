@@ -118,5 +118,6 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
     public sealed class DurableOnNodes(Nodes nodes) : StreamTests(nodes, Hosts.DurableStreams);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : StreamTests(adoNet);
 }

@@ -83,5 +83,6 @@ public abstract class TransactionTests(SharedCluster shared)
     public sealed class OnNodes(Nodes nodes) : TransactionTests(nodes);
 
     [Collection(nameof(AdoNet))]
+    [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : TransactionTests(adoNet);
 }

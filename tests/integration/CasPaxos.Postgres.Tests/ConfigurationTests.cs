@@ -11,6 +11,7 @@ namespace CasPaxos.Postgres.Tests;
 
 /// <summary>A database adopts a newer configuration while it is in use (rule 18).</summary>
 [Collection(SharedServer.Name)]
+[Trait("Category", "Slow")]
 public sealed class ConfigurationTests(SharedServer shared)
 {
     private static readonly PostgresAcceptorOptions OneServer = Patient with { AllowSharedServer = true };

@@ -6,6 +6,7 @@ namespace CasPaxos.Postgres.Tests;
 
 /// <summary>Bits that flip in the tables of one of three databases (rule 21).</summary>
 [Collection(SharedServer.Name)]
+[Trait("Category", "Slow")]
 public sealed class DamageTests(SharedServer shared)
 {
     private const int Flips = 40;

@@ -13,6 +13,7 @@ namespace CasPaxos.Postgres.Tests;
 /// work again (rules 3 and 11).
 /// </summary>
 [Trait("Category", "Timing")]
+[Trait("Category", "Slow")]
 public sealed class FailureTests : IAsyncLifetime
 {
     private static readonly PostgresAcceptorOptions Brisk = new()
@@ -123,7 +124,6 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task A_paused_server_costs_a_bounded_wait_and_leaves_the_outcome_open()
     {
         SkipWithoutPostgres();
@@ -204,7 +204,6 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [SkippableTheory]
-    [Trait("Category", "Slow")]
     [InlineData(ProxyMode.BlackHole, true)]
     [InlineData(ProxyMode.LoseReplies, true)]
     [InlineData(ProxyMode.Refuse, false)]

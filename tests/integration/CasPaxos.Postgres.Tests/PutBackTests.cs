@@ -11,6 +11,7 @@ namespace CasPaxos.Postgres.Tests;
 /// A server whose data was restored to an earlier state passes every check of its identity. But the other slots know
 /// that it has lost changes (trap T-A12).
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class PutBackTests : IAsyncLifetime
 {
     private PostgresTestCluster? _cluster;
@@ -59,7 +60,6 @@ public sealed class PutBackTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task A_backup_that_was_let_in_by_a_slot_that_knew_nothing_is_ended_when_another_slot_returns()
     {
         SkipWithoutPostgres();
@@ -89,7 +89,6 @@ public sealed class PutBackTests : IAsyncLifetime
     }
 
     [SkippableTheory]
-    [Trait("Category", "Slow")]
     [InlineData(false, 0)]
     [InlineData(true, 0)]
     [InlineData(false, 0, 1, 2)]

@@ -7,10 +7,10 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.Postgres.Tests;
 
 /// <summary>A server that could lose confirmed changes is refused. The error names the setting.</summary>
+[Trait("Category", "Slow")]
 public sealed class SettingsTests
 {
     [SkippableTheory]
-    [Trait("Category", "Slow")]
     [InlineData("fsync")]
     [InlineData("full_page_writes")]
     public async Task A_server_that_does_not_flush_is_refused_by_init_and_by_acceptors(string setting)

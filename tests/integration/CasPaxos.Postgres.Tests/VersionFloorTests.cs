@@ -8,6 +8,7 @@ namespace CasPaxos.Postgres.Tests;
 
 /// <summary>Erased tombstones leave their greatest version as a floor for the whole database (rule 19).</summary>
 [Collection(SharedServer.Name)]
+[Trait("Category", "Slow")]
 public sealed class VersionFloorTests(SharedServer shared)
 {
     [SkippableFact]

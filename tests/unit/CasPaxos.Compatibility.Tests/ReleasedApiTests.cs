@@ -4,6 +4,7 @@ using Microsoft.CodeAnalysis;
 namespace CasPaxos.Compatibility.Tests;
 
 /// <summary>Compiles a use of every public member of each release against today's libraries.</summary>
+[Trait("Category", "Slow")]
 public sealed class ReleasedApiTests
 {
     [Fact]

@@ -73,6 +73,7 @@ public sealed partial class MembershipChangesTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_change_is_continued_by_any_process_and_two_do_no_harm()
     {
         var user = NewClient();
