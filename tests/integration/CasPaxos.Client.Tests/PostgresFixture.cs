@@ -28,7 +28,8 @@ public sealed class PostgresFixture : IAsyncLifetime
     {
         if (PostgresBinaries.SkipReason is null)
         {
-            _cluster = await PostgresTestCluster.StartAsync(server: new PostgresServerOptions { InMemory = true });
+            _cluster = await PostgresTestCluster.StartAsync(
+                acceptors: PatientOptions.Acceptors, server: new PostgresServerOptions { InMemory = true });
         }
     }
 

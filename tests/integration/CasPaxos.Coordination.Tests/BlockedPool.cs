@@ -7,7 +7,7 @@ internal sealed class BlockedPool : MemoryCluster
 {
     public const string Command = "blocked-pool";
 
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(12);
 
     private static void Main(string[] args)
     {

@@ -101,7 +101,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         var read = await clients.Recorded[0].GetAsync(known);
         await Task.WhenAll(cluster.Servers[0].RestartAsync(), cluster.Servers[1].RestartAsync());
         await Task.Delay(1500);
-        await using var later = await TestClients.OpenAsync(cluster, 1, history: clients.History);
+        await using var later = await TestClients.OpenPatientAsync(cluster, 1, history: clients.History);
 
         Assert.All(outcomes, outcome => Assert.IsType<Outcome.Unavailable>(outcome));
         Timing.RequireBelow(elapsed, timeout + TimeSpan.FromSeconds(1) + stalls.Excess, "Giving up");

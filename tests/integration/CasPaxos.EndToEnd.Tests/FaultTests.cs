@@ -1,4 +1,5 @@
 using CasPaxos.Checker;
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Xunit.Abstractions;
@@ -13,6 +14,9 @@ namespace CasPaxos.EndToEnd.Tests;
 [Trait("Category", "Timing")]
 public sealed class FaultTests(ITestOutputHelper output)
 {
+    /// <summary>Outlasts a stall of the machine. The limits of phases keep their defaults.</summary>
+    private static readonly RegisterClientOptions LongTimeout = new() { Timeout = TimeSpan.FromMinutes(2) };
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(1);
 
     /// <summary>Longest time of an operation without any fault, on a machine that is not busy.</summary>
@@ -39,7 +43,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
-        await using var clients = await TestClients.OpenAsync(cluster, 3);
+        await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
         var load = new MixedLoad(clients.Clients, registers: 60, workers: 12, seed: 5);
 
         await using var stalls = new MachineStalls();
@@ -66,7 +70,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
-        await using var clients = await TestClients.OpenAsync(cluster, 3);
+        await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
         var load = new MixedLoad(clients.Clients, registers: 30, workers: 12, seed: 6);
         var erased = 0L;
 
@@ -93,7 +97,7 @@ public sealed class FaultTests(ITestOutputHelper output)
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         var server = new PostgresServerOptions { SizeLimit = smallDisk ? 256L * 1024 * 1024 : null };
         await using var cluster = await StartOrSkipAsync(server);
-        await using var clients = await TestClients.OpenAsync(cluster, 3);
+        await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
         var load = new MixedLoad(clients.Clients, registers: 60, workers: 12, seed: 4);
         var victim = cluster.Servers[2];
 

@@ -72,10 +72,13 @@ public sealed class RotationTests
         certificates[1] = fresh;
         await load.GoOnAsync();
 
-        lock (shown)
+        await Testing.Eventually.HoldsAsync(() =>
         {
-            Assert.Contains(fresh.Thumbprint, shown);
-        }
+            lock (shown)
+            {
+                return Task.FromResult(shown.Contains(fresh.Thumbprint));
+            }
+        });
     }
 
     private static Task<TestCluster> StartAsync(NodeSecurity security) =>

@@ -92,7 +92,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
             databases.Postgres, cluster, wrap: losses.Wrap, timeout: TimeSpan.FromSeconds(0.5));
         await using var another = Make.Table(databases.Postgres, cluster);
         var silo = Make.Silo();
-        var next = (await table.ReadAll()).Version.Next();
+        var next = (await another.ReadAll()).Version.Next();
 
         Assert.IsType<RegisterGrainOutcomeUnknownException>(await losses.FailAsync(() => table.InsertRow(silo, next)));
         await Assert.ThrowsAnyAsync<RegisterGrainException>(() => table.UpdateIAmAlive(silo));

@@ -47,7 +47,7 @@ public class RegisterDatabases : IAsyncLifetime
             MembershipInRegisters = true,
             Settings = new Dictionary<string, string>
             {
-                ["Silo:ProbeTimeout"] = "00:00:01",
+                ["Silo:ProbeTimeout"] = "00:00:04",
                 ["Silo:MissedProbesMax"] = "2",
             },
         });

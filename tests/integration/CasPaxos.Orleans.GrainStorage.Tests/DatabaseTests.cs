@@ -122,8 +122,10 @@ public sealed class DatabaseFaultTests
         Need();
         await using var postgres = await PostgresTestCluster.StartAsync(
             server: new PostgresServerOptions { InMemory = true });
+        List<CasPaxosGrainStorageOptions> used = [];
         await using var cluster = await StorageCluster.StartAsync(
-            postgres.ConnectionStrings, 1, false, configure: options => options.Timeout = TimeSpan.FromSeconds(2));
+            postgres.ConnectionStrings, 1, false, configure: used.Add);
+        used.ForEach(options => options.Timeout = Ample);
         var grain = cluster.Client.GetGrain<IInjectedGrain>("grain");
         await grain.SetAsync("one");
 
@@ -131,6 +133,7 @@ public sealed class DatabaseFaultTests
         await grain.SetSurelyAsync("two");
         await cluster.Client.GetGrain<IInjectedGrain>("another").SetSurelyAsync("first");
 
+        used.ForEach(options => options.Timeout = TimeSpan.FromSeconds(2)); // Only for the calls that must fail.
         await postgres.Servers[1].KillAsync();
         var (_, activation) = await grain.DescribeAsync();
         var failure = await Assert.ThrowsAnyAsync<OrleansException>(() => grain.SetAsync("three"));
@@ -139,6 +142,7 @@ public sealed class DatabaseFaultTests
         Assert.True(failure is GrainStateUnavailableException or GrainStateOutcomeUnknownException, $"{failure}");
         Assert.Equal(("three", activation), await grain.DescribeAsync());
 
+        used.ForEach(options => options.Timeout = Ample);
         await postgres.Servers[1].RestartAsync();
         await Eventually.HoldsAsync(async () =>
         {

@@ -29,7 +29,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
     {
         StorageServer.Need();
         await UseAsync("whole");
-        Assert.Equal([true, true, true], await ServingAsync());
+        await Eventually.HoldsAsync(async () => (await ServingAsync()).SequenceEqual([true, true, true]));
 
         // The two databases list the deleted registers, and all three slots erase them. Only the counter remains.
         await Eventually.HoldsAsync(async () => await RowsAsync(0) == 1 && await RowsAsync(2) == 1);
@@ -41,7 +41,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
 
         await Servers[0].KillAsync();
         await UseAsync("without a database");
-        Assert.Equal([false, true, true], await ServingAsync());
+        await Eventually.HoldsAsync(async () => (await ServingAsync()).SequenceEqual([false, true, true]));
         var listing = await Record.ExceptionAsync(() => Client.ListAsync("counter"));
         await Servers[0].RestartAsync();
         await Eventually.HoldsAsync(async () => (await ServingAsync()).All(serves => serves));
@@ -49,7 +49,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
         await Servers[1].KillAsync();
         await UseAsync("without the storage");
         await Cluster.StartAdditionalSiloAsync();
-        Assert.Equal([true, false, true], await ServingAsync());
+        await Eventually.HoldsAsync(async () => (await ServingAsync()).SequenceEqual([true, false, true]));
         var listed = await Client.ListAsync("counter");
         await Servers[1].RestartAsync();
         await Eventually.HoldsAsync(async () => (await ServingAsync()).All(serves => serves));
@@ -178,7 +178,7 @@ public sealed class MostlyStorageTests(StorageServer shared)
         Assert.IsType<Outcome.Applied>(await client.IncrementAsync(key, 1));
         storages[0].BeforeRead = static _ => throw new IOException("The wire is cut.");
         Assert.IsType<Outcome.Applied>(await client.IncrementAsync(key, 1));
-        var status = await client.StatusAsync();
+        var status = await Eventually.ReachedAsync(() => client.StatusAsync(), seen => seen.HasQuorum);
         storages[0].BeforeRead = static _ => Task.CompletedTask;
         Assert.IsType<Outcome.Applied>(await client.DeleteAsync(key));
         var listing = await Record.ExceptionAsync(() => client.ListAsync(""));

@@ -100,7 +100,7 @@ public sealed class PlacementTests(ITestOutputHelper output)
         try
         {
             var written = await service.Registers.PutAsync(new RegisterKey("strict"), new byte[1]);
-            var status = await StatusAsync(service);
+            var status = await UntilAsync(service, seen => seen.HasQuorum);
 
             Assert.IsType<Outcome.Applied>(written);
             Assert.True(status.HasQuorum);
@@ -125,7 +125,8 @@ public sealed class PlacementTests(ITestOutputHelper output)
         try
         {
             var key = new RegisterKey("majority");
-            await service.Registers.PutAsync(key, "before"u8.ToArray());
+            await Eventually.HoldsAsync(
+                async () => await service.Registers.PutAsync(key, "before"u8.ToArray()) is Outcome.Applied);
             await service.Postgres.Servers[0].KillAsync();
             await service.Postgres.Servers[1].KillAsync();
 

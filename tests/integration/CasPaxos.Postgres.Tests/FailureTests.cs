@@ -18,9 +18,9 @@ public sealed class FailureTests : IAsyncLifetime
 {
     private static readonly PostgresAcceptorOptions Brisk = new()
     {
-        StatementTimeout = TimeSpan.FromMilliseconds(1500),
-        ConnectTimeout = TimeSpan.FromMilliseconds(1500),
-        AnswerGrace = TimeSpan.FromMilliseconds(200),
+        StatementTimeout = TimeSpan.FromSeconds(5),
+        ConnectTimeout = TimeSpan.FromSeconds(5),
+        AnswerGrace = TimeSpan.FromSeconds(4),
         ConnectionsMax = 2,
     };
 

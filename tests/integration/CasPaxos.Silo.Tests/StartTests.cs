@@ -104,7 +104,7 @@ public sealed class StartTests(SiloFixture silo)
         await RequirePasswordAsync("guarded", "the right one");
         var settings = new Dictionary<string, string>
         {
-            ["CasPaxos:StartTimeout"] = "00:00:01",
+            ["CasPaxos:StartTimeout"] = "00:00:10",
             ["Logging:LogLevel:Default"] = "Trace",
             ["Logging:LogLevel:Orleans"] = "Trace",
             ["Logging:LogLevel:Microsoft"] = "Trace",

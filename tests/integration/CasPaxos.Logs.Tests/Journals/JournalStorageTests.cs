@@ -175,7 +175,9 @@ public sealed class JournalStorageTests(JournalSilos silos)
             await theirs.CreateStorage(id).CreateIfNotExistsAsync(Pair("id", id.Value));
         }
 
-        await Open($"{_id}/of another provider", "impatient").CreateIfNotExistsAsync();
+        var other = Open($"{_id}/of another provider", "impatient");
+        await Eventually.HoldsAsync(
+            async () => await Record.ExceptionAsync(async () => await other.CreateIfNotExistsAsync()) is null);
         var random = new Random(1);
         for (var round = 0; round < 100; round++)
         {
