@@ -56,9 +56,10 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
     {
         { Problem: null } =>
             $"{own.Place} holds no acceptor. If the cluster is new, initialise it once, while all nodes run. " +
+            "To fill a new cluster from a backup, use 'caspaxos restore --init' instead. " +
             "If an init on this machine has logged event 2660 for this node, stop this silo and move the files that " +
             "it names here. Otherwise make this store a member: 'caspaxos cluster replace' puts it in the place of a " +
-            "lost one, and 'caspaxos cluster add' adds it. Do not use a backup, because it lacks the latest promises.",
+            "lost one, and 'caspaxos cluster add' adds it. Do not put old files back: they lack the latest promises.",
         { ProblemMayPass: false } => throw new SlotStoreException(own.Problem),
         { IsDamaged: true } when isAlone => throw new SlotStoreException($"{own.Problem} {HowToSalvage}"),
         { IsDamaged: true } => $"{own.Problem} {HowToReplace} {HowToSalvage}",

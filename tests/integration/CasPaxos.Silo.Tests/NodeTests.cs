@@ -21,6 +21,7 @@ public sealed class NodeTests : IDisposable
         await Eventually.HoldsAsync(() => silo.Id is null
             ? throw new InvalidOperationException(silo.ReadLog())
             : Task.FromResult(silo.ReadLog().Contains("holds no acceptor", StringComparison.Ordinal)));
+        Assert.Contains("caspaxos restore --init", silo.ReadLog(), StringComparison.Ordinal);
 
         var init = await RunAsync("init", settings);
         await silo.WaitUntilReadyAsync();
