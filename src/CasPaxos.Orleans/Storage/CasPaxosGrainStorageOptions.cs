@@ -28,9 +28,10 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// <summary>
     /// True if reads are sealed: if a read does not show a write of a dead activation, this write is never applied.
     /// Orleans' transactions need this, and so does every grain that decides by what it has read. Default true. It
-    /// costs one durable write at every database, none at nodes, and a second round trip while a slot is silent. False:
-    /// reads write nothing. A write that was in flight when its silo died may then appear after the next activation has
-    /// read. Neither setting stops an activation that was only paused. Its write fails only if the ETag has changed.
+    /// costs one durable write at every database, rarely at nodes, and a second round trip while a slot is silent.
+    /// False: reads write nothing. A write that was in flight when its silo died may then appear after the next
+    /// activation has read. Neither setting stops an activation that was only paused. Its write fails only if the ETag
+    /// has changed.
     /// </summary>
     public bool SealedReads { get; set; } = true;
 
