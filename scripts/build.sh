@@ -13,4 +13,7 @@ folder=$(dirname "${BASH_SOURCE[0]}")
 server=caspaxos-compiler-$$
 compiler=$(dotnet msbuild "$folder/audit.proj" -getProperty:MSBuildToolsPath)/Roslyn/bincore/VBCSCompiler.dll
 trap 'dotnet "$compiler" "-pipename:$server" -shutdown >/dev/null || true' EXIT
+
+# With a young generation of 256 MiB, the compiler seldom collects garbage.
+export DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000
 dotnet build "$1" -c Release --no-restore -p:UseSharedCompilation=true "-p:SharedCompilationId=$server"
