@@ -95,6 +95,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task A_salvage_takes_what_the_survivors_hold_and_is_imported_only_on_request()
     {
         await PutAsync("saved/a", "saved/b");

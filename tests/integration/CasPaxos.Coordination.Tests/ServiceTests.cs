@@ -102,6 +102,7 @@ public sealed class ServiceTests(Silos silos)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public Task The_queue_balancer_of_Orleans_leases_all_queues() => Eventually.HoldsAsync(async () =>
         await silos.Get<IRegisterClient>(0).ListAllAsync($"{ReservedKeys.Locks}leases/")
             .CountAsync(lease => lease.Key.Text.Contains("/leased-", StringComparison.Ordinal)) == 3);

@@ -36,6 +36,7 @@ public sealed class RenewalTests
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("tls.key tls.crt ca.crt")]
     [InlineData("tls.crt tls.key ca.crt")]
     [InlineData("ca.crt tls.key tls.crt")]

@@ -5,6 +5,7 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 
 /// <summary>Silos change one table at the same time, while databases fail and answers are lost.</summary>
 [Collection(DatabasesCollection.Name)]
+[Trait("Category", "Slow")]
 public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutputHelper output)
 {
     private const int Writers = 12;
@@ -39,7 +40,6 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task Concurrent_changes_are_each_one_version_while_a_database_dies()
     {
         RegisterDatabases.Need();
@@ -51,7 +51,6 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task Concurrent_changes_whose_answers_are_lost_are_told_truly()
     {
         RegisterDatabases.Need();
@@ -63,7 +62,6 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task A_change_whose_answers_are_lost_for_a_while_is_made_once_and_told_as_made()
     {
         RegisterDatabases.Need();

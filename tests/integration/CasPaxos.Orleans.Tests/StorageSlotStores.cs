@@ -151,6 +151,7 @@ public sealed class StorageAdoNetSuiteTests(StorageServer shared) : StorageAdoNe
 }
 
 /// <summary>The suite with slots in Orleans' memory storage, which has another kind of ETag.</summary>
+[Trait("Category", "Slow")]
 public sealed class StorageMemorySuiteTests(StorageMemorySilo silo) : AcceptorSuite, IClassFixture<StorageMemorySilo>
 {
     protected override async Task<StoreUnderTest> NewAsync()

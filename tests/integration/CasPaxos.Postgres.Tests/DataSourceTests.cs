@@ -7,6 +7,7 @@ namespace CasPaxos.Postgres.Tests;
 
 /// <summary>How a process makes connections and shares them, and how the application can configure them.</summary>
 [Collection(SharedServer.Name)]
+[Trait("Category", "Slow")]
 public sealed class DataSourceTests(SharedServer shared)
 {
     private static readonly RegisterKey Key = new("key");

@@ -43,6 +43,7 @@ public sealed class PrivilegeTests(SharedServer shared)
     }
 
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [InlineData("SELECT * FROM caspaxos.register")]
     [InlineData("UPDATE caspaxos.register SET promised_counter = 0")]
     [InlineData("DELETE FROM caspaxos.register")]

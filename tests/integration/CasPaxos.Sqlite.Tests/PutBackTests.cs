@@ -11,6 +11,7 @@ namespace CasPaxos.Sqlite.Tests;
 /// A file that was restored to an earlier state passes every check of its identity. But the other slots know that it
 /// has lost changes (trap T-A12).
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class PutBackTests
 {
     [Fact]

@@ -15,6 +15,7 @@ public sealed class DeterminismTests
         seed => Assert.Equal(Coordinating.CoordinationRun.Run(seed), Coordinating.CoordinationRun.Run(seed)));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_makes_the_same_trace_and_the_same_history_every_time()
     {
         for (var seed = 1L; seed <= 40; seed++)
