@@ -1,26 +1,11 @@
 using System.Text.RegularExpressions;
 using CasPaxos.Testing;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
 
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>Each package has its own readme. Package feeds show it without the rest of the repository.</summary>
 public sealed partial class PackageReadmeTests
 {
-    /// <summary>The usings that <c>ImplicitUsings</c> adds to a new project, with those of Orleans.</summary>
-    private const string GlobalUsings =
-        """
-        global using System;
-        global using System.Collections.Generic;
-        global using System.IO;
-        global using System.Linq;
-        global using System.Threading;
-        global using System.Threading.Tasks;
-        global using Orleans;
-        global using Orleans.Hosting;
-        """;
-
     public static TheoryData<string> Packages =>
         [.. Directory.GetDirectories(Checkout.PathOf("src")).Select(folder => Path.GetFileName(folder))];
 
@@ -43,37 +28,11 @@ public sealed partial class PackageReadmeTests
         var examples = Example().Matches(ReadmeOf(package)).Select(match => match.Groups["code"].Value).ToList();
 
         Assert.NotEmpty(examples);
-        Assert.All(examples, example => Assert.Equal([], Errors(example)));
-    }
-
-    [Fact]
-    public void The_examples_of_coordination_compile_as_one_program()
-    {
-        var examples = Example().Matches(File.ReadAllText(Checkout.PathOf("docs", "coordination.md")));
-
-        Assert.Equal([], Errors(string.Concat(examples.Select(match => match.Groups["code"].Value))));
+        Assert.All(examples, example => Assert.Equal([], ExampleCompiler.Errors(example)));
     }
 
     private static string ReadmeOf(string package) =>
         File.ReadAllText(Checkout.PathOf("src", package, "README.md"));
-
-    private static IEnumerable<string> Errors(string example)
-    {
-        // All assemblies of this test: the libraries, Orleans and .NET.
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(file => MetadataReference.CreateFromFile(file));
-        var options = new CSharpParseOptions(LanguageVersion.Preview);
-        return CSharpCompilation
-            .Create(
-                "Example",
-                [CSharpSyntaxTree.ParseText(GlobalUsings, options), CSharpSyntaxTree.ParseText(example, options)],
-                references,
-                new CSharpCompilationOptions(
-                    OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable))
-            .GetDiagnostics()
-            .Where(diagnostic => diagnostic.Severity >= DiagnosticSeverity.Warning)
-            .Select(diagnostic => diagnostic.ToString());
-    }
 
     [GeneratedRegex(@"```csharp\n(?<code>.*?)```", RegexOptions.Singleline)]
     private static partial Regex Example();

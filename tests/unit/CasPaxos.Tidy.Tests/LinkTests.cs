@@ -21,12 +21,14 @@ public sealed partial class LinkTests
     }
 
     /// <summary>
-    /// The headings of a page in the form that links use: lower case, with hyphens and without other signs.
+    /// The headings of a page in the form that links use: lower case, with hyphens and without other signs. An
+    /// anchor in HTML counts as a heading.
     /// </summary>
     private static HashSet<string> Headings(string page) =>
     [
         .. from Match heading in Heading().Matches(File.ReadAllText(page))
            select Sign().Replace(heading.Groups["text"].Value.Trim().ToLowerInvariant(), "").Replace(' ', '-'),
+        .. Anchor().Matches(File.ReadAllText(page)).Select(anchor => anchor.Groups["id"].Value),
     ];
 
     [GeneratedRegex(@"\]\((?<page>[^)#:]*)#(?<heading>[^)]+)\)")]
@@ -34,6 +36,9 @@ public sealed partial class LinkTests
 
     [GeneratedRegex(@"^#+ (?<text>.+)$", RegexOptions.Multiline)]
     private static partial Regex Heading();
+
+    [GeneratedRegex("<a id=\"(?<id>[^\"]+)\">")]
+    private static partial Regex Anchor();
 
     [GeneratedRegex(@"[^\p{L}\p{N} _-]")]
     private static partial Regex Sign();

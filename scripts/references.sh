@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# Writes the reference pages from the code: settings, command options, metrics and log events.
+#
+#   scripts/references.sh [--no-build]
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+tests=tests/integration/CasPaxos.Docs.Tests
+case $* in
+    '') scripts/build.sh $tests ;;
+    --no-build) ;;
+    *) echo "Usage: scripts/references.sh [--no-build]" >&2 && exit 2 ;;
+esac
+
+CASPAXOS_WRITE_DOCS=1 dotnet test $tests/bin/Release/net10.0/CasPaxos.Docs.Tests.dll --filter ReferencePageTests
