@@ -209,7 +209,13 @@ public sealed class Configuration
         Incarnations.IndexOf(incarnation) is >= 0 and var slot && All.Contains(slot) ? slot : null;
 
     /// <summary>Returns true if the promises of these slots are enough for an accept (paper §2.2, step 4).</summary>
-    public bool IsPrepareQuorum(SlotSet slots) => Suffices(slots, static half => half.PrepareQuorum);
+    /// <remarks>
+    /// During a change, they must be a read quorum of the old half, and so meet every old prepare quorum (rule M2).
+    /// Otherwise a low ballot could reach a quorum of the new half, and an older but higher one would replace it.
+    /// </remarks>
+    public bool IsPrepareQuorum(SlotSet slots) =>
+        Suffices(slots, static half => half.PrepareQuorum)
+        && (!IsJoint || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum);
 
     /// <summary>Returns true if a value that these slots have accepted is chosen (paper §2.2, step 6).</summary>
     public bool IsAcceptQuorum(SlotSet slots) => Suffices(slots, static half => half.AcceptQuorum);

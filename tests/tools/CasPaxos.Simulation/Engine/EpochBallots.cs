@@ -3,8 +3,9 @@ using CasPaxos.Acceptors;
 namespace CasPaxos.Simulation;
 
 /// <summary>
-/// Checks the two facts about ballots on which the safety of a change rests. A ballot belongs to one epoch (rule M4).
+/// Checks the facts about ballots on which the safety of a change rests. A ballot belongs to one epoch (rule M4).
 /// A change ends only after it has outbid every ballot that a quorum had promised before it (rules M5, M6 and M8).
+/// During the change, no quorum promises a ballot below such a one (rule M2).
 /// Clients would notice a violation only after several further coincidences.
 /// </summary>
 internal sealed class EpochBallots(World world)
@@ -12,6 +13,7 @@ internal sealed class EpochBallots(World world)
     private readonly Dictionary<(int Register, Ballot Ballot), long> _epochs = [];
     private readonly Dictionary<(int Register, Ballot Ballot), SlotSet> _promises = [];
     private readonly Dictionary<(int Register, long Epoch), Ballot> _highest = []; // Promised by a quorum.
+    private readonly Dictionary<(int Register, long Epoch), Ballot> _lowest = []; // The same, in joint epochs.
     private readonly Dictionary<long, Ballot> _floors = []; // Of finished changes, by their joint epoch.
 
     /// <summary>Called when a proposer sends a request.</summary>
@@ -42,6 +44,13 @@ internal sealed class EpochBallots(World world)
         {
             _highest[(register, configuration.Epoch)] = Ballot.Max(ballot, Highest(register, configuration.Epoch));
             Check(register, joint: configuration.Epoch + 1);
+            var key = (register, configuration.Epoch);
+            if (configuration.IsJoint && !(_lowest.TryGetValue(key, out var lowest) && lowest < ballot))
+            {
+                _lowest[key] = ballot;
+            }
+
+            CheckOrder(register, joint: configuration.IsJoint ? configuration.Epoch : configuration.Epoch + 1);
         }
     }
 
@@ -59,6 +68,16 @@ internal sealed class EpochBallots(World world)
     }
 
     private Ballot Highest(int register, long epoch) => _highest.GetValueOrDefault((register, epoch));
+
+    private void CheckOrder(int register, long joint)
+    {
+        var old = Highest(register, joint - 1);
+        if (_lowest.TryGetValue((register, joint), out var lowest) && lowest < old)
+        {
+            world.Invariants.Violate(
+                register, "joint ballots are higher", $"A quorum of epoch {joint} promises {lowest}, below {old}.");
+        }
+    }
 
     private void Check(int register, long joint)
     {

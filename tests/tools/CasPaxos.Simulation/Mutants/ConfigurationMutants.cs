@@ -11,6 +11,9 @@ internal static class ConfigurationMutants
     private const string Controlling = "engine/Controller.cs";
     private const string Databases = "engine/Database.cs";
 
+    private const string MeetsOldPrepares =
+        "&& (!IsJoint || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum)";
+
     public static readonly Mutant[] All =
     [
         New(
@@ -33,7 +36,12 @@ internal static class ConfigurationMutants
             new Patch(
                 Configurations,
                 "Suffices(slots, static half => half.PrepareQuorum)",
-                "slots.Intersect(Halves[^1].Slots).Count >= Halves[^1].PrepareQuorum")),
+                "slots.Intersect(Halves[^1].Slots).Count >= Halves[^1].PrepareQuorum"),
+            new Patch(Configurations, MeetsOldPrepares, "")),
+        New(
+            "joint-prepare-misses-old-prepare",
+            "During a change, a prepare quorum of the old slots is enough, although two of them need not meet.",
+            new Patch(Configurations, MeetsOldPrepares, "")) with { From = 5_600 },
         New(
             "erase-in-the-new-half",
             "During a change, a register is erased as soon as all new slots have its tombstone.",
