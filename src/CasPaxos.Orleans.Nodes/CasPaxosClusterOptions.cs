@@ -67,6 +67,13 @@ public sealed class CasPaxosClusterOptions
     public bool AllowAnyFileSystem { get; set; }
 
     /// <summary>
+    /// Lets a node whose data directory was copied serve although some other members do not answer. The value is the
+    /// name that the node's log gives to this copy, such as <c>copy-3f9a0c1b77de</c>, or several names with commas
+    /// between them. Confirm only a copy that was made after the node had stopped for the last time. Default null.
+    /// </summary>
+    public string? ConfirmedCopy { get; set; }
+
+    /// <summary>
     /// For development only: allows several nodes on one machine, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>
@@ -84,6 +91,7 @@ public sealed class CasPaxosClusterOptions
     {
         Path = Path.Combine(DataDirectory!, SqliteAcceptorOptions.FileOfNode),
         AllowAnyFileSystem = AllowAnyFileSystem,
+        ConfirmedCopy = ConfirmedCopy,
     };
 
     /// <summary>The address on which this node listens.</summary>

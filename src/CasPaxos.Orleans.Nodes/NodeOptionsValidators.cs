@@ -71,6 +71,11 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
     private static void CheckNode(
         CasPaxosClusterOptions options, CasPaxosOptions registers, ValidateOptionsResultBuilder errors)
     {
+        if (Sqlite.SqliteAcceptorOptions.FindCopyProblem(options.ConfirmedCopy) is { } problem)
+        {
+            errors.AddError(problem, nameof(options.ConfirmedCopy));
+        }
+
         if (options.Node is null)
         {
             if (options.DataDirectory is not null || options.Listen is not null)

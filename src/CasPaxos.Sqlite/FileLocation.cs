@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite;
 
@@ -9,11 +9,8 @@ namespace CasPaxos.Sqlite;
 /// <remarks>
 /// This only lets an init refuse a shared file before it writes anything. The lock of the store refuses it in any case.
 /// </remarks>
-internal static partial class FileLocation
+internal static class FileLocation
 {
-    private const int WorkingDirectory = -100; // AT_FDCWD
-    private const uint WantsInode = 0x100; // STATX_INO
-
     private static readonly Guid Process = Guid.NewGuid();
 
     /// <summary>Returns a text that is equal only for the same file.</summary>
@@ -31,39 +28,8 @@ internal static partial class FileLocation
             folder = Path.GetDirectoryName(folder);
         }
 
-        return folder is not null && FindInode(folder) is { } inode
+        return folder is not null && FileIds.FindInode(folder) is { } inode
             ? $"{inode}/{Path.GetRelativePath(folder, path)}"
             : $"process {Process} {path}";
-    }
-
-    private static string? FindInode(string folder)
-    {
-        try
-        {
-            return ReadStatus(WorkingDirectory, folder, flags: 0, WantsInode, out var status) == 0
-                ? $"device {status.DeviceMajor}:{status.DeviceMinor} inode {status.Inode}"
-                : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            return null; // An old C library.
-        }
-    }
-
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ReadStatus(int folder, string path, int flags, uint mask, out FileStatus status);
-
-    /// <summary>Linux's <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.</summary>
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private struct FileStatus
-    {
-        [FieldOffset(32)]
-        public ulong Inode;
-
-        [FieldOffset(136)]
-        public uint DeviceMajor;
-
-        [FieldOffset(140)]
-        public uint DeviceMinor;
     }
 }

@@ -38,7 +38,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
             () => servers.Witnesses.Where(other => other.Key != _who.Incarnation).ToDictionary(),
             use => _who.ExplainAsync(async () =>
             {
-                await use(new StoreMarks(await _shared.OpenAsync()));
+                await use(MarksOf(await _shared.OpenAsync()));
                 return true;
             }),
             options.AnswerTimeout / 2);
@@ -136,7 +136,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
                 async serving =>
                 {
                     store = serving;
-                    var mark = serving.Serves ? await new StoreMarks(serving).TestAsync() : default;
+                    var mark = serving.Serves ? await MarksOf(serving).TestAsync() : default;
                     var (state, figures) = (serving.Recent.State, StoreCheck.Measure(serving, _options, mark.Mark));
                     return StoreCheck.FindProblem(serving, figures) is { } problem
                         ? throw new StoreException(problem)
@@ -315,6 +315,8 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
         }
     }
 
+    private StoreMarks MarksOf(Store store) => new(store, _shared.Origin, _options.ConfirmedCopies);
+
     /// <summary>
     /// Opens the store if necessary, and lets it serve if it has all marks that the other slots know (rule 5). A
     /// store without a configuration is returned, but does not serve. It may be an old copy of a member, and does not
@@ -322,6 +324,12 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
     /// </summary>
     private async Task<Store> AdmitAsync()
     {
+        // A copy may wait for days while the cluster serves. Requests must not queue for a member that is silent.
+        if (_admission.CurrentCount == 0 && _marks.WhyCopyWaits is { } waits)
+        {
+            throw new StoreException(waits);
+        }
+
         await _admission.WaitAsync();
         try
         {
@@ -333,7 +341,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
                 return store;
             }
 
-            return store.Serves || await _marks.AdmitAsync(new StoreMarks(store), configuration) is not { } reason
+            return store.Serves || await _marks.AdmitAsync(MarksOf(store), configuration) is not { } reason
                 ? store
                 : throw new StoreException(reason);
         }

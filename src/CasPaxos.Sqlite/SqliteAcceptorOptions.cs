@@ -12,8 +12,8 @@ public sealed record SqliteAcceptorOptions
     private const long Mebibyte = 1024 * 1024;
 
     /// <summary>
-    /// The path of the store's file, such as <c>/var/lib/app/registers.db</c>. The store keeps four more files beside
-    /// it, with the endings <c>-wal</c>, <c>-shm</c>, <c>.lock</c> and <c>.reserve</c>. Required.
+    /// The path of the store's file, such as <c>/var/lib/app/registers.db</c>. The store keeps five more files beside
+    /// it, whose names go on with <c>-wal</c>, <c>-shm</c>, <c>.lock</c>, <c>.reserve</c> and <c>.origin</c>. Required.
     /// </summary>
     public required string Path { get; init; }
 
@@ -23,6 +23,13 @@ public sealed record SqliteAcceptorOptions
     /// false.
     /// </summary>
     public bool AllowAnyFileSystem { get; init; }
+
+    /// <summary>
+    /// Lets a store whose files were copied serve although some other members do not answer. The value is the name that
+    /// the store's error gives to this copy, such as <c>copy-3f9a0c1b77de</c>, or several names with commas between
+    /// them. Confirm only a copy that was made after its original had stopped for the last time. Default null.
+    /// </summary>
+    public string? ConfirmedCopy { get; init; }
 
     /// <summary>
     /// The maximum size of the write-ahead log, in bytes. When the log reaches it, writes wait until the log is
@@ -75,6 +82,16 @@ public sealed record SqliteAcceptorOptions
     /// <summary>Adds the figures of the process to those of the store, in its status.</summary>
     internal Func<Registers.Slots.StoreFigures, Registers.Slots.StoreFigures>? CompleteFigures { get; init; }
 
+    /// <summary>The names in <see cref="ConfirmedCopy"/>.</summary>
+    internal string[] ConfirmedCopies => ReadCopies(ConfirmedCopy);
+
+    /// <summary>Says what is wrong with a value of <see cref="ConfirmedCopy"/>; null if it is valid.</summary>
+    internal static string? FindCopyProblem(string? value) =>
+        Array.TrueForAll(ReadCopies(value), StoreOrigin.IsNameOfCopy)
+            ? null
+            : $"is '{value}', must be the name that the error of a waiting store gives to its copy: 'copy-' and 12 " +
+                "hexadecimal digits. Separate several names by commas.";
+
     /// <summary>Checks all settings.</summary>
     /// <exception cref="ArgumentException">Some settings are invalid. The message names all of them.</exception>
     internal void Validate()
@@ -83,6 +100,11 @@ public sealed record SqliteAcceptorOptions
         if (string.IsNullOrWhiteSpace(Path) || System.IO.Path.EndsInDirectorySeparator(Path) || Path.Contains('\0'))
         {
             errors.Add($"{nameof(Path)} is '{Path}', must name a file.");
+        }
+
+        if (FindCopyProblem(ConfirmedCopy) is { } problem)
+        {
+            errors.Add($"{nameof(ConfirmedCopy)} {problem}");
         }
 
         CheckRange(errors, nameof(LogBytesMax), LogBytesMax, Mebibyte, 4096 * Mebibyte);
@@ -103,6 +125,9 @@ public sealed record SqliteAcceptorOptions
             throw new ArgumentException(string.Join(' ', errors));
         }
     }
+
+    private static string[] ReadCopies(string? value) =>
+        value?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private static void CheckRange(List<string> errors, string name, long value, long least, long most)
     {

@@ -64,7 +64,7 @@ internal sealed class SqliteSlotStore : ISlotStore
 
     /// <inheritdoc/>
     public Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken) =>
-        StepAsync(() => Task.Run(() => Store.Create(_options, identity), cancellationToken));
+        StepAsync(() => Task.Run(() => Create(identity), cancellationToken));
 
     /// <inheritdoc/>
     public Task CompleteAsync(Configuration configuration, CancellationToken cancellationToken) => StepAsync(
@@ -90,6 +90,12 @@ internal sealed class SqliteSlotStore : ISlotStore
         {
             HasGroupCommit = true,
         };
+    }
+
+    private void Create(StoredIdentity identity)
+    {
+        new StoreOrigin(Path.GetFullPath(_options.Path)).ForgetWiped();
+        Store.Create(_options, identity);
     }
 
     private async Task StepAsync(Func<Task> step)

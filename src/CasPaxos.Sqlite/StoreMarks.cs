@@ -8,23 +8,40 @@ namespace CasPaxos.Sqlite;
 /// The marks of a store's own openings. An opening lasts as long as a process has the file open.
 /// <see cref="Openings"/> decides what follows from the marks.
 /// </summary>
-internal sealed class StoreMarks(Store store) : IMarkedStore
+/// <param name="store">The store.</param>
+/// <param name="origin">Shows whether its files were copied.</param>
+/// <param name="confirmed">The names of the copies that an operator has confirmed.</param>
+internal sealed class StoreMarks(Store store, StoreOrigin origin, IReadOnlyList<string> confirmed) : IMarkedStore
 {
     /// <summary>How long a commit proves that the disk works. Probes may ask for the status much more often.</summary>
     private static readonly TimeSpan ProofAge = TimeSpan.FromSeconds(5);
 
-    public Task<StoreOpening> ReadAsync() => store.ReadAsync(
-        session => new StoreOpening(store.Serves, store.PutBack, session.Acceptor.ReadOpenings()));
+    public async Task<StoreOpening> ReadAsync()
+    {
+        var (marks, hadNote) = await store.ReadAsync(
+            static session => (session.Acceptor.ReadOpenings(), session.Acceptor.HadOriginNote()));
+
+        // Another acceptor may admit the store in the meantime. Its note then runs ahead of these marks, but it serves.
+        var copy = store.Serves ? null : origin.FindCopy(marks, hadNote);
+        return new StoreOpening(store.Serves, store.PutBack, marks)
+        {
+            HowToConfirmCopy = copy is null || confirmed.Contains(copy) ? null : HowToConfirm(copy),
+        };
+    }
 
     public async Task ServeAsync()
     {
         if (store.PutBack is null && !store.Serves)
         {
-            store.Serves = await store.WriteAsync(session =>
+            origin.Adopt();
+            var first = await store.WriteAsync(session =>
             {
                 session.Mark.Begin(store.Opening);
-                return true;
+                session.Acceptor.WriteHadOriginNote();
+                return session.Mark.Value;
             });
+            store.Serves = true;
+            origin.Advance(first);
         }
     }
 
@@ -40,11 +57,20 @@ internal sealed class StoreMarks(Store store) : IMarkedStore
         });
     }
 
-    public Task<OpeningMark> RaiseAsync() => UseMarkAsync(static mark => mark.Cover());
+    public async Task<OpeningMark> RaiseAsync()
+    {
+        var raised = await UseMarkAsync(static mark => mark.Cover());
+        origin.Advance(raised);
+        return raised;
+    }
 
     /// <summary>Raises the mark as a test of the disk, unless another commit has just shown that it works.</summary>
     public Task<OpeningMark> TestAsync() => UseMarkAsync(mark =>
         store.SinceLastSync < ProofAge && store.Health.RecentFailure is null ? mark.Value : mark.Raise());
+
+    private string HowToConfirm(string copy) =>
+        $"restart this node with the setting CasPaxos:Cluster:{nameof(SqliteAcceptorOptions.ConfirmedCopy)}={copy}" +
+        (confirmed.Count == 0 ? "" : $" (its value '{string.Join(',', confirmed)}' names other files)");
 
     private Task<OpeningMark> UseMarkAsync(Func<OwnMark, OpeningMark> use) => store.WriteAsync(session =>
     {

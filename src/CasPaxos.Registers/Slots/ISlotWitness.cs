@@ -22,7 +22,13 @@ internal interface ISlotWitness
 /// <param name="Serves">True if the store may answer batches.</param>
 /// <param name="PutBack">Why the store must never serve again; null if there is no such reason.</param>
 /// <param name="Marks">The marks of all openings in which the store has served.</param>
-internal sealed record StoreOpening(bool Serves, string? PutBack, IReadOnlyList<OpeningMark> Marks);
+internal sealed record StoreOpening(bool Serves, string? PutBack, IReadOnlyList<OpeningMark> Marks)
+{
+    /// <summary>
+    /// If the store is a copy that no operator has confirmed (<see cref="Origins"/>): how to do so. Otherwise null.
+    /// </summary>
+    public string? HowToConfirmCopy { get; init; }
+}
 
 /// <summary>A store that keeps marks. It makes no decisions: see <see cref="SlotMarks"/>.</summary>
 /// <remarks>The code that gave the store to <see cref="SlotMarks"/> handles the exceptions of these methods.</remarks>

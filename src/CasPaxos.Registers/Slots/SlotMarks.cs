@@ -45,21 +45,33 @@ internal sealed class SlotMarks(
     private int _running;
     private volatile bool _raising;
 
+    /// <summary>Why the store did not serve at the last attempt, if it is a copy; otherwise null.</summary>
+    public string? WhyCopyWaits { get; private set; }
+
     /// <summary>Lets the store serve, if it has all marks that the other slots know.</summary>
     /// <param name="store">The store, over the connection that will be used for it.</param>
     /// <param name="needed">How many other slots must answer.</param>
     /// <param name="isJoining">True while the change that adds this store is in progress.</param>
+    /// <param name="members">Those who must all answer if the store is a copy; null if they are not known.</param>
     /// <returns>Why the store does not serve; null if it does.</returns>
-    public async Task<string?> AdmitAsync(IMarkedStore store, int needed, bool isJoining = false)
+    public async Task<string?> AdmitAsync(
+        IMarkedStore store, int needed, bool isJoining = false, Configuration? members = null)
     {
         var opening = await store.ReadAsync();
         if (opening is { Serves: false, PutBack: null })
         {
             // Quorums may need a new member at once, so it does not wait long for a slot that hangs.
-            var isNew = isJoining && opening.Marks.Count == 0;
+            var isNew = isJoining && opening is { Marks.Count: 0, HowToConfirmCopy: null };
             var answers = await AskAsync(others(), mark: null, enough: isNew ? needed : null);
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
-            switch (Openings.Judge(opening.Marks, [.. answers.Values], needed))
+            var verdict = Openings.Judge(opening.Marks, [.. answers.Values], needed);
+            WhyCopyWaits = verdict is OpeningVerdict.Refuse ? null : ExplainCopy(opening, members, answers.Keys);
+            if (WhyCopyWaits is { } waits)
+            {
+                return waits;
+            }
+
+            switch (verdict)
             {
                 case OpeningVerdict.Serve:
                     await store.ServeAsync();
@@ -75,6 +87,7 @@ internal sealed class SlotMarks(
             }
         }
 
+        WhyCopyWaits = null;
         if (opening.PutBack is null)
         {
             // Slots that have not answered are asked again until they do.
@@ -89,7 +102,8 @@ internal sealed class SlotMarks(
     public Task<string?> AdmitAsync(IMarkedStore store, Configuration? configuration) => AdmitAsync(
         store,
         configuration is null ? 0 : Openings.AnswersNeeded(configuration),
-        isJoining: configuration?.FindSlot(incarnation) is { } slot && !configuration.Halves[0].Slots.Contains(slot));
+        isJoining: configuration?.FindSlot(incarnation) is { } slot && !configuration.Halves[0].Slots.Contains(slot),
+        configuration);
 
     /// <summary>Call it after a write to the store, also if the write may have failed.</summary>
     public void Written()
@@ -123,6 +137,24 @@ internal sealed class SlotMarks(
         "example from a backup, or another copy of it has served. It has lost promises and will not serve again. If " +
         "the original data still exists, start the server with the original. Otherwise replace the slot by a new " +
         "member with an empty store.";
+
+    /// <summary>Says whom a copy still waits for; null if the store is no copy, or has all the answers.</summary>
+    private string? ExplainCopy(StoreOpening opening, Configuration? members, IEnumerable<Guid> answered)
+    {
+        if (opening is not { Serves: false, HowToConfirmCopy: { } how } || members is null)
+        {
+            return null;
+        }
+
+        var unheard = Origins.FindUnheard(members, incarnation, answered);
+        var names = Enumerable.Range(0, members.Members.Length).Where(unheard.Contains);
+        return unheard.Count == 0
+            ? null
+            : "its files were copied. It may serve when all other members have confirmed that they are not an old " +
+                $"copy. No answer has come from slot {string.Join(" and slot ", names)}. Bring the other members " +
+                "back. If you cannot, and the files were copied after this node had stopped for the last time, " +
+                $"{how}. Never confirm an older copy: acknowledged writes would be lost.";
+    }
 
     private void Start()
     {

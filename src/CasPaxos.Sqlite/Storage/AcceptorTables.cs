@@ -120,6 +120,12 @@ internal sealed class AcceptorTables(Connection connection)
     public void WriteHeard(Guid other, OpeningMark mark) =>
         _writeHeard.Bind(1, other).Bind(2, mark.Opening).Bind(3, mark.Mark).Run();
 
+    /// <summary>Returns true if the store has served with a <see cref="StoreOrigin"/> beside it.</summary>
+    public bool HadOriginNote() => ReadHeard(Guid.Empty).Count > 0;
+
+    /// <summary>Records this as a mark of an incarnation that no slot has, so that the format stays the same.</summary>
+    public void WriteHadOriginNote() => WriteHeard(Guid.Empty, default);
+
     private static List<OpeningMark> ReadMarks(Statement statement)
     {
         var marks = new List<OpeningMark>();

@@ -20,7 +20,10 @@ internal sealed class SharedStore
     private long _openedAt;
     private int _users;
 
-    private SharedStore(SqliteAcceptorOptions options) => _options = options;
+    private SharedStore(SqliteAcceptorOptions options, string path) => (_options, Origin) = (options, new(path));
+
+    /// <summary>Shows whether the files of the store were copied.</summary>
+    public StoreOrigin Origin { get; }
 
     /// <summary>Adds a user of a store. Does not open the store yet.</summary>
     public static SharedStore Rent(SqliteAcceptorOptions options)
@@ -30,7 +33,7 @@ internal sealed class SharedStore
         {
             if (!Known.TryGetValue(path, out var shared))
             {
-                Known.Add(path, shared = new SharedStore(options));
+                Known.Add(path, shared = new SharedStore(options, path));
             }
 
             if (shared._users++ == 0)
@@ -98,10 +101,14 @@ internal sealed class SharedStore
         && Stopwatch.GetElapsedTime(_openedAt) < DamageAge;
 
     /// <summary>Opens the store after the previous opening has released the file.</summary>
-    private static async Task<Store> OpenAsync(Task closing, SqliteAcceptorOptions options)
+    private async Task<Store> OpenAsync(Task closing, SqliteAcceptorOptions options)
     {
         await closing;
-        return await Task.Run(() => Store.Open(options));
+        return await Task.Run(() =>
+        {
+            Origin.NoteCopyOfEarlierRelease();
+            return Store.Open(options);
+        });
     }
 
     private static async Task CloseAsync(Task<Store> opened)

@@ -239,7 +239,7 @@ public sealed class OpeningTests
 
         var files = Directory.GetFiles(stores.Folder, "*", SearchOption.AllDirectories);
 
-        Assert.Equal(6, files.Length);
+        Assert.Equal(7, files.Length);
         Assert.All(files, file =>
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file)));
     }

@@ -43,18 +43,20 @@ public sealed class PutBackTests
     }
 
     [Fact]
-    public async Task An_old_copy_that_was_let_in_by_a_slot_that_knew_nothing_is_ended_when_another_slot_returns()
+    public async Task A_block_snapshot_that_was_let_in_by_a_slot_that_knew_nothing_is_ended_when_another_slot_returns()
     {
         await using var stores = await TestStores.CreateAsync(slots: 3);
         await AcceptAsync(stores, B(1), "old", 0, 1, 2);
         await HeardAsync(stores, at: 2, of: 0);
         await stores.CloseAsync(2);
+        var note = FindNote(stores);
         var backup = await Image.TakeAsync(stores);
         await AcceptAsync(stores, B(2), "new", 0, 1);
         await HeardAsync(stores, at: 1, of: 0);
         var original = await Image.TakeAsync(stores);
         await stores.CloseAsync(0, 1);
         await backup.WriteAsync();
+        File.Move(FindNote(stores), note); // A snapshot of the disk takes the names back too, and keeps the files' ids.
         stores.Open(0, 2);
         AssertEqual(new AcceptorReply.Report(B(1), Bytes("old")), await AskAsync(stores, 0, ReadCall("a")));
         await AcceptAsync(stores, B(3), "of the copy", 0);
@@ -189,6 +191,9 @@ public sealed class PutBackTests
         await RefusedAsync(stores, 0, "replaced while it was in use", servesBefore: true, PrepareCall("b", B(1)));
         StoreHealth.Forget(path);
     }
+
+    private static string FindNote(TestStores stores) =>
+        Directory.GetFiles(Path.GetDirectoryName(stores.Options[0].Path)!, "*.origin-*")[0];
 
     private static async Task AcceptAsync(TestStores stores, Ballot ballot, string value, params int[] slots)
     {

@@ -7,9 +7,9 @@ namespace CasPaxos.Simulation;
 /// only if the marks that the other databases know allow it (<see cref="Openings"/>).
 /// </summary>
 /// <remarks>
-/// A backup is restored only when every other database has heard of a later mark, because only such a restoration is
-/// surely detected. A restoration can go unnoticed if it loses only changes since the last mark, or if only databases
-/// that are down know the later marks.
+/// A block snapshot is restored only when every other database has heard of a later mark, because only such a
+/// restoration is surely detected. A copy of the files is restored when just one has, and that one is then down
+/// (<see cref="Origins"/>). Either can go unnoticed if it loses only changes since the last mark.
 /// </remarks>
 internal sealed class Restoration
 {
@@ -21,6 +21,7 @@ internal sealed class Restoration
     private readonly IReadOnlyList<OpeningMark>[,] _heard; // The marks that a slot has heard of another one; durable.
     private readonly OpeningMark[] _current;
     private readonly bool[] _answers; // Even before they serve: otherwise they would wait for each other.
+    private readonly SimulatedFolder[] _folders;
     private int _openings;
 
     public Restoration(World world)
@@ -31,6 +32,7 @@ internal sealed class Restoration
         _heard = new IReadOnlyList<OpeningMark>[slots, slots];
         _current = new OpeningMark[slots];
         _answers = new bool[slots];
+        _folders = [.. world.Databases.Select(static _ => new SimulatedFolder())];
         for (var slot = 0; slot < slots; slot++)
         {
             _own[slot] = [];
@@ -64,7 +66,7 @@ internal sealed class Restoration
     {
         Later(Interval, Interval, Raise);
         Later(1, 20 * Scenario.Millisecond, Restart);
-        Later(1, 40 * Scenario.Millisecond, BackUp);
+        Later(1, 40 * Scenario.Millisecond, _world.Scenario.CopiesFiles ? CopyFiles : BackUp);
     }
 
     private void Later(long least, long most, Action action) => _world.Events.After(
@@ -106,6 +108,7 @@ internal sealed class Restoration
             {
                 _current[slot] = mark;
                 _own[slot] = Openings.Hear(_own[slot], mark);
+                _folders[slot].Advance(mark);
                 Tell(slot, mark);
             }
         });
@@ -132,14 +135,54 @@ internal sealed class Restoration
         var slot = _world.Random.Between(0, _own.Length - 1);
         if (_world.Databases[slot].IsUp)
         {
-            _world.Statistics.Add(Count.AcceptorCrashes);
-            Note($"acceptor {slot} crashes");
-            _world.Databases[slot].Crash();
-            _answers[slot] = false;
-            Later(1, StartMax, () => Open(slot));
+            Crash(slot, returnsAfter: 1);
+            if (_world.Scenario.CopiesFiles && _world.Random.Chance(0.3))
+            {
+                _world.Statistics.Add(Count.AcceptorsMoved);
+                Note($"acceptor {slot} moves with all its files");
+                _folders[slot].Restore(_folders[slot].Note, _world.Random);
+            }
         }
 
         Later(1, 20 * Scenario.Millisecond, Restart);
+    }
+
+    private void Crash(int slot, long returnsAfter)
+    {
+        _world.Statistics.Add(Count.AcceptorCrashes);
+        Note($"acceptor {slot} crashes");
+        _world.Databases[slot].Crash();
+        _answers[slot] = false;
+        Later(returnsAfter, returnsAfter + StartMax - 1, () => Open(slot));
+    }
+
+    /// <summary>Copies the files of one database, while a second one goes away and a third one stays.</summary>
+    private void CopyFiles()
+    {
+        if (!Array.TrueForAll(_world.Databases, static database => database.IsUp))
+        {
+            Later(Interval, Interval, CopyFiles);
+            return;
+        }
+
+        var slot = _world.Random.Between(0, _own.Length - 1);
+        var (away, witness) = ((slot + 1) % _own.Length, (slot + 2) % _own.Length);
+        var (rows, marks, note) = (_world.Databases[slot].BackUp(), _own[slot], _folders[slot].Note);
+        var outage = _world.Random.Between(10, 60) * Scenario.Millisecond;
+        Note($"the files of acceptor {slot} are copied");
+        Crash(away, returnsAfter: outage);
+        Later(outage - 1, outage - 1, () =>
+        {
+            if (Openings.FindForgotten(marks, _heard[witness, slot]) is null)
+            {
+                Later(Interval, Interval, CopyFiles);
+                return;
+            }
+
+            Crash(witness, returnsAfter: outage);
+            _folders[slot].Restore(note, _world.Random);
+            Replace(slot, rows, marks);
+        });
     }
 
     private void BackUp()
@@ -161,6 +204,11 @@ internal sealed class Restoration
             }
         }
 
+        Replace(slot, rows, marks);
+    }
+
+    private void Replace(int slot, Backup rows, IReadOnlyList<OpeningMark> marks)
+    {
         _world.Statistics.Add(Count.AcceptorsPutBack);
         Note($"acceptor {slot} is put back to its backup");
         var database = _world.Databases[slot];
@@ -193,6 +241,10 @@ internal sealed class Restoration
 
         switch (Openings.Judge(_own[slot], heard, Openings.AnswersNeeded(_world.Configuration)))
         {
+            case OpeningVerdict.Serve when IsUnconfirmedCopy(slot):
+                _world.Statistics.Add(Count.CopiesHeldBack);
+                Later(Interval, Interval, () => Open(slot));
+                break;
             case OpeningVerdict.Serve:
                 if (database.IsRefused)
                 {
@@ -213,6 +265,16 @@ internal sealed class Restoration
         }
     }
 
+    private bool IsUnconfirmedCopy(int slot)
+    {
+        var members = _world.Configuration;
+        return _world.Scenario.CopiesFiles
+            && Origins.IsCopy(_own[slot], _folders[slot].Notes, hadNote: true)
+            && Origins.FindUnheard(
+                members, members.Incarnations[slot], members.Incarnations.Where((_, other) => _answers[other]))
+                .Count > 0;
+    }
+
     private void Serve(int slot)
     {
         _answers[slot] = true;
@@ -220,6 +282,7 @@ internal sealed class Restoration
         // The id is not random, so that the number of starts does not change the other random numbers of a seed.
         _current[slot] = new OpeningMark(new Guid(++_openings, 0, 0, new byte[8]), 1);
         _own[slot] = Openings.Hear(_own[slot], _current[slot]);
+        _folders[slot].Advance(_current[slot]);
     }
 
     private void Note(string text)

@@ -83,6 +83,9 @@ internal sealed record Scenario
     /// <summary>True if databases are restarted, and one is restored to an earlier state.</summary>
     public bool PutsBack { get; init; }
 
+    /// <summary>True if that state is a copy of the files, which the database can see, and no block snapshot.</summary>
+    public bool CopiesFiles { get; init; }
+
     /// <summary>The databases that promise in memory; null for none.</summary>
     public MemoryPlan? Memory { get; init; }
 

@@ -25,6 +25,7 @@ internal static class ScenarioDrawing
             {
                 DamageEvery = scenario.MayDamage ? DamageOf(seed) : 0, RowLossEvery = RowLossOf(seed),
             },
+            CopiesFiles = seed % 32 == 20,
             ReusesNames = seed % 32 == 5,
             LyingSlot = LyingSlotOf(seed, scenario),
             ErasesLive = seed % 4 == 3,

@@ -19,6 +19,8 @@ internal enum Count
     OneWayPartitions,
     AcceptorCrashes,
     AcceptorsPutBack,
+    AcceptorsMoved,
+    CopiesHeldBack,
     ProposerCrashes,
     ProposersForgotten,
     NodesPaused,

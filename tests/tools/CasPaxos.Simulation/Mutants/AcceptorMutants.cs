@@ -6,6 +6,7 @@ internal static class AcceptorMutants
     private const string Rules = "core/Acceptor.cs";
     private const string Database = "engine/Database.cs";
     private const string Votes = "core/Reports.cs";
+    private const string Origins = "core/Origins.cs";
 
     public static readonly Mutant[] All =
     [
@@ -173,6 +174,22 @@ internal static class AcceptorMutants
             "old-copy-serves",
             "A database that was restored to an earlier state serves although others know later marks (trap T-A12).",
             new Patch("core/Openings.cs", "marks)) is { } forgotten", "marks)) is { Mark: < 0 } forgotten")),
+        new(
+            "copy-needs-one-answer",
+            "Copied files serve with the word of one other slot, which may have missed what their original knew.",
+            new Patch(Origins, "configuration.All.Except(heard)", "heard.Count > 1 ? default : configuration.All")),
+        new(
+            "copy-in-new-files-unseen",
+            "A copy in new files is taken for the original.",
+            new Patch(Origins, "return isInOtherFiles || ", "return ")),
+        new(
+            "copy-without-note-unseen",
+            "A copy that has left its note behind is taken for a store of an earlier release.",
+            new Patch(Origins, " || hasLeftNoteBehind", "")),
+        new(
+            "copy-in-place-unseen",
+            "A copy over the existing files is taken for the original.",
+            new Patch(Origins, " || isOverwritten", "")),
         new(
             "mark-told-before-durable",
             "The others hear of a mark before it is durable. After a crash, the database is taken for an old copy.",
