@@ -1,4 +1,5 @@
 using System.Reflection;
+using CasPaxos.Orleans;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Messaging;
@@ -19,8 +20,8 @@ public static class CasPaxosTestClusterExtensions
         this InProcessTestClusterBuilder builder, int nodes = 3)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        SwitchOff(builder.Options, "UseTestClusterMembership");
-        SwitchOff(builder.Options, "UseTestClusterGrainDirectory");
+        SwitchOff(builder.Options, OrleansInternals.TestHost.MembershipOption);
+        SwitchOff(builder.Options, OrleansInternals.TestHost.DirectoryOption);
         var started = await CasPaxosTestNodes.StartAsync(nodes, builder.PortAllocator);
         var gateways = new RunningGateways();
         builder.ConfigureSilo((_, silo) =>
@@ -41,8 +42,7 @@ public static class CasPaxosTestClusterExtensions
         // Orleans' own membership stays configured, because it gives the cluster its Primary and the client its
         // gateways. The silos use ours, which is added later.
         builder.Options.SiloBuilderConfiguratorTypes.RemoveAll(static type =>
-            type?.StartsWith("Orleans.TestingHost.ConfigureDistributedGrainDirectory,", StringComparison.Ordinal)
-                == true);
+            type?.StartsWith($"{OrleansInternals.TestHost.DirectoryConfigurator},", StringComparison.Ordinal) == true);
         TestNodesConfigurator.Add(builder, started);
         builder.AddClientBuilderConfigurator<RegisterClientConfigurator>();
         return started;

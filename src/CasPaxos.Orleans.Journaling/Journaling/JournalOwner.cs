@@ -17,13 +17,11 @@ internal sealed class JournalOwner
 /// </summary>
 internal sealed class JournalOwners
 {
-    private const string Jobs = "jobs/";
-
     private readonly Dictionary<string, WeakReference<JournalOwner>> _shared = [];
 
     public JournalOwner Of(string journalId)
     {
-        if (!journalId.StartsWith(Jobs, StringComparison.Ordinal))
+        if (!journalId.StartsWith(OrleansInternals.Jobs.JournalPrefix, StringComparison.Ordinal))
         {
             return new();
         }

@@ -67,8 +67,8 @@ internal sealed class JournalProvider(
     /// the silo could open it twice, run the empty copy, and schedule into the other: no job would run.
     /// </summary>
     private bool IsBeingCreatedHere(LogState log) => log.Version == 0
-        && log.Metadata.GetValueOrDefault("DurableJobsClosed") == bool.FalseString
-        && log.Metadata.GetValueOrDefault("DurableJobsOwner") == silo.SiloAddress.ToParsableString();
+        && log.Metadata.GetValueOrDefault(OrleansInternals.Jobs.ClosedProperty) == bool.FalseString
+        && log.Metadata.GetValueOrDefault(OrleansInternals.Jobs.OwnerProperty) == silo.SiloAddress.ToParsableString();
 
     private string? NameOf(JournalId? id) => id is { IsDefault: false, Value: var value } ? prefix + value : null;
 }

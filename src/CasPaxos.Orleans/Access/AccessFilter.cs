@@ -21,16 +21,14 @@ internal sealed partial class AccessFilter(
     IOptions<ConnectionGuardOptions> options,
     ILogger<AccessFilter> logger) : IIncomingGrainCallFilter
 {
-    private const string Cancellation = "Orleans.Runtime.IGrainCallCancellationExtension";
-
     /// <summary>
     /// What clients call besides the methods of registers, by grain type and interface. They read the list of grain
     /// types when they connect.
     /// </summary>
     private static readonly HashSet<(string?, string)> Infrastructure =
     [
-        ("caspaxos.service", Cancellation),
-        ("sys.svc.manifest", "Orleans.Runtime.IClusterManifestSystemTarget"),
+        ("caspaxos.service", OrleansInternals.CancellationInterface),
+        (OrleansInternals.Manifest.ToString(), OrleansInternals.ManifestInterface),
     ];
 
     private static readonly AsyncLocal<Caller?> Current = new();

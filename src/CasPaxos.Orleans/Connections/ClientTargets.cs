@@ -9,24 +9,10 @@ internal static class ClientTargets
     /// <summary>Separates the key of a client or silo from the rest, in the keys of observers and services.</summary>
     public const byte Separator = (byte)'+';
 
-    /// <summary>Delivers the events of a stream, and waits for the subscriber's response.</summary>
-    public static readonly GrainType StreamAgent = GrainType.Create("sys.svc.stream.agent");
-
-    /// <summary>Orleans' reminder service. It is a grain service, but can change the reminders of all grains.</summary>
-    public static readonly GrainType Reminders = GrainType.Create(
-        GrainTypePrefix.GrainServicePrefix +
-        $"{StableHash.ComputeHash("Orleans.IReminderService,Orleans.Reminders"):X8}");
-
     /// <summary>
     /// The prefix of the register service's grains. They never call clients, so no client may send them a response.
     /// </summary>
     private static ReadOnlySpan<byte> Registers => "caspaxos."u8;
-
-    /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
-    private static ReadOnlySpan<byte> Manifest => "sys.svc.manifest"u8;
-
-    /// <summary>Exists only on the silos of Orleans' test host, whose client calls it.</summary>
-    private static ReadOnlySpan<byte> TestHooks => "sys.svc.test.hooks"u8;
 
     /// <summary>True for a service of a silo. Orleans sends a message for it to any address that it names.</summary>
     public static bool IsService(ReadOnlySpan<byte> type) =>
@@ -34,10 +20,10 @@ internal static class ClientTargets
 
     /// <summary>True for grains, observers, the application's grain services, and the list of grain types.</summary>
     public static bool MayCall(ReadOnlySpan<byte> type, ReadOnlySpan<byte> key) => IsService(type)
-        ? type.SequenceEqual(Manifest)
-            || type.SequenceEqual(TestHooks)
+        ? type.SequenceEqual(OrleansInternals.Manifest.AsSpan())
+            || type.SequenceEqual(OrleansInternals.TestHooks.AsSpan())
             || (type.StartsWith(GrainTypePrefix.GrainServicePrefixBytes.Span)
-                && !type.SequenceEqual(Reminders.AsSpan()))
+                && !type.SequenceEqual(OrleansInternals.Reminders.AsSpan()))
         : !IsHosted(type, key) || key.Contains(Separator);
 
     /// <summary>
@@ -45,7 +31,8 @@ internal static class ClientTargets
     /// <see cref="ClientCallRelay"/>.
     /// </summary>
     public static bool MayAnswer(ReadOnlySpan<byte> type, ReadOnlySpan<byte> key) => IsService(type)
-        ? type.SequenceEqual(StreamAgent.AsSpan()) || type.SequenceEqual(ClientCallRelay.Sender.AsSpan())
+        ? type.SequenceEqual(OrleansInternals.StreamAgent.AsSpan())
+            || type.SequenceEqual(ClientCallRelay.Sender.AsSpan())
         : !IsHosted(type, key) && !type.StartsWith(Registers);
 
     /// <summary>Returns the silo of a service, which is the beginning of its key.</summary>

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Net;
-using System.Reflection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Runtime.Messaging;
@@ -47,7 +46,7 @@ internal sealed class WireFormatCheck(OrleansWire wire, Serializer serializer, I
         }
         catch (Exception failure)
         {
-            var loaded = OrleansWire.Core.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
+            var loaded = new LoadedOrleans().Version;
             var built = typeof(WireFormatCheck).Assembly.GetReferencedAssemblies()
                 .FirstOrDefault(name => name.Name == OrleansWire.Core.GetName().Name)?.Version;
             throw new OrleansConfigurationException(

@@ -160,6 +160,8 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<IClientConnections>(provider => provider.GetRequiredService<ClientConnections>());
         services.AddSingleton<GatewayGuard>();
         services.AddSingleton<OrleansWire>();
+        services.AddSingleton<LoadedOrleans>();
+        services.AddTransient<IConfigurationValidator, OrleansCheck>();
         services.AddTransient<IConfigurationValidator, WireFormatCheck>();
         ClientCallRelay.AddTo(services);
         services.AddSingleton<SiloHandshake>();

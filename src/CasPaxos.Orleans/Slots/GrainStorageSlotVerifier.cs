@@ -158,7 +158,6 @@ internal sealed class GrainStorageSlotVerifier(
     public static async Task<SlotStoreFacts> CheckAsync(
         GrainStorageSlotRecords storage, IReadOnlyList<ISlotStoreCheck> checks, CancellationToken deadline)
     {
-        const string adoNet = "Orleans.Storage.AdoNetGrainStorage";
         SlotStoreFacts? facts = null;
         foreach (var check in checks)
         {
@@ -177,7 +176,7 @@ internal sealed class GrainStorageSlotVerifier(
 
         // The built-in ADO.NET tables for PostgreSQL let two first writes both succeed (T-O2), so they need a check.
         return facts ?? new SlotStoreFacts(
-            storage.Kind.FullName == adoNet
+            storage.Kind.FullName == OrleansInternals.AdoNetStorage
                 ? "nothing has checked its tables. Add the package CasPaxos.Orleans.AdoNet and call " +
                     "AddCasPaxosAdoNet() on the silo."
                 : null,

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Moving;
 using Microsoft.Extensions.Logging;
+using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -11,7 +12,7 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
     private const int JobNameMax = 100;
     private const int FailuresMax = 100;
     private const int StatesAtATime = 32;
-    private const string SubscriptionsType = "Orleans.Streams.PubSubGrainState, Orleans.Streaming";
+    private const string SubscriptionsType = $"{Subscriptions.StateType}, Orleans.Streaming";
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(2);
 
     public async Task<GrainStateCopyResult> CopyAsync<TState>(
@@ -65,11 +66,11 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
         var state = Type.GetType(SubscriptionsType) ?? throw new InvalidOperationException(
             $"There is no type {SubscriptionsType}. Copy on a silo that has the package Microsoft.Orleans.Streaming.");
         var grains = streams.Select(static stream => stream?.Count('/') >= 2
-            ? GrainId.Create("pubsubrendezvous", stream)
+            ? GrainId.Create(Subscriptions.GrainType, stream)
             : throw new ArgumentException($"'{stream}' is not PROVIDER/NAMESPACE/KEY.", nameof(streams)));
         return (Task<GrainStateCopyResult>)typeof(GrainStateMover).GetMethod(nameof(CopyAsync))!
             .MakeGenericMethod(state)
-            .Invoke(this, [job, "PubSubRendezvousGrain", grains, storageName, cancellationToken])!;
+            .Invoke(this, [job, Subscriptions.StateName, grains, storageName, cancellationToken])!;
     }
 
     [LoggerMessage(4683, LogLevel.Warning,

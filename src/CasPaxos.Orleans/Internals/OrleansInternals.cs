@@ -1,0 +1,117 @@
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// The private names of Orleans on which the libraries rely. <see cref="OrleansAssumptions"/> compares them with the
+/// loaded Orleans when a silo starts. The wire format has its own check.
+/// </summary>
+/// <remarks>
+/// No check can see in which order Orleans makes its calls. So the packages accept only the tested minor version, and
+/// another one needs a run of all tests. These orders matter:
+/// <list type="bullet">
+/// <item>A pulling agent creates its receiver right after its cache, on its own scheduler.</item>
+/// <item>It has made the cursors for the last entries before it asks its receiver for more.</item>
+/// <item>It creates a consumer's cursor soon after the handshake, and a new one right after a cursor has thrown.</item>
+/// <item>If a delivery returns a token, it continues after that token, and sends it with the next delivery.</item>
+/// <item>It reports its progress before it disposes of its cursors at its end.</item>
+/// <item>Outgoing call filters run in the order of their registration.</item>
+/// <item>A journaled grain submits the same events again after a write that returns 0 or throws.</item>
+/// <item>Durable jobs can open a new shard twice, and use either copy.</item>
+/// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
+/// <item>The resolvers of grain directories are asked in their order, and once for each grain type.</item>
+/// </list>
+/// </remarks>
+internal static class OrleansInternals
+{
+    /// <summary>Begins the key of the client in whose name a silo makes calls outside of grains.</summary>
+    public const string HostedClientPrefix = "hosted-";
+
+    public const string CancellationInterface = "Orleans.Runtime.IGrainCallCancellationExtension";
+    public const string ManifestInterface = "Orleans.Runtime.IClusterManifestSystemTarget";
+    public const string AdoNetStorage = "Orleans.Storage.AdoNetGrainStorage";
+
+    /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
+    public static GrainType Manifest { get; } = GrainType.Create("sys.svc.manifest");
+
+    /// <summary>Exists only on the silos of Orleans' test host, whose client calls it.</summary>
+    public static GrainType TestHooks { get; } = GrainType.Create("sys.svc.test.hooks");
+
+    /// <summary>Delivers the events of a stream, and waits for the subscriber's response.</summary>
+    public static GrainType StreamAgent { get; } = GrainType.Create("sys.svc.stream.agent");
+
+    /// <summary>Orleans' reminder service. It is a grain service, but can change the reminders of all grains.</summary>
+    public static GrainType Reminders { get; } = GrainType.Create(
+        GrainTypePrefix.GrainServicePrefix +
+        $"{StableHash.ComputeHash("Orleans.IReminderService,Orleans.Reminders"):X8}");
+
+    /// <summary>The calls of a pulling agent to a consumer, and the places of their arguments.</summary>
+    public static class Consumer
+    {
+        public const string Handshake = "GetSequenceToken";
+        public const string Deliver = "DeliverBatch";
+        public const int SubscriptionArgument = 0;
+        public const int StreamArgument = 1;
+        public const int BatchArgument = 2;
+        public const int HandshakeArgument = 3;
+
+        /// <summary>Both calls return this type. It wraps the token of the consumer's position.</summary>
+        public const string HandshakeType = "Orleans.Streams.StreamHandshakeToken";
+
+        /// <summary>The answer of a consumer that names a start instead of a token, and its property.</summary>
+        public const string StartType = "Orleans.Streams.StartPositionToken";
+        public const string StartProperty = "StartPosition";
+
+        public static bool IsImplicit(Guid subscription) => subscription.ToByteArray()[^1] >= 0x80;
+
+        /// <summary>Returns the sequence token in the answer of a consumer.</summary>
+        public static object? TokenOf(object answer) => answer.GetType().GetProperty("Token")?.GetValue(answer);
+
+        /// <summary>Returns the position in the answer of a consumer that has subscribed without a token.</summary>
+        public static object? StartPositionOf(object answer) =>
+            answer.GetType().GetProperty(StartProperty)?.GetValue(answer);
+
+        /// <summary>Makes the answer of a consumer that has the events up to a sequence token.</summary>
+        public static object AnswerAfter(Type handshakeType, object token) =>
+            handshakeType.GetMethod("CreateDeliveyToken")!.Invoke(null, [token])!;
+    }
+
+    /// <summary>The grain that keeps the subscriptions of a stream. Its key is PROVIDER/NAMESPACE/KEY.</summary>
+    public static class Subscriptions
+    {
+        public const string GrainType = "pubsubrendezvous";
+        public const string StateName = "PubSubRendezvousGrain";
+        public const string StateType = "Orleans.Streams.PubSubGrainState";
+        public const string Subscribe = "RegisterConsumer";
+        public const int StreamArgument = 1;
+        public const int SubscriberArgument = 2;
+
+        /// <summary>Its first argument is the subscription.</summary>
+        public const string Unsubscribe = "UnregisterConsumer";
+
+        /// <summary>An agent asks for the subscribers. The first argument is the stream.</summary>
+        public const string LookUp = "RegisterProducer";
+
+        /// <summary>Ends the names of the calls that only pulling agents may make.</summary>
+        public const string AgentSuffix = "Producer";
+    }
+
+    /// <summary>The journals of the shards of durable jobs.</summary>
+    public static class Jobs
+    {
+        public const string JournalPrefix = "jobs/";
+        public const string OwnerProperty = "DurableJobsOwner";
+        public const string ClosedProperty = "DurableJobsClosed";
+        public const string MembershipVersionProperty = "DurableJobsMembershipVersion";
+        public const string PoisonedProperty = "DurableJobsPoisoned";
+
+        /// <summary>The field of the job manager that makes it look for shards. A silo warns if it is gone.</summary>
+        public const string ShardCheckSignal = "_shardCheckSignal";
+    }
+
+    /// <summary>What gives the silos of Orleans' test host their doubles of membership and directory.</summary>
+    public static class TestHost
+    {
+        public const string MembershipOption = "UseTestClusterMembership";
+        public const string DirectoryOption = "UseTestClusterGrainDirectory";
+        public const string DirectoryConfigurator = "Orleans.TestingHost.ConfigureDistributedGrainDirectory";
+    }
+}
