@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Streaming;
 using Orleans.Serialization;
@@ -5,8 +6,8 @@ using Orleans.Serialization;
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// Shows the queues of a stream provider, and manages its dead letters. A silo has one as a keyed service under the
-/// name of each provider.
+/// Shows the queues of a stream provider, and manages its stuck consumers and dead letters. A silo has one as a keyed
+/// service under the name of each provider.
 /// </summary>
 public sealed class StreamAdmin
 {
@@ -23,6 +24,38 @@ public sealed class StreamAdmin
             .Select(static queue => new StreamQueueStatus(
                 queue.Name.Number, queue.Lag, queue.LagBytes, queue.RetainedBytes, queue.DeadLetters))
             .ToListAsync(cancellationToken);
+
+    /// <summary>Lists the stuck consumers of all silos: for each queue, the 1,000 that have waited longest.</summary>
+    public IAsyncEnumerable<StuckConsumer> ListStuckConsumersAsync(CancellationToken cancellationToken = default) =>
+        _catalog.Stuck.ListAsync(_provider, cancellationToken).Select(static one => new StuckConsumer(
+            one.Name.Id, one.Stream, one.Consumer, one.Position, one.Since, one.Error, one.Request?.ToString()));
+
+    /// <summary>
+    /// Has the event of a stuck consumer become a dead letter, so that the consumer gets the next one. This replaces
+    /// the next attempt to deliver it. If the consumer moves on first, or its queue changes silos, nothing is done.
+    /// </summary>
+    /// <returns>False if the consumer is not stuck.</returns>
+    /// <exception cref="ArgumentException">This is not the id of a stuck consumer.</exception>
+    /// <exception cref="InvalidOperationException">Another request for this consumer is still waiting.</exception>
+    public async Task<bool> SkipAsync(string id, CancellationToken cancellationToken = default) =>
+        await _catalog.Stuck.SkipAsync(StuckName.Parse(_provider, id), cancellationToken) is not null;
+
+    /// <summary>
+    /// Has a stuck consumer continue at another position, instead of the next attempt to deliver. After a move forward,
+    /// the consumer never gets the events in between, and they do not become dead letters.
+    /// </summary>
+    /// <param name="id">The <see cref="StuckConsumer.Id"/>.</param>
+    /// <param name="position">An index that the queue retains; null for its end.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>False if the consumer is not stuck.</returns>
+    /// <exception cref="ArgumentException">The id is invalid, or the queue has no such position.</exception>
+    /// <exception cref="InvalidOperationException">Another request for this consumer is still waiting.</exception>
+    public async Task<bool> MoveAsync(string id, long? position, CancellationToken cancellationToken = default) =>
+        await _catalog.Stuck.MoveAsync(
+            StuckName.Parse(_provider, id),
+            position?.ToString(CultureInfo.InvariantCulture) ?? StuckCatalog.End,
+            acceptsLoss: true,
+            cancellationToken) is not null;
 
     /// <summary>Lists the dead letters, by queue and then in the order of their publication.</summary>
     public async IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(

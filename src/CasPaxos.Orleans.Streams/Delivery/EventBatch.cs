@@ -35,6 +35,11 @@ internal sealed class EventBatch(
     /// <summary>Exists only on the silo that delivers.</summary>
     public Delivery Delivery => _delivery;
 
+    /// <summary>A token for which a new cursor begins exactly at an index, also below the checkpoint.</summary>
+#pragma warning disable CA1822 // What a token must carry is the batch's knowledge.
+    public StreamSequenceToken TokenBefore(long index) => new QueueToken(index - 1, int.MaxValue, TokenKind.Replayed);
+#pragma warning restore CA1822
+
     /// <summary>As with Orleans' own providers, a consumer gets only the events that have its type.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
@@ -69,6 +74,9 @@ internal sealed class Delivery(StreamCursor cursor)
     public StreamCursor Cursor => cursor;
 
     public bool HasSucceeded { get; set; }
+
+    /// <summary>True if the cursor has given the batch up. Other threads read it.</summary>
+    public bool IsOver { get; set; }
 
     public (GrainId Consumer, Exception Error)? Failure { get; set; }
 }

@@ -131,11 +131,13 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
             }
         }
 
+        _handedOut.ForEach(static batch => batch.Delivery.IsOver = true);
         _handedOut.Clear();
     }
 
     public void Dispose()
     {
+        _handedOut.ForEach(static batch => batch.Delivery.IsOver = true);
         _isDisposed = true;
         stream.Cursors.Remove(this);
         cache.Touch(stream);

@@ -109,6 +109,7 @@ public static class CasPaxosStreamExtensions
         services.Configure<GrainTypeOptions>(static grains => grains.Classes.Add(typeof(QueueGrain)));
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
         builder.AddIncomingGrainCallFilter<StreamCallFilter>().AddOutgoingGrainCallFilter<DeliveryFilter>();
+        ConsumerFilter.AddTo(builder);
     }
 
     private static void AddProvider(ISiloBuilder builder, string name)

@@ -11,6 +11,8 @@ internal sealed class StreamCatalog(LogClient logs)
 {
     private static readonly ParallelOptions Parallelism = new() { MaxDegreeOfParallelism = 16 };
 
+    public StuckCatalog Stuck => new(logs);
+
     /// <summary>Lists the queues of a provider, or with null those of all providers.</summary>
     public async IAsyncEnumerable<StoredQueue> ListQueuesAsync(
         ProviderName? provider, [EnumeratorCancellation] CancellationToken cancellationToken)
