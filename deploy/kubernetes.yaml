@@ -68,7 +68,7 @@ spec:
                   app.kubernetes.io/name: caspaxos
       containers:
         - name: silo
-          image: caspaxos-silo:0.1.0
+          image: caspaxos-silo:0.4
           ports:
             - {name: node, containerPort: 7070}
             - {name: http, containerPort: 8080}
