@@ -173,7 +173,7 @@ public sealed class Log
     /// Reads the entries from an index, and then each new one. It waits for the log to be created, and for a quorum.
     /// </summary>
     /// <exception cref="LogTrimmedException">The next entry is no longer retained.</exception>
-    /// <exception cref="LogConflictException">The log was deleted, or restored to an older state.</exception>
+    /// <exception cref="LogConflictException">The log was deleted, imported, or restored.</exception>
     public IAsyncEnumerable<LogEntry> FollowAsync(long from, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(from);

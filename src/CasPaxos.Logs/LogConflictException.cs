@@ -1,6 +1,6 @@
 namespace CasPaxos.Logs;
 
-/// <summary>The log has another writer, or was deleted or restored. Nothing was changed.</summary>
+/// <summary>The log has another writer, or was deleted, imported or restored. Nothing was changed.</summary>
 public sealed class LogConflictException : LogException
 {
     internal LogConflictException(string logName, string conflict)

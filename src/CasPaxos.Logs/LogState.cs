@@ -10,7 +10,7 @@ public sealed class LogState
     /// <summary>The name of the log.</summary>
     public string Name => Root.Name;
 
-    /// <summary>Random, and new with each creation. A restore keeps it.</summary>
+    /// <summary>Random, and new with each creation and each import. A restore keeps it.</summary>
     public Guid Id => Root.Id;
 
     /// <summary>The index of the first retained entry; <see cref="Next"/> if there is none.</summary>
@@ -50,6 +50,17 @@ public sealed class LogState
     public string MetadataETag => Root.MetadataTag.ToString("N");
 
     internal LogRoot Root { get; }
+
+    /// <summary>
+    /// True if this state has all the history of an earlier one, so that a position in that one is still valid. False
+    /// after a deletion, an import, or a restore to a time before it, even if the log has reached the same index again.
+    /// </summary>
+    /// <param name="earlier">A recent state. After two restores, the answer is always false.</param>
+    public bool Continues(LogState earlier)
+    {
+        ArgumentNullException.ThrowIfNull(earlier);
+        return WriterRules.Continues(earlier.Root, Root, earlier.Next);
+    }
 
     internal static LogState? Of(LogRoot? root) => root is null ? null : new(root);
 }

@@ -54,6 +54,9 @@ internal sealed class LogSurvey : ILogSurvey
         static string Lacks(long index) => $"The file lacks the part with entry {index} of this log.";
     }
 
+    public byte[]? Renew(ReadOnlyMemory<byte> root, Guid id) =>
+        TryDecode(() => LogRootFormat.Encode(WriterRules.Renew(LogRootFormat.Decode(root), id)));
+
     private static bool IsLog(RegisterKey key) => key.Text.StartsWith(LogKeys.Prefix, StringComparison.Ordinal);
 
     private static T? TryDecode<T>(Func<T> decode)

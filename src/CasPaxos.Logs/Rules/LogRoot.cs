@@ -50,7 +50,7 @@ internal readonly record struct Upload(Guid Id, DateTimeOffset Time, PartRange? 
 internal readonly record struct StoredSnapshot(long Index, long Version, Blob Content);
 
 /// <summary>The value of the one register that decides everything about a log (rule 37).</summary>
-/// <param name="Id">Random, and new with each creation.</param>
+/// <param name="Id">Random, and new with each creation and import.</param>
 /// <param name="Name">The name of the log.</param>
 internal sealed record LogRoot(Guid Id, string Name)
 {

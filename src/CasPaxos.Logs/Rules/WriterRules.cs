@@ -40,6 +40,13 @@ internal static class WriterRules
         Uploads = [],
     };
 
+    /// <summary>
+    /// Makes the root of a file into that of another log with the same content (rule 41). No position in the former
+    /// history fits it, and its first change begins an era, because the register never had the ETag that it names.
+    /// </summary>
+    public static LogRoot Renew(LogRoot root, Guid id) =>
+        root with { Id = id, MetadataTag = id, Written = default, Uploads = [] };
+
     /// <summary>Records the id of a change in the root that it makes.</summary>
     public static LogRoot Stamp(LogRoot root, Guid change, ETag expected) => root with
     {
@@ -67,7 +74,7 @@ internal static class WriterRules
     public static string? FindConflict(LogRoot? root, Claim? claim) => claim switch
     {
         null => root is null || root.Writer == Guid.Empty ? null : "has an exclusive writer. Take it over first",
-        { Log: var log } when root?.Id != log => "was deleted since this writer took it over",
+        { Log: var log } when root?.Id != log => "was deleted or imported since this writer took it over",
         { Writer: var writer } when root!.Writer != writer => "was taken over by another writer, or released",
         { Version: var version } when root!.Version < version => "was restored to an older state",
         _ => null,

@@ -44,7 +44,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
     /// <summary>Takes a state of the register that was chosen, and returns its root.</summary>
     public LogRoot? Take(Snapshot state) => Remember(state).Root;
 
-    public LogConflictException Deleted() => new(name, "was deleted, or restored to an older state");
+    public LogConflictException Deleted() => new(name, "was deleted, imported, or restored to an older state");
 
     /// <summary>Applies a change that does no harm if it is applied twice, and returns the root after it.</summary>
     public async Task<(LogRoot? Root, bool Applied)> ChangeAsync(

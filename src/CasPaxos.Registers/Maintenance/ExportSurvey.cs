@@ -14,7 +14,6 @@ internal sealed class ExportSurvey
     private readonly Dictionary<(Guid Id, long Block), ulong> _parts = []; // A bit for each of 64 indexes.
     private readonly Dictionary<RegisterKey, Manifest> _torn = [];
     private readonly HashSet<RegisterKey> _gaps = [];
-    private readonly ILogSurvey? _logs;
 
     /// <param name="file">A stream that can seek.</param>
     /// <param name="wants">Selects the registers that are of interest; null for all.</param>
@@ -24,7 +23,7 @@ internal sealed class ExportSurvey
     public ExportSurvey(
         Stream file, Func<RegisterKey, bool>? wants, ILogSurvey? logs, CancellationToken cancellationToken)
     {
-        _logs = logs;
+        Logs = logs;
         using var reader = new ExportReader(file);
         VersionMax = reader.Header.VersionFloor;
         while (reader.Read() is { } line)
@@ -45,6 +44,9 @@ internal sealed class ExportSurvey
         _torn.Keys.ToList().ForEach(key => AddUnreadable(key, "The file lacks some of its parts."));
         (Header, Trailer) = (reader.Header, reader.Tally.Trailer);
     }
+
+    /// <summary>Knows the format of logs; null if they were not checked.</summary>
+    public ILogSurvey? Logs { get; }
 
     public ExportHeader Header { get; }
 
@@ -92,13 +94,13 @@ internal sealed class ExportSurvey
         else if (PartKeys.TryParse(key, out var part, out _))
         {
             _parts[(part.Id, part.Index / 64)] = BitsOf(part) | BitOf(part);
-            _logs?.AddPart(line.Owner, part, line.Part.GetValueOrDefault());
+            Logs?.AddPart(line.Owner, part, line.Part.GetValueOrDefault());
         }
         else if (line.Value is { } value && RootImport.ManifestOf(value) is { } manifest && !HasAll(manifest))
         {
             _torn[key] = manifest;
         }
-        else if (_logs?.FindGap(key, line.Value.GetValueOrDefault(), HasAll) is { } gap)
+        else if (Logs?.FindGap(key, line.Value.GetValueOrDefault(), HasAll) is { } gap)
         {
             _gaps.Add(key);
             AddUnreadable(key, gap);

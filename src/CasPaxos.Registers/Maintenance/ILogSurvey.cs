@@ -2,7 +2,7 @@ using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
 
-/// <summary>Finds gaps in the logs of one file. Only the library of logs knows their formats.</summary>
+/// <summary>Checks and prepares the logs of one file. Only the library of logs knows their formats.</summary>
 internal interface ILogSurvey
 {
     /// <summary>Takes note of a part of any root. The parts of a log come before its root.</summary>
@@ -13,4 +13,7 @@ internal interface ILogSurvey
     /// <param name="value">Its value.</param>
     /// <param name="hasAll">True if the file has all chunks of a blob.</param>
     string? FindGap(RegisterKey key, ReadOnlyMemory<byte> value, Func<Manifest, bool> hasAll);
+
+    /// <summary>Returns a root with the same content and another log id; null if it cannot be read.</summary>
+    byte[]? Renew(ReadOnlyMemory<byte> root, Guid id);
 }

@@ -26,6 +26,7 @@ internal sealed class Importer
     private readonly ExportSurvey _survey;
     private readonly string _name;
     private readonly RootImport? _roots;
+    private readonly RegisterImport _writes;
 
     private Importer(RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options)
     {
@@ -36,6 +37,7 @@ internal sealed class Importer
         _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
+        _writes = new RegisterImport(registers, options, IsOwn, survey.Logs, Guid.NewGuid);
     }
 
     public ImportSummary Summary { get; }
@@ -238,7 +240,8 @@ internal sealed class Importer
             return ImportResult.Conflict;
         }
 
-        var (result, before, after) = await WriteAsync(key, RootImport.ContentOf(line.Value), fence, cancellationToken);
+        var (result, before, after) = await _writes.WriteAsync(
+            new(key, RootImport.ContentOf(line.Value), fence, _survey.HasGap(key)), cancellationToken);
 
         // If the cluster is behind its own file, all its stores were put back to an earlier state.
         if (!_options.DryRun && (raising.IsValueCreated || before < line.Version))
@@ -249,46 +252,6 @@ internal sealed class Importer
 
         // Without its root, a log with a gap would look empty to its application.
         return result != ImportResult.Conflict && _survey.HasGap(key) ? ImportResult.Unreadable : result;
-    }
-
-    /// <returns>The result, and the version of the register before and after it.</returns>
-    private async Task<(ImportResult Result, long Before, long After)> WriteAsync(
-        RegisterKey key, ReadOnlyMemory<byte>? value, FencingToken? fence, CancellationToken cancellationToken)
-    {
-        // A cluster keeps its fences, even those of deleted registers. So if it lacks one, somebody has removed it.
-        var mayBeRemoved = fence is not null && !_options.Overwrite && !_options.IsRestore;
-        if (!_options.DryRun && !(mayBeRemoved && IsOwn) && value is { } first
-            && await TryAsync(new Change.Create(first)) is { ETag.Version: var created })
-        {
-            return (ImportResult.Created, created - 1, created);
-        }
-
-        var found = (await TryAsync(new Change.Read()))!;
-        var (version, isRemoved) =
-            (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (IsOwn || found.Current.Exists));
-        fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // No fence is ever lowered.
-        var (result, change) = Plan(found.Current, value, raisesFence: fence != found.Fence);
-        if (result == ImportResult.Overwritten && _survey.HasGap(key))
-        {
-            return (ImportResult.Conflict, version, version); // The log in the cluster may be whole.
-        }
-
-        if (change is Change.CompareAndSwap && !_options.DryRun && RootImport.IsLog(value!.Value))
-        {
-            await TryAsync(new Change.Delete(found.Current.ETag)); // If that is refused, so is the creation.
-            change = new Change.Create(value.Value);
-        }
-
-        return result == ImportResult.Unchanged && isRemoved ? (ImportResult.Conflict, version, version)
-            : change is null || _options.DryRun ? (result, version, version)
-            : await TryAsync(change) is not null ? (result, version, version + 1)
-            : (ImportResult.Conflict, version, version); // Somebody is using the register right now.
-
-        async Task<Outcome.Applied?> TryAsync(Change next) =>
-            await (fence is null ? _registers : _registers.WithToken(fence)).ExecuteAsync(key, next, cancellationToken)
-                is var outcome && outcome is Outcome.Applied or Outcome.Refused
-                ? outcome as Outcome.Applied
-                : throw _registers.ToException(key, outcome);
     }
 
     /// <summary>True if the fence would refuse the present holder of its lock. Later ones get greater tokens.</summary>
@@ -309,20 +272,5 @@ internal sealed class Importer
         }
 
         return LockQueue.TryRead(read.Current) is [{ GrantedAt: var token }, ..] && token < fence.Number;
-    }
-
-    /// <param name="current">The state in the cluster.</param>
-    /// <param name="wanted">The value in the file; null if it has only a fence. An import deletes nothing.</param>
-    /// <param name="raisesFence">True if the file has a greater fence.</param>
-    private (ImportResult Result, Change? Change) Plan(
-        Snapshot current, ReadOnlyMemory<byte>? wanted, bool raisesFence)
-    {
-        var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
-        return wanted is not { } value || content?.Span.SequenceEqual(value.Span) == true
-            ? raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null)
-            : !current.Exists ? (ImportResult.Created, new Change.Create(value))
-            : content is null ? (ImportResult.Created, new Change.CompareAndSwap(current.ETag, value))
-            : _options.Overwrite ? (ImportResult.Overwritten, new Change.CompareAndSwap(current.ETag, value))
-            : (ImportResult.Conflict, null);
     }
 }

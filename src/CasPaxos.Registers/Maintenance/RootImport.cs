@@ -10,7 +10,7 @@ namespace CasPaxos.Registers.Maintenance;
 /// </summary>
 /// <param name="registers">The cluster.</param>
 /// <param name="reason">Names the import. A repetition has the same name, and so ends the rest.</param>
-internal sealed class RootImport(RegisterClient registers, string reason)
+internal sealed class RootImport(IRegisterClient registers, string reason)
 {
     private readonly PartStore _parts = PartStore.Of(registers);
 
@@ -26,10 +26,7 @@ internal sealed class RootImport(RegisterClient registers, string reason)
     /// <summary>Returns the parts of a large value; null for any other value.</summary>
     public static Manifest? ManifestOf(ReadOnlyMemory<byte> stored) => Open(stored)?.Manifest;
 
-    /// <summary>
-    /// True for the root of a log. It must return only in a new creation of its register: that makes the log write its
-    /// next segments under a new id, and ignore those that are later than this root.
-    /// </summary>
+    /// <summary>True for the root of a log, which an import must give a new id (rule 41).</summary>
     public static bool IsLog(ReadOnlyMemory<byte> stored) => Open(stored) is { Inline.IsEmpty: false };
 
     public ValueTask<string?> FindRefusalAsync(CancellationToken stop) => _parts.FindRefusalAsync(stop);

@@ -86,18 +86,16 @@ public sealed class ExportedPartsTests
     }
 
     [Fact]
-    public async Task An_overwritten_log_is_a_new_creation_of_its_register()
+    public async Task A_log_whose_format_the_import_cannot_read_is_never_overwritten()
     {
         await WriteLogAsync(first: 0, next: 2);
         var file = await ExportAsync(_source);
         await WriteLogAsync(first: 1, next: 4);
         var before = await GetAsync(_source, "log");
 
-        Assert.Equal("1 Overwritten", await ImportAsync(_source, file, Import with { Overwrite = true }));
+        Assert.Equal("1 Conflict", await ImportAsync(_source, file, Import with { Overwrite = true }));
 
-        var after = await GetAsync(_source, "log");
-        Assert.NotEqual(before.ETag.CreationId, after.ETag.CreationId);
-        Assert.Equal(0, Root.Decode(after.Payload).Named[0].First);
+        Assert.Equal(before.ETag, (await GetAsync(_source, "log")).ETag);
     }
 
     [Fact]

@@ -1,0 +1,107 @@
+using CasPaxos.Changes;
+
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>What a file has for one register.</summary>
+/// <param name="Key">The register.</param>
+/// <param name="Value">Null if the file has only a fence. An import deletes nothing.</param>
+/// <param name="Fence">Null for none.</param>
+/// <param name="HasGap">True for a log whose parts are not all in the file.</param>
+internal readonly record struct ImportedRegister(
+    RegisterKey Key, ReadOnlyMemory<byte>? Value, FencingToken? Fence = null, bool HasGap = false);
+
+/// <summary>
+/// Gives a register the value of a file, in one conditional change. So its users never find it absent in between, and a
+/// request that arrives late changes nothing. A log gets a new id with that change (rule 41).
+/// </summary>
+/// <param name="registers">The cluster.</param>
+/// <param name="options">What to import.</param>
+/// <param name="isOwn">True if the file is from this cluster.</param>
+/// <param name="logs">Null if nobody knows the format of logs. They are then never overwritten.</param>
+/// <param name="newId">Returns a random id.</param>
+internal sealed class RegisterImport(
+    IRegisterClient registers, ImportOptions options, bool isOwn, ILogSurvey? logs, Func<Guid> newId)
+{
+    /// <summary>The queue of a stream changes all the time, so one lost race says little.</summary>
+    private const int LogTriesMax = 32;
+
+    /// <returns>The result, and the version of the register before and after it.</returns>
+    public async Task<(ImportResult Result, long Before, long After)> WriteAsync(
+        ImportedRegister wanted, CancellationToken cancellationToken)
+    {
+        var (key, value, fence, _) = wanted;
+
+        // A cluster keeps its fences, even those of deleted registers. So if it lacks one, somebody has removed it.
+        var mayBeRemoved = fence is not null && !options.Overwrite && !options.IsRestore;
+        if (!options.DryRun && !(mayBeRemoved && isOwn) && value is { } first
+            && await TryAsync(new Change.Create(ForCreation(first))) is { ETag.Version: var created })
+        {
+            return (ImportResult.Created, created - 1, created);
+        }
+
+        for (var tries = value is { } root && RootImport.IsLog(root) ? LogTriesMax : 1; ; tries--)
+        {
+            var found = (await TryAsync(new Change.Read()))!;
+            var (version, isRemoved) =
+                (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (isOwn || found.Current.Exists));
+            fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // It is never lowered.
+            var (result, change) = Plan(found.Current, wanted, raisesFence: fence != found.Fence);
+            if (change is null || options.DryRun)
+            {
+                var lacksFence = result == ImportResult.Unchanged && isRemoved;
+                return (lacksFence ? ImportResult.Conflict : result, version, version);
+            }
+
+            if (await TryAsync(change) is not null)
+            {
+                return (result, version, version + 1);
+            }
+
+            if (tries == 1)
+            {
+                return (ImportResult.Conflict, version, version); // Somebody is using the register right now.
+            }
+        }
+
+        async Task<Outcome.Applied?> TryAsync(Change next) =>
+            await (fence is null ? registers : registers.WithToken(fence)).ExecuteAsync(key, next, cancellationToken)
+                is var outcome && outcome is Outcome.Applied or Outcome.Refused
+                ? outcome as Outcome.Applied
+                : throw registers.ToException(key, outcome);
+    }
+
+    private (ImportResult Result, Change? Change) Plan(Snapshot current, ImportedRegister wanted, bool raisesFence)
+    {
+        var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
+        if (wanted.Value is not { } value || (content is { } present && IsSame(present, value)))
+        {
+            return raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null);
+        }
+
+        if (!current.Exists)
+        {
+            return (ImportResult.Created, new Change.Create(ForCreation(value)));
+        }
+
+        // If the file's log has a gap, the one in the cluster may be whole.
+        var mayReplace = content is null || (options.Overwrite && !wanted.HasGap);
+        var replacement = RootImport.IsLog(value) ? Renew(value, newId()) : value;
+        return mayReplace && replacement is { } next
+            ? (content is null ? ImportResult.Created : ImportResult.Overwritten,
+                new Change.CompareAndSwap(current.ETag, next))
+            : (ImportResult.Conflict, null);
+    }
+
+    /// <summary>Outside of a restore, somebody may still hold a position in a log that was deleted.</summary>
+    private ReadOnlyMemory<byte> ForCreation(ReadOnlyMemory<byte> value) =>
+        options.IsRestore ? value : Renew(value, newId()) ?? value;
+
+    /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
+    private bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value) =>
+        present.Span.SequenceEqual(value.Span)
+        || (Renew(present, Guid.Empty) is { } one && Renew(value, Guid.Empty) is { } other
+            && one.Span.SequenceEqual(other.Span));
+
+    private ReadOnlyMemory<byte>? Renew(ReadOnlyMemory<byte> value, Guid id) =>
+        RootImport.IsLog(value) && logs?.Renew(value, id) is { } renewed ? renewed : default(ReadOnlyMemory<byte>?);
+}
