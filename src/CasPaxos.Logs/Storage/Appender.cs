@@ -69,6 +69,21 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
         return await SettleAsync(batch, attempt, cancellationToken);
     }
 
+    /// <summary>
+    /// Gives up an earlier append of a batch. Any other change of the root ends a request that is still on its way.
+    /// </summary>
+    /// <returns>Null if the batch is not appended, and never will be.</returns>
+    public async Task<AppendResult?> WithdrawAsync(LogBatch batch, CancellationToken cancellationToken)
+    {
+        if (batch.AttemptOn(register.Key).InDoubt is not null)
+        {
+            await register.ChangeAsync(
+                static root => root is null ? new Step.Keep() : new Step.Write(root), cancellationToken);
+        }
+
+        return await SettleAsync(batch, cancellationToken);
+    }
+
     private static AppendResult Appended(LogBatch batch, LogRoot made) =>
         new(Applied: true, made.Next - batch.Count, new LogState(made));
 

@@ -15,15 +15,18 @@ internal sealed class Turns
         var before = Interlocked.Exchange(ref _last, turn.Task);
         try
         {
-            await before.WaitAsync(cancellationToken);
+            await WaitAsync(before).WaitAsync(cancellationToken);
             return new Turn(turn);
         }
         catch (OperationCanceledException)
         {
-            _ = before.ContinueWith(_ => turn.SetResult(), TaskScheduler.Default);
+            _ = before.ContinueWith(_ => turn.SetResult(), TaskScheduler.Current);
             throw;
         }
     }
+
+    /// <summary>Without this step, a wait that can be cancelled would end on the thread pool.</summary>
+    private static async Task WaitAsync(Task before) => await before;
 
     public readonly struct Turn(TaskCompletionSource end) : IDisposable
     {

@@ -28,6 +28,12 @@ internal sealed class EventAdaptor<TView, TEvent>(
     /// <summary>Orleans' position of an event without a condition.</summary>
     private const int Unconditional = -1;
 
+    /// <summary>A position that no version has, so that Orleans drops the event.</summary>
+    private const int Stale = int.MinValue;
+
+    /// <summary>The clears that wait. Each runs before any event that was raised after it is written.</summary>
+    private readonly Queue<Clear> _clears = [];
+
     /// <summary>The records of a range that is being submitted.</summary>
     private Dictionary<TEvent, ReadOnlyMemory<byte>>? _encoded;
 
@@ -45,6 +51,25 @@ internal sealed class EventAdaptor<TView, TEvent>(
     Task ILogViewUpdate<TEvent>.ConfirmSubmittedEntries() => UnlessFailedAsync(ConfirmSubmittedEntries());
 
     Task ILogViewUpdate<TEvent>.Synchronize() => UnlessFailedAsync(Synchronize());
+
+    /// <summary>
+    /// Orleans' own clear drops all events that are unconfirmed when it ends, and then confirms them. Those include the
+    /// ones that were raised after its caller had given up.
+    /// </summary>
+    public override async Task ClearLogAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var clear = new Clear(GetCurrentBatchOfUpdates(), cancellationToken);
+        _clears.Enqueue(clear);
+        _ = ServeAsync(clear);
+        if (!await clear.IsApplied.Task.WaitAsync(cancellationToken))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new InconsistentStateException(
+                $"The log of grain {Services.GrainId} was not cleared: another activation or an import has changed " +
+                "it since the grain read it. Call RefreshNow first.");
+        }
+    }
 
     public override async Task<IReadOnlyList<TEvent>> RetrieveLogSegment(int fromVersion, int toVersion)
     {
@@ -77,49 +102,76 @@ internal sealed class EventAdaptor<TView, TEvent>(
 
     protected override async Task ReadAsync()
     {
-        var history = events.History;
+        await ClearAsync();
+        await RefreshAsync();
+    }
+
+    protected override async Task<int> WriteAsync()
+    {
+        if (_clears.Count > 0)
+        {
+            await ClearAsync();
+            return 0;
+        }
+
+        var pending = GetCurrentBatchOfUpdates();
+        LogBatch? batch = null;
+        if (await InsistAsync(isRead: false, () => events.TryAppendAsync(
+            batch ??= events.NewBatch([.. pending.Select(one => one.Record)]), pending.Select(one => one.Entry!))))
+        {
+            return pending.Length;
+        }
+
+        await RefreshAsync();
+        return 0;
+    }
+
+    private async Task RefreshAsync()
+    {
+        var (history, hadEvents) = (events.History, events.HasEntries);
         await InsistAsync(isRead: true, async () =>
         {
             await events.RefreshAsync();
             return true;
         });
-        if (history != default && history != events.History)
+        if (hadEvents && history != events.History)
         {
             BeginAgain();
         }
     }
 
-    protected override async Task<int> WriteAsync()
+    /// <summary>Keeps Orleans' worker going. A cycle that only drops events neither reads nor writes.</summary>
+    private async Task ServeAsync(Clear clear)
     {
-        var pending = GetCurrentBatchOfUpdates();
-        LogBatch? batch = null;
-        if (await InsistAsync(isRead: false, () => events.TryAppendAsync(
-            batch ??= new(Array.ConvertAll(pending, one => one.Record)), pending.Select(one => one.Entry!))))
+        try
         {
-            return pending.Length;
+            while (!clear.IsApplied.Task.IsCompleted)
+            {
+                await UnlessFailedAsync(Synchronize());
+            }
         }
-
-        await ReadAsync();
-        return 0;
+        catch (Exception failure)
+        {
+            clear.IsApplied.TrySetException(failure);
+            clear.IsApplied.Task.Ignore();
+        }
     }
 
-    protected override async Task ClearPrimaryLogAsync(CancellationToken cancellationToken)
+    private async Task ClearAsync()
     {
-        if (!events.IsLoaded)
+        while (_clears.TryDequeue(out var clear))
         {
-            await ReadAsync();
-        }
+            await (events.IsLoaded ? Task.CompletedTask : RefreshAsync());
+            var batch = events.NewBatch([EventRecords.Cleared]);
+            var isApplied = await InsistAsync(isRead: false, () => events.TryClearAsync(batch, clear.Cancellation));
+            if (isApplied)
+            {
+                Array.ForEach(clear.Earlier, static one => one.ConditionalPosition = Stale);
+                BeginAgain();
+            }
 
-        var batch = new LogBatch(EventRecords.Cleared);
-        if (!await InsistAsync(isRead: false, () => events.TryClearAsync(batch)))
-        {
-            throw new InconsistentStateException(
-                $"The log of grain {Services.GrainId} was not cleared: another activation has changed it since " +
-                $"version {events.Version}. Call RefreshNow first.");
+            clear.IsApplied.TrySetResult(isApplied);
         }
-
-        // Orleans drops the unconfirmed events now, and would let their callers wait forever.
-        Answer(static promise => promise.TrySetResult(false));
     }
 
     /// <summary>Serializes a whole range before it submits any of it, because a range is atomic.</summary>
@@ -195,7 +247,12 @@ internal sealed class EventAdaptor<TView, TEvent>(
             ? new GrainStateOutcomeUnknownException(message)
             : new OrleansException(message);
         _failure = failure;
-        Answer(promise => promise.TrySetException(failure));
+        foreach (var one in GetCurrentBatchOfUpdates())
+        {
+            one.ResultPromise?.TrySetException(failure);
+            one.ResultPromise = null;
+        }
+
         if (!stop.IsCancellationRequested)
         {
             reports.Failed(cause, Services.GrainId, GetNumberPendingUpdates());
@@ -221,14 +278,15 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
     }
 
-    /// <summary>Follows a clear by another activation. Orleans compares only versions, which may be equal.</summary>
+    /// <summary>Follows a clear or an import. Orleans compares only versions, which may be equal.</summary>
     private void BeginAgain()
     {
         foreach (var one in GetCurrentBatchOfUpdates().Where(one => one.ConditionalPosition != Unconditional))
         {
-            one.ConditionalPosition = int.MinValue;
+            one.ConditionalPosition = Stale;
         }
 
+        RemoveStaleConditionalUpdates();
         try
         {
             CopyTentativeState(); // The only way to make Orleans drop it.
@@ -240,18 +298,16 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
     }
 
-    private void Answer(Func<TaskCompletionSource<bool>, bool> answer)
-    {
-        foreach (var one in GetCurrentBatchOfUpdates().Where(one => one.ResultPromise is not null))
-        {
-            answer(one.ResultPromise!);
-            one.ResultPromise = null;
-        }
-    }
-
     internal sealed class Submission : SubmissionEntry<TEvent>
     {
         public ReadOnlyMemory<byte> Record { get; init; }
+    }
+
+    /// <param name="Earlier">The events that were unconfirmed when the clear was asked for. It drops them.</param>
+    /// <param name="Cancellation">Of the caller.</param>
+    private sealed record Clear(Submission[] Earlier, CancellationToken Cancellation)
+    {
+        public TaskCompletionSource<bool> IsApplied { get; } = new();
     }
 }
 

@@ -1,11 +1,13 @@
 using CasPaxos.Logs;
-using Orleans.Storage;
+using CasPaxos.Logs.Rules;
+using CasPaxos.Logs.Storage;
 
 namespace CasPaxos.Orleans.EventSourcing;
 
 /// <summary>
-/// The log of one activation, and the state that its entries give. Every append names the index that this state has
-/// reached, so two activations may write at once. Each method makes one attempt, on the grain's scheduler.
+/// The log of one activation, and the state that its entries give. Every append names the history and the index that
+/// this state has reached, so two activations may write at once, and an import may replace the log. Each method makes
+/// one attempt, on the grain's scheduler.
 /// </summary>
 /// <remarks>
 /// The grain can look at the state whenever a method waits. So the state changes only between two waits, and never
@@ -27,6 +29,7 @@ internal sealed class EventLog<TView, TEvent>(
 
     private LogState? _state;
     private EventPosition _at;
+    private int _replacements;
 
     public TView View { get; set; } = null!;
 
@@ -34,8 +37,13 @@ internal sealed class EventLog<TView, TEvent>(
 
     public bool IsLoaded { get; private set; }
 
+    public bool HasEntries => _at.Next > 0;
+
     /// <summary>Changes when versions begin again, so that an equal version no longer means an equal state.</summary>
-    public (Guid? Log, long Start) History => (_at.Next == 0 ? null : _state?.Id, _at.Start);
+    public (int Replacements, long Start) History => (_replacements, _at.Start);
+
+    /// <summary>The root whose entries have made the state; null if none has.</summary>
+    private LogRoot? Seen => HasEntries ? _state?.Root : null;
 
     public ReadOnlyMemory<byte> Encode(TEvent raised)
     {
@@ -56,6 +64,8 @@ internal sealed class EventLog<TView, TEvent>(
         return record;
     }
 
+    public LogBatch NewBatch(ReadOnlyMemory<byte>[] entries) => new(log.Register.Context.NewId(), entries);
+
     /// <summary>Brings the state up to date.</summary>
     public async Task RefreshAsync()
     {
@@ -64,7 +74,7 @@ internal sealed class EventLog<TView, TEvent>(
         if (state is not { Next: > 0 } && builtIn is not null && await builtIn.ReadAsync() is [_, ..] earlier)
         {
             // Only one append is ever applied at index 0, and not even a clear leads back there.
-            var result = await log.AppendAsync(new LogBatch(earlier), expectedIndex: 0, stop);
+            var result = await log.AppendAsync(NewBatch(earlier), expectedIndex: 0, stop);
             state = result.State;
             if (result.Applied)
             {
@@ -72,11 +82,13 @@ internal sealed class EventLog<TView, TEvent>(
             }
         }
 
+        var isReplaced = Seen is { } seen && !WriterRules.Continues(seen, state?.Root, _at.Next);
+        var version = Version;
         if (state is not { Next: > 0 })
         {
             (View, _at) = (_at.Next == 0 ? View : new TView(), default);
         }
-        else if (state.Id == _state?.Id && state.First <= _at.Next && state.Next - _at.Next is >= 0 and <= CatchUpMax)
+        else if (Seen is not null && !isReplaced && state.First <= _at.Next && state.Next - _at.Next <= CatchUpMax)
         {
             await CatchUpAsync(state);
         }
@@ -86,6 +98,12 @@ internal sealed class EventLog<TView, TEvent>(
         }
 
         (_state, IsLoaded) = (state, true);
+        if (isReplaced)
+        {
+            _replacements++;
+            reports.Replaced(log.Name, version, Version);
+        }
+
         await DeleteClearedAsync();
         SnapshotIfDue();
     }
@@ -100,7 +118,7 @@ internal sealed class EventLog<TView, TEvent>(
                 $"The grain has {Version} events, and Orleans counts only to {int.MaxValue}. Clear its log.");
         }
 
-        if (!await TryAppendAsync(batch))
+        if (!Take(await AppendAsync(batch, stop)))
         {
             return false;
         }
@@ -117,9 +135,23 @@ internal sealed class EventLog<TView, TEvent>(
     }
 
     /// <summary>Does the same with a batch of <see cref="EventRecords.Cleared"/>.</summary>
-    public async Task<bool> TryClearAsync(LogBatch batch)
+    /// <param name="batch">The same one in each attempt.</param>
+    /// <param name="cancellation">Gives the clear up. It then counts only if the log has already taken it.</param>
+    public async Task<bool> TryClearAsync(LogBatch batch, CancellationToken cancellation)
     {
-        if (!await TryAppendAsync(batch))
+        AppendResult? result;
+        try
+        {
+            cancellation.ThrowIfCancellationRequested();
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stop);
+            result = await AppendAsync(batch, either.Token);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            result = await log.Appender.WithdrawAsync(batch, stop);
+        }
+
+        if (!Take(result))
         {
             return false;
         }
@@ -152,16 +184,13 @@ internal sealed class EventLog<TView, TEvent>(
         return events;
     }
 
-    private async Task<bool> TryAppendAsync(LogBatch batch)
-    {
-        var result = await log.AppendAsync(batch, _at.Next, stop);
-        if (result.Applied && _at.Next > 0 && result.State?.Id != _state?.Id)
-        {
-            throw new InconsistentStateException($"The log '{log.Name}' was replaced while its grain was active.");
-        }
+    private Task<AppendResult> AppendAsync(LogBatch batch, CancellationToken cancellation) =>
+        log.Appender.AppendAsync(batch, new Condition(_at.Next, Seen: Seen), cancellation);
 
-        _state = result.Applied ? result.State : _state;
-        return result.Applied;
+    private bool Take(AppendResult? result)
+    {
+        _state = result is { Applied: true, State: var made } ? made : _state;
+        return result is { Applied: true };
     }
 
     private async Task CatchUpAsync(LogState state)

@@ -53,6 +53,11 @@ internal sealed partial class EventReports(ILogger logger)
         "Log {Log} is cleared, but its old events still take space. The next activation deletes them. {Reason}")]
     public partial void NotDeleted(string log, string reason);
 
+    [LoggerMessage(4868, LogLevel.Warning,
+        "Log {Log} was imported, restored or deleted while its grain was active. The grain has loaded its state " +
+        "again, and continues at version {Version} instead of {FormerVersion}.")]
+    public partial void Replaced(string log, int formerVersion, int version);
+
     [LoggerMessage(4867, LogLevel.Warning,
         "Events of type {Type} are not stored as they are raised, so a replay may give another state. Make their " +
         "fields public, or set another GrainStorageSerializer. {Reason}")]

@@ -28,6 +28,12 @@ public interface ITallyGrain : IGrainWithStringKey
 
     Task ClearAsync();
 
+    /// <summary>Begins a clear, and does not wait for it.</summary>
+    Task BeginClearAsync();
+
+    /// <summary>Cancels the clear, and raises an event.</summary>
+    Task GiveUpAsync(int number);
+
     /// <summary>Returns how often the provider has reported an issue, and how often its end.</summary>
     [AlwaysInterleave]
     Task<(int Issues, int Resolved)> IssuesAsync();
@@ -116,6 +122,7 @@ public abstract class TallyGrain<TState> : JournaledGrain<TState, Counted>, ITal
 {
     private readonly Guid _activation = Guid.NewGuid();
     private int _applied;
+    private (Task Work, Action Cancel) _clear;
     private (int Issues, int Resolved) _reported;
 
     public Task AddAsync(params int[] numbers)
@@ -151,6 +158,20 @@ public abstract class TallyGrain<TState> : JournaledGrain<TState, Counted>, ITal
         [.. (await RetrieveConfirmedEvents(from, to)).Select(counted => counted.Number)];
 
     public Task ClearAsync() => ClearLogAsync();
+
+    public Task BeginClearAsync()
+    {
+        var patience = new CancellationTokenSource();
+        _clear = (ClearLogAsync(patience.Token), patience.Cancel);
+        return Task.CompletedTask;
+    }
+
+    public async Task GiveUpAsync(int number)
+    {
+        _clear.Cancel();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _clear.Work);
+        RaiseEvent(new Counted { Number = number });
+    }
 
     public Task<(int Issues, int Resolved)> IssuesAsync() => Task.FromResult(_reported);
 
