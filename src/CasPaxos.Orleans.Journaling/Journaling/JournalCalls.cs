@@ -65,6 +65,11 @@ internal sealed partial class JournalCalls(ILogger logger)
         _ => new OrleansException(failure.Message),
     };
 
+    [LoggerMessage(4879, LogLevel.Warning,
+        "An import has replaced log {Log} while this silo runs its jobs. The silo goes on with the jobs that it has " +
+        "loaded. To undo changes of jobs too, stop the silos and repeat the import.")]
+    public partial void LogContinued(string log);
+
     [LoggerMessage(4870, LogLevel.Warning, "Writes of journals wait, and are tried again. {Reason}")]
     private partial void LogRetrying(string reason);
 }

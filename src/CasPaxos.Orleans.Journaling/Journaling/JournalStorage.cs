@@ -17,6 +17,8 @@ namespace CasPaxos.Orleans.Journaling;
 internal sealed class JournalStorage(
     Log log, Lazy<JournalOwner> owner, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
 {
+    private const string ShardOwner = "DurableJobsOwner";
+
     /// <summary>The journal after the last read or write of this object; null if it was absent.</summary>
     private LogState? _seen;
     private bool _hasTakenOver;
@@ -50,14 +52,22 @@ internal sealed class JournalStorage(
 
     public async ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
     {
-        var batch = new LogBatch(RecordOf(value));
-        await WriteAsync(writer => writer.AppendAsync(batch, cancellationToken), cancellationToken);
+        var record = RecordOf(value);
+        await OutlastImportsAsync(
+            () =>
+            {
+                var batch = new LogBatch(record);
+                return WriteAsync(writer => writer.AppendAsync(batch, cancellationToken), cancellationToken);
+            },
+            cancellationToken);
     }
 
     public async ValueTask ReplaceAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
     {
         var snapshot = RecordOf(value);
-        await WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken);
+        await OutlastImportsAsync(
+            () => WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken),
+            cancellationToken);
     }
 
     public async ValueTask DeleteAsync(CancellationToken cancellationToken) =>
@@ -91,6 +101,39 @@ internal sealed class JournalStorage(
         var state = await JournalCalls.OnceAsync(
             () => JournalProperties.UpdateAsync(log, properties, names, expectedETag, cancellationToken));
         return state is null ? null : JournalProperties.Of(state);
+    }
+
+    /// <summary>
+    /// A grain is activated again after a failed write, but Orleans never loads a shard of jobs again while its silo
+    /// lives. So a shard that an import has replaced, and that still belongs to this silo, is continued. Its records
+    /// add and remove single jobs, so they fit an earlier state too.
+    /// </summary>
+    private async Task OutlastImportsAsync(Func<Task> write, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await write();
+                return;
+            }
+            catch (OrleansException) when (_seen is { } own && own.Metadata.ContainsKey(ShardOwner))
+            {
+                LogState? now = null;
+                await calls.InsistAsync(
+                    async () => now = await log.GetStateAsync(cancellationToken), cancellationToken);
+
+                // An empty journal lacks the record that names the shard's state, which all later ones refer to.
+                if (now is not { Version: > 0 } || now.Continues(own)
+                    || now.Metadata.GetValueOrDefault(ShardOwner) != own.Metadata[ShardOwner])
+                {
+                    throw;
+                }
+
+                await TakeOverAsync(cancellationToken);
+                calls.LogContinued(log.Name);
+            }
+        }
     }
 
     private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)
