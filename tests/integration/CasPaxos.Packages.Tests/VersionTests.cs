@@ -1,0 +1,94 @@
+using CasPaxos.Testing;
+
+namespace CasPaxos.Packages.Tests;
+
+/// <summary>NuGet caches by id and version, so each commit packs a version of its own.</summary>
+public sealed class VersionTests : IDisposable
+{
+    private const string Project =
+        """
+        <Project>
+          <PropertyGroup>
+            <CasPaxosRelease>0.4</CasPaxosRelease>
+            <PackageVersion>0.4.0</PackageVersion>
+          </PropertyGroup>
+          <Import Project="Version.targets" />
+        </Project>
+        """;
+
+    private readonly TemporaryFolder _folder = new("caspaxos-versions-");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Each_commit_has_a_higher_version_also_in_an_archive_or_a_shallow_clone()
+    {
+        var repository = Directory.CreateDirectory(_folder.PathOf("repository")).FullName;
+        File.Copy(Checkout.PathOf(".gitattributes"), Path.Combine(repository, ".gitattributes"));
+
+        // In an archive of this repository, the file already has the time of its commit.
+        var targets = File.ReadLines(Checkout.PathOf("Version.targets")).Select(static line =>
+            line.Contains("<ArchivedAt>", StringComparison.Ordinal) ? "<ArchivedAt>$Format:%ct$</ArchivedAt>" : line);
+        await File.WriteAllLinesAsync(Path.Combine(repository, "Version.targets"), targets);
+        await File.WriteAllTextAsync(Path.Combine(repository, "one.proj"), Project);
+
+        var printed = await ShellAsync(
+            """
+            version() { dotnet msbuild "$1/one.proj" -nodeReuse:false -t:NumberBuild -getProperty:PackageVersion; }
+            commit() {
+                GIT_COMMITTER_DATE="2026-01-01T00:01:00Z" git -c user.name=test -c user.email=test@example.org \
+                    -c commit.gpgsign=false commit -q --allow-empty -m test
+            }
+            cd repository
+            git init -q -b main && git add . && commit && version .
+            commit && version .
+            mkdir archive && git archive HEAD | tar -x -C archive && version archive
+            git clone -q --depth 1 "file://$PWD" ../shallow && version ../shallow
+            rm -rf .git && version .
+            """);
+
+        Assert.Equal(["0.4.1", "0.4.2", "0.4.0.60", "0.4.0.60", "0.4.0"], printed);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_application_whose_cache_has_the_old_packages_gets_the_new_ones()
+    {
+        var printed = await ShellAsync(
+            $"""
+            export NUGET_PACKAGES=$PWD/cache MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
+            checkout='{Checkout.PathOf()}'
+            mkdir feed
+            for name in CasPaxos CasPaxos.Registers; do
+                cp "$checkout/compatibility/released/5e1264c/$name.nupkg" "feed/$name.0.1.0.nupkg"
+            done
+            dotnet new console -o Shop --no-restore >/dev/null
+            echo 'Console.WriteLine(typeof(CasPaxos.Ballot).Assembly.GetName().Version);' >Shop/Program.cs
+            dotnet add Shop package CasPaxos.Registers --source "$PWD/feed" >/dev/null
+            ls cache/caspaxos.registers
+
+            for name in CasPaxos CasPaxos.Registers; do
+                env -u NUGET_PACKAGES dotnet pack "$checkout/src/$name" -c Release --no-build -o feed >/dev/null
+            done
+            dotnet add Shop package CasPaxos.Registers --source "$PWD/feed" >/dev/null
+            ls cache/caspaxos.registers | tail -1
+            ls cache/caspaxos | tail -1
+            dotnet run --project Shop --no-restore
+            """);
+
+        Assert.Equal("0.1.0", printed[0]);
+        Assert.True(Version.Parse(printed[1]) >= new Version(0, 4, 0), printed[1]);
+        Assert.Equal(printed[1], printed[2]);
+        Assert.Equal(Version.Parse(printed[1]).ToString(2) + ".0.0", printed[3]);
+    }
+
+    private async Task<string[]> ShellAsync(string script)
+    {
+        await using var shell = new LoggedProcess(
+            _folder.PathOf("shell.log"),
+            ["env", "-u", "CasPaxosBuildNumber", "-C", _folder.PathOf(), "bash", "-euc", script]);
+        shell.Start();
+        Assert.True(await shell.WaitForExitAsync(TimeSpan.FromMinutes(10)) == 0, shell.ReadLog());
+        return shell.ReadLog().Trim().Split('\n');
+    }
+}
