@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Client;
@@ -108,13 +109,15 @@ internal static class CheckCommand
     private static Check MeasureDisk(CommandContext context, FileStream file, TimeSpan time)
     {
         var (folder, latencies) = (Path.GetDirectoryName(file.Name)!, new LatencyHistogram());
-        var problem = context.Get(AnyFileSystem) ? null : StorePlace.FindProblem(folder);
+        var problem = context.Get(AnyFileSystem)
+            ? null
+            : StorePlace.FindProblem(folder) ?? PodFolder.FindProblem(folder);
         try
         {
             var bytes = new byte[LogBytes];
             Random.Shared.NextBytes(bytes);
             file.Write(bytes);
-            file.Flush(flushToDisk: true);
+            DiskSync.SyncFile(file);
             var clock = Stopwatch.StartNew();
             do
             {
@@ -122,7 +125,7 @@ internal static class CheckCommand
                 file.Position %= LogBytes;
                 var began = clock.Elapsed;
                 file.Write(bytes, Random.Shared.Next(LogBytes - CommitBytes), CommitBytes);
-                file.Flush(flushToDisk: true);
+                DiskSync.SyncFile(file);
                 latencies.Add(clock.Elapsed - began);
             }
             while (clock.Elapsed < time);

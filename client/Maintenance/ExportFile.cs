@@ -48,7 +48,7 @@ internal sealed class ExportFile : IDisposable
     {
         if (!_path.EndsWith(".gz", StringComparison.Ordinal))
         {
-            Publish(_partial);
+            DiskSync.Publish(_partial, _path);
             return;
         }
 
@@ -60,7 +60,7 @@ internal sealed class ExportFile : IDisposable
             await _partial.CopyToAsync(packer, cancellationToken);
         }
 
-        Publish(packed);
+        DiskSync.Publish(packed, _path);
         await _partial.DisposeAsync();
         File.Delete(_partial.Name);
     }
@@ -92,14 +92,6 @@ internal sealed class ExportFile : IDisposable
         }
 
         return UserFiles.Open(path, options);
-    }
-
-    private void Publish(FileStream file)
-    {
-        file.Flush(flushToDisk: true);
-        file.Dispose();
-        File.Move(file.Name, _path);
-        FolderSync.Sync(Path.GetDirectoryName(file.Name)!);
     }
 
     /// <summary>Reads the valid lines of the earlier run; null if they are damaged.</summary>

@@ -22,7 +22,7 @@ internal sealed class BackupFolder(string folder, Guid cluster)
     {
         try
         {
-            Directory.CreateDirectory(folder);
+            DiskSync.CreateFolder(folder);
             File.Create(Path.Combine(folder, $".caspaxos-{Guid.NewGuid():n}"), 1, FileOptions.DeleteOnClose).Dispose();
             return null;
         }
@@ -39,31 +39,17 @@ internal sealed class BackupFolder(string folder, Guid cluster)
     public async Task<(string Path, ExportSurvey Content)> WriteAsync(
         Guid run, Func<ExportWriter, Task> write, CancellationToken cancellationToken)
     {
-        Directory.CreateDirectory(folder);
+        DiskSync.CreateFolder(folder);
         var partial = PartialOf(run);
         try
         {
-            ExportSurvey content;
-            await using (var file = Create(partial))
-            {
-                await PackAsync(file, write);
-                content = await Task.Factory.StartNew(
-                    () =>
-                    {
-                        file.Flush(flushToDisk: true);
-                        return new ExportSurvey(file, wants: null, new LogSurvey(), cancellationToken);
-                    },
-                    cancellationToken,
-                    TaskCreationOptions.LongRunning,
-                    TaskScheduler.Default);
-            }
-
-            var kind = content.UnreadableCount > 0 ? Incomplete : content.Header.OneMoment ? "" : Listing;
-            var time = content.Header.Began.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-            var path = Path.Combine(folder, $"{_prefix}{time}{kind}.jsonl.gz");
-            File.Move(partial, path);
-            FolderSync.Sync(folder);
-            return (path, content);
+            await using var file = Create(partial);
+            await PackAsync(file, write);
+            return await Task.Factory.StartNew(
+                () => Publish(file, cancellationToken),
+                cancellationToken,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
         }
         finally
         {
@@ -125,6 +111,16 @@ internal sealed class BackupFolder(string folder, Guid cluster)
         }
 
         GZipStream NewPacker() => new(file, CompressionLevel.Optimal, leaveOpen: true);
+    }
+
+    private (string Path, ExportSurvey Content) Publish(FileStream file, CancellationToken cancellationToken)
+    {
+        var content = new ExportSurvey(file, wants: null, new LogSurvey(), cancellationToken);
+        var kind = content.UnreadableCount > 0 ? Incomplete : content.Header.OneMoment ? "" : Listing;
+        var time = content.Header.Began.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        var path = Path.Combine(folder, $"{_prefix}{time}{kind}.jsonl.gz");
+        DiskSync.Publish(file, path);
+        return (path, content);
     }
 
     private IEnumerable<string> Find(string pattern) => Directory.GetFiles(folder, $"{_prefix}*")

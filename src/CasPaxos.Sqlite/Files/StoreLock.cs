@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Storage;
 using Microsoft.Win32.SafeHandles;
 
@@ -16,8 +17,9 @@ internal sealed class StoreLock : IDisposable
     private const int StampBytes = 12;
 
     private readonly SafeFileHandle _file;
+    private readonly string _path;
 
-    private StoreLock(SafeFileHandle file) => _file = file;
+    private StoreLock(SafeFileHandle file, string path) => (_file, _path) = (file, path);
 
     /// <summary>Takes the lock.</summary>
     /// <param name="store">The store's file.</param>
@@ -41,7 +43,7 @@ internal sealed class StoreLock : IDisposable
                     "setting DOTNET_SYSTEM_IO_DISABLEFILELOCKING, and keep the store on a local file system.");
             }
 
-            return new StoreLock(file);
+            return new StoreLock(file, path);
         }
         catch (IOException failure)
         {
@@ -88,10 +90,11 @@ internal sealed class StoreLock : IDisposable
     /// Clears the note and syncs the file. Call it before the log is emptied. Otherwise an old note could remain after
     /// a power failure, and the emptied part of the log would count as lost.
     /// </summary>
+    /// <exception cref="IOException">The note could not be written or synced.</exception>
     public void ClearNote()
     {
         WriteNote(LogPosition.None);
-        RandomAccess.FlushToDisk(_file);
+        DiskSync.SyncFile(_file, _path);
     }
 
     /// <summary>Reads the stamp that the database is known to have reached; null if there is no valid note.</summary>

@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Snapshots;
@@ -45,17 +46,22 @@ internal sealed class Store : IDisposable
             }
 
             StoreFiles.CheckPair(head, identity);
+            StorePlace.Sync(System.IO.Path.GetDirectoryName(path)!); // For a new log. SQLite ignores a failure of this.
             _log.Recover(connection);
             StoreFormat.Migrate(connection);
             var transaction = new StoreTransaction(
                 new StoreSession(connection), identity, options.GenerationBytes, options.Memory.Promises);
             Recent = transaction.Recent;
+            _readers = new StoreReaders(Open, ReadersMax, options.WaitingMax);
+            _scanners = new StoreReaders(Open, most: 1, options.WaitingMax);
             _writer = new StoreWriter(
                 transaction, _files, _log, new JobQueue(options.WaitingMax, options.Memory), Health);
             Heard = new HeardMarks(_writer);
         }
         catch (StoreException failure)
         {
+            _readers?.Dispose();
+            _scanners?.Dispose();
             connection?.Dispose();
             _log.Dispose();
             var refusal = Health.Refusal; // If the file is damaged, this gives more details.
@@ -65,8 +71,6 @@ internal sealed class Store : IDisposable
                 : new StoreException(refusal, failure) { Code = _files.Damage is null ? 0 : raw.SQLITE_CORRUPT };
         }
 
-        _readers = new StoreReaders(Open, ReadersMax, options.WaitingMax);
-        _scanners = new StoreReaders(Open, most: 1, options.WaitingMax);
         Snapshots = new SnapshotSet(
             epoch => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax)),
             static reason => new StoreException(reason),
@@ -156,8 +160,14 @@ internal sealed class Store : IDisposable
     {
         var path = System.IO.Path.GetFullPath(options.Path);
         var folder = System.IO.Path.GetDirectoryName(path)!;
-        StorePlace.Create(folder);
+        DiskSync.CreateFolder(folder);
         CheckPlace(path, options);
+        if (!options.AllowAnyFileSystem && PodFolder.FindProblem(folder) is { } problem)
+        {
+            // A store that is there already must still open: its node could not hand its data on otherwise.
+            throw new StoreException(problem) { MayPass = false };
+        }
+
         using var held = StoreLock.Take(path);
         var log = new FileInfo($"{path}-wal");
         if (File.Exists(path) || log is { Exists: true, Length: > 0 })
@@ -181,13 +191,7 @@ internal sealed class Store : IDisposable
 
         File.Delete($"{made}-wal");
         File.Delete($"{made}-shm");
-        File.Move(made, path);
-        using (var named = File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite))
-        {
-            RandomAccess.FlushToDisk(named); // On Windows, only this makes the new name durable.
-        }
-
-        StorePlace.Sync(folder);
+        DiskSync.Publish(new FileStream(made, FileMode.Open, FileAccess.Write, FileShare.ReadWrite), path);
     }
 
     /// <summary>Runs an action in the next transaction; see <see cref="StoreWriter.WriteAsync"/>.</summary>

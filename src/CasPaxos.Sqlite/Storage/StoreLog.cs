@@ -82,10 +82,17 @@ internal sealed class StoreLog(
     /// <summary>Starts the background task, unless it runs. Any thread may call it.</summary>
     public void ShortenNow()
     {
-        if (Interlocked.Exchange(ref _underWay, 1) == 0)
+        try
         {
-            _ = Task.Factory.StartNew(
-                MoveBeside, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            if (Interlocked.Exchange(ref _underWay, 1) == 0)
+            {
+                StoreThread.Start("CasPaxos store log", MoveBeside);
+            }
+        }
+        catch (StoreException)
+        {
+            // The next commit tries again. If the log reaches its maximum size, the writer empties it.
+            Volatile.Write(ref _underWay, 0);
         }
     }
 
@@ -217,9 +224,9 @@ internal sealed class StoreLog(
                     Move((_session ??= open()).Connection);
                     _isBehindByLittle = true;
                 }
-                catch (StoreException)
+                catch (Exception)
                 {
-                    // No connection could be opened. The writer meets the same problem, and reports it.
+                    // No connection could be opened. The writer empties the log, and reports its own problems.
                 }
             }
         }

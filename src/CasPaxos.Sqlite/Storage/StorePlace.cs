@@ -34,34 +34,13 @@ internal static class StorePlace
                 $"{nameof(SqliteAcceptorOptions.AllowAnyFileSystem)}.";
     }
 
-    /// <summary>Makes a folder and its parents, and syncs them so that a power failure does not remove them.</summary>
-    public static void Create(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            return;
-        }
-
-        var parent = Path.GetDirectoryName(folder);
-        if (parent is not null)
-        {
-            Create(parent);
-        }
-
-        Directory.CreateDirectory(folder);
-        if (parent is not null)
-        {
-            Sync(parent);
-        }
-    }
-
     /// <summary>Makes the names of the files in a folder durable.</summary>
     /// <exception cref="StoreException">The folder could not be synced.</exception>
     public static void Sync(string folder)
     {
         try
         {
-            Registers.Maintenance.FolderSync.Sync(folder);
+            Registers.Maintenance.DiskSync.SyncFolder(folder);
         }
         catch (IOException failure)
         {

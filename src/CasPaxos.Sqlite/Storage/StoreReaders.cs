@@ -13,21 +13,28 @@ internal sealed class StoreReaders : IDisposable
 {
     private readonly Func<StoreSession> _open;
     private readonly BlockingCollection<IRead> _waiting = [];
-    private readonly Thread[] _threads;
+    private readonly List<Thread> _threads = [];
     private readonly int _waitingMax;
 
     /// <summary>Starts the threads. Each opens its connection at its first read.</summary>
     /// <param name="open">Opens a connection.</param>
     /// <param name="most">The greatest number of concurrent reads. Further ones wait.</param>
     /// <param name="waitingMax">About the greatest number of waiting reads. Further ones are refused.</param>
+    /// <exception cref="StoreException">There are no threads for them.</exception>
     public StoreReaders(Func<StoreSession> open, int most, int waitingMax)
     {
         (_open, _waitingMax) = (open, waitingMax);
-        _threads = new Thread[most];
-        for (var i = 0; i < most; i++)
+        try
         {
-            _threads[i] = new Thread(Run) { IsBackground = true, Name = "CasPaxos store reader" };
-            _threads[i].Start();
+            while (_threads.Count < most)
+            {
+                _threads.Add(StoreThread.Start("CasPaxos store reader", Run));
+            }
+        }
+        catch (StoreException)
+        {
+            Dispose();
+            throw;
         }
     }
 

@@ -22,12 +22,12 @@ internal sealed class StoreWriter : IDisposable
     /// <param name="log">The log, which the writer keeps short.</param>
     /// <param name="jobs">An empty queue.</param>
     /// <param name="health">Whether the store may be used.</param>
+    /// <exception cref="StoreException">There is no thread for it.</exception>
     public StoreWriter(
         StoreTransaction transaction, CheckedFiles files, StoreLog log, JobQueue jobs, StoreHealth health)
     {
         (_transaction, _files, _log, _health, _jobs) = (transaction, files, log, health, jobs);
-        _thread = new Thread(Run) { IsBackground = true, Name = "CasPaxos store" };
-        _thread.Start();
+        _thread = StoreThread.Start("CasPaxos store", Run);
     }
 
     /// <summary>Runs an action in the next transaction.</summary>

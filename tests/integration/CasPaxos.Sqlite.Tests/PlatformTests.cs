@@ -69,7 +69,7 @@ public sealed class PlatformTests
     {
         var (fullAnswers, usualAnswers) = (new Queue<int>(full ?? []), new Queue<int>(usual));
 
-        Assert.Equal(end, FolderSync.Sync(usualAnswers.Dequeue, full is null ? null : fullAnswers.Dequeue));
+        Assert.Equal(end, DiskSync.Sync(usualAnswers.Dequeue, full is null ? null : fullAnswers.Dequeue));
         Assert.Empty(fullAnswers.Concat(usualAnswers));
     }
 
