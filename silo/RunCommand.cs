@@ -8,6 +8,7 @@ internal static class RunCommand
     {
         try
         {
+            SpareThreads.Start();
             await using var application = SiloApplication.Build(arguments, configure);
             if (await StartAsync(application, cancellationToken))
             {

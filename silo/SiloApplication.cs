@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
@@ -66,6 +67,7 @@ internal static class SiloApplication
             AddSilo(silo, options, tls, builder.Configuration);
             configure?.Invoke(silo);
         });
+        DescriptorReserve.AddTo(services);
         var application = builder.Build();
         tls?.LogTo(application.Services.GetRequiredService<ILoggerFactory>());
         Endpoints.Map(application);

@@ -20,11 +20,21 @@ internal static class ThreadPoolGuard
         lock (Gate)
         {
             Sessions.Add(session);
-            if (!IsRunning)
-            {
-                new Thread(Run) { IsBackground = true, Name = "CasPaxos heartbeats" }.UnsafeStart();
-                IsRunning = true;
-            }
+            IsRunning = IsRunning || TryStart();
+        }
+    }
+
+    /// <summary>A session works without its guard, and the next session tries again.</summary>
+    private static bool TryStart()
+    {
+        try
+        {
+            new Thread(Run) { IsBackground = true, Name = "CasPaxos heartbeats" }.UnsafeStart();
+            return true;
+        }
+        catch (Exception failure) when (failure is OutOfMemoryException or ThreadStartException)
+        {
+            return false;
         }
     }
 

@@ -40,7 +40,8 @@ internal sealed class ClientValueCheck(IEnumerable<string> types)
     /// The deepest nesting of objects. It depends on the stacks of threads, which have 8 MiB on most Linux systems, and
     /// about 1 MiB elsewhere.
     /// </summary>
-    public static int DepthMax { get; } = MeasureDepth();
+    /// <remarks>Not in a static constructor, whose failure to get a thread would last as long as the process.</remarks>
+    public static int DepthMax => field > 0 ? field : field = MeasureDepth();
 
     /// <summary>Returns why Orleans must not parse a type name; null if it may.</summary>
     public static string? FindInTypeName(ReadOnlySpan<byte> name) =>
