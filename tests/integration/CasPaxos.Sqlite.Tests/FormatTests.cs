@@ -107,7 +107,7 @@ public sealed class FormatTests
     }
 
     /// <summary>Returns the files of a killed store of format 4, with rows in its table and recent ones.</summary>
-    private static async Task<(Image Image, string Rows)> MakeEarlierAsync(TestStores stores)
+    internal static async Task<(Image Image, string Rows)> MakeEarlierAsync(TestStores stores)
     {
         await WriteAsync(stores, "old", B(1));
         await stores.Acceptor.AcceptAsync("erased", B(7), Tombstone);

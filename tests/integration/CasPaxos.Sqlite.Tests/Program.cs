@@ -26,6 +26,9 @@ internal static class Program
             case ["live", var path, var from, var killAt, var part]:
                 await Kills.LiveAsync(path, long.Parse(from), long.Parse(killAt), int.Parse(part));
                 return 0;
+            case ["work", var root, var openings, var changes]:
+                await PowerLoss.Workload.RunAsync(root, int.Parse(openings), int.Parse(changes));
+                return 0;
             case ["open", var path, .. var step]:
                 try
                 {
