@@ -1,3 +1,4 @@
+using System.Formats.Tar;
 using System.IO.Compression;
 using System.Xml.Linq;
 using CasPaxos.Testing;
@@ -80,6 +81,31 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         var printed = await feed.RunAsync("5e1264c", [.. postgres.ConnectionStrings]);
 
         Assert.Equal("Fast, stale False False, 1 listed\ndeleted True, live False, 3 slots", printed);
+    }
+
+    /// <summary>From 0.3 on, a release has an application that has stored a sample with it: see release.sh.</summary>
+    public static TheoryData<string> ReleasesWithApplication =>
+    [
+        .. Directory.GetFiles(Samples, "application.tar.gz", SearchOption.AllDirectories)
+            .Select(static file => Path.GetFileName(Path.GetDirectoryName(file))!),
+    ];
+
+    private static string Samples => Checkout.PathOf("tests", "integration", "CasPaxos.Migration.Tests", "Samples");
+
+    [SkippableTheory]
+    [MemberData(nameof(ReleasesWithApplication))]
+    public async Task The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(string release)
+    {
+        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        using var folder = new TemporaryFolder("caspaxos-sample-");
+        await using var archive = new GZipStream(
+            File.OpenRead(Path.Combine(Samples, release, "application.tar.gz")), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(archive, folder.PathOf(), overwriteFiles: true);
+
+        var printed = await feed.RunAsync(
+            release, ["read", folder.PathOf(), .. Enumerable.Range(0, 3).Select(_ => $"{FreePorts.Next()}")]);
+
+        Assert.Equal("account 11326, stock 301\nshelf apples+pears, text 2000000\nfirst second third", printed);
     }
 
     private static string Value(XElement metadata, string name) =>

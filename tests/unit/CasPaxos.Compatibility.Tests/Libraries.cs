@@ -26,13 +26,16 @@ internal sealed class Libraries
         Assemblies = [.. ours.Select(_empty.GetAssemblyOrModuleSymbol).Cast<IAssemblySymbol>()];
     }
 
+    /// <summary>Has a folder for each release.</summary>
+    public static string Released => Path.Combine(AppContext.BaseDirectory, "released");
+
     public static Libraries Today { get; } = new([.. Loaded[true]]);
 
     public IReadOnlyList<IAssemblySymbol> Assemblies { get; }
 
     /// <summary>The reference assemblies of a released commit.</summary>
     public static Libraries Of(string commit) =>
-        new([.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "released", commit)).Select(Read)]);
+        new([.. Directory.GetFiles(Path.Combine(Released, commit)).Select(Read)]);
 
     /// <summary>Returns the warnings and errors of an application, without the usings of the package.</summary>
     public IReadOnlyList<Diagnostic> Compile(params string[] files) => Problems(Parse(files).GetDiagnostics());

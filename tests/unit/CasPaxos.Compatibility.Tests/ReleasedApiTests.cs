@@ -23,11 +23,15 @@ public sealed class ReleasedApiTests
         Assert.Equal([], listed.Where(member => !broken.Contains(member)));
     }
 
-    [Fact]
+    public static TheoryData<string> LaterReleases =>
+        [.. Directory.GetDirectories(Libraries.Released).Select(one => Path.GetFileName(one)).Except(["b524865"])];
+
+    [Theory]
+    [MemberData(nameof(LaterReleases))]
     [Trait("Category", "Slow")] // Package validation finds removed members in the default run.
-    public void Each_member_of_5e1264c_compiles_without_new_warnings_and_without_added_usings()
+    public void Each_member_of_a_later_release_compiles_without_new_warnings_and_without_added_usings(string commit)
     {
-        var (probes, before) = Probe("5e1264c");
+        var (probes, before) = Probe(commit);
 
         var (problems, usings) = Libraries.Today.CompileWithUsings(probes.Source);
 

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Records a commit as the latest release, so that the build and the tests keep its promises from now on.
+#
+#   scripts/release.sh COMMIT
+#
+# It ships the commit's API, saves its reference assemblies and samples of its stored data, and makes it the baseline of
+# package validation and of the upgrade campaigns. It needs the history of the repository, PostgreSQL and zip.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+whole=$(git rev-parse --verify "${1:?Usage: scripts/release.sh COMMIT}^{commit}")
+commit=${whole:0:7}
+previous=$(sed -nE 's#.*compatibility/released/([0-9a-f]{7})/.*#\1#p' Directory.Build.targets)
+samples=tests/integration/CasPaxos.Migration.Tests/Samples
+consumers=tests/integration/CasPaxos.Packages.Tests/Consumers
+baseline=tests/tools/CasPaxos.Orleans.Chaos/Upgrades/baseline.txt
+if [ "$commit" = "$previous" ] || [ -d "$samples/$commit" ]; then
+    echo "$commit is already released, and its samples must never be replaced." >&2
+    exit 2
+fi
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+build="dotnet build -c Release -v quiet -p:RunAnalyzers=false"
+
+# Replaces a list of members with the lines of the standard input.
+write_list() {
+    (echo '#nullable enable' && sed '/^#/d; /^$/d' | LC_ALL=C sort -u) >"$work/list"
+    mv "$work/list" "$1"
+}
+
+echo "== build $commit"
+git archive "$commit" | tar -x -C "$work"
+dotnet new sln --name Released --format sln --output "$work" >/dev/null
+dotnet sln "$work/Released.sln" add "$work"/src/*/*.csproj "$work"/client/*.csproj >/dev/null
+$build "$work/Released.sln"
+
+echo "== samples"
+[ -d "$consumers/$commit" ] || cp -r "$consumers/$previous" "$consumers/$commit"
+cp -r "$consumers/$commit" "$work/consumer"
+sed -i -E 's#<PackageReference Include="(CasPaxos[^"]*)"[^>]*>#<ProjectReference Include="../src/\1/\1.csproj" />#' \
+    "$work/consumer/Consumer.csproj"
+$build "$work/consumer"
+port=$((20000 + RANDOM % 10000)) # If a port is taken, run again.
+dotnet "$work/consumer/bin/Release/net10.0/Consumer.dll" write "$work/data" $port $((port + 1)) $((port + 2))
+WORK=$work BUILD=$build "$samples/make.sh" "$commit"
+tar czf "$samples/$commit/application.tar.gz" -C "$work/data" .
+
+echo "== API"
+scripts/released-api.sh "$commit" "$work"
+for list in "$work"/src/*/PublicAPI.Unshipped.txt; do
+    folder=src/$(basename "$(dirname "$list")")
+    cat "$folder/PublicAPI.Shipped.txt" "$list" | write_list "$folder/PublicAPI.Shipped.txt"
+    { grep -vxFf "$list" "$folder/PublicAPI.Unshipped.txt" || true; } | write_list "$folder/PublicAPI.Unshipped.txt"
+done
+
+sed -i "s#released/$previous/#released/$commit/#" Directory.Build.targets
+if ! grep -q "^latest $whole" "$baseline"; then
+    sed -i -E "/^compatible /d; s/^latest (.*)/latest $whole\ncompatible \1/" "$baseline"
+fi
+
+cat <<END
+$commit is recorded. Before you commit:
+- Add it to the table in docs/upgrade.md and to CHANGELOG.md, and raise CasPaxosRelease in Directory.Build.props.
+- Its application is $consumers/$commit. If the release has new features, write that folder before you run this script.
+END
