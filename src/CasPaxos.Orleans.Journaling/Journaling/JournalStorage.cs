@@ -17,7 +17,7 @@ namespace CasPaxos.Orleans.Journaling;
 internal sealed class JournalStorage(
     Log log, Lazy<JournalOwner> owner, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
 {
-    private const string ShardOwner = "DurableJobsOwner";
+    private const string ShardOwner = OrleansInternals.Jobs.OwnerProperty;
 
     /// <summary>The journal after the last read or write of this object; null if it was absent.</summary>
     private LogState? _seen;
