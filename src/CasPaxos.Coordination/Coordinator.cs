@@ -27,7 +27,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     public Coordinator(IRegisterClient registers, CoordinationOptions? options = null)
         : this(new WatchHub(new ProcessContext(registers), options ??= new CoordinationOptions()), options)
     {
-        if (registers is FencedRegisterClient)
+        if (registers.Find<FencedRegisterClient>() is not null)
         {
             throw new ArgumentException("Use a client without a token. Nobody could end a fenced session.");
         }

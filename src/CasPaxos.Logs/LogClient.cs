@@ -93,7 +93,7 @@ public sealed class LogClient : IAsyncDisposable, IDisposable
     private static LogContext ContextOf(IRegisterClient registers, LogOptions options)
     {
         ArgumentNullException.ThrowIfNull(registers);
-        return registers is FencedRegisterClient
+        return registers.Find<FencedRegisterClient>() is not null
             ? throw new ArgumentException(
                 "Use a client without a token. Log.TakeOverAsync keeps former writers out.", nameof(registers))
             : new(registers, PartStore.Of(registers), options.Validated(), TaskScheduler.Default, Guid.NewGuid);

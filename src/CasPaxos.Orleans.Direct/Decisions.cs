@@ -4,13 +4,6 @@ using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Orleans.Direct;
 
-/// <summary>A register client that may be able to wait for as long as its quorum answers other operations.</summary>
-internal interface IPatientRegisters : IRegisterClient
-{
-    /// <summary>True if it takes <see cref="Deadline.WhileQuorumAnswers"/> as a timeout.</summary>
-    bool CanWait { get; }
-}
-
 /// <summary>Operations for callers that cannot handle an unknown outcome. They are retried until it is known.</summary>
 internal static class Decisions
 {
@@ -23,7 +16,7 @@ internal static class Decisions
     /// <param name="client">The client that gets the operation.</param>
     /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.TimeLimit"/>.</param>
     public static TimeSpan Patience(this IRegisterClient client, TimeSpan timeout) =>
-        timeout == Deadline.WhileQuorumAnswers && client is not IPatientRegisters { CanWait: true }
+        timeout == Deadline.WhileQuorumAnswers && client.Find<HostedRegisters>() is null
             ? Deadline.SilenceMax
             : timeout;
 

@@ -13,7 +13,7 @@ namespace CasPaxos.Orleans.Direct;
 /// Proposers for the slots of a host, with queues and an admission of their own. A derived class is the transport to
 /// the slots. Outcomes and exceptions can be sent between silos, and to clients.
 /// </summary>
-internal abstract class HostedRegisters : IPatientRegisters, IHasParts
+internal abstract class HostedRegisters : IRegisterClient, IHasParts
 {
     private readonly Lazy<RegisterClient> _client;
 
@@ -32,8 +32,6 @@ internal abstract class HostedRegisters : IPatientRegisters, IHasParts
     }
 
     public TimeProvider Time => TimeProvider.System;
-
-    public bool CanWait => true;
 
     /// <summary>The client. It exists only when the host is open.</summary>
     public RegisterClient Client => Host.IsOpen ? _client.Value : throw new InvalidOperationException(Host.Problem);

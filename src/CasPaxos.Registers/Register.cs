@@ -59,7 +59,7 @@ public sealed class Register<T>
     /// </summary>
     /// <exception cref="InvalidOperationException">The client has no token.</exception>
     public async Task<RegisterState<T>> ReadFencedAsync(CancellationToken cancellationToken = default) =>
-        _client is FencedRegisterClient
+        _client.Find<FencedRegisterClient>() is not null
             ? (await ChangeAsync(new Change.Fence(), cancellationToken)).Current
             : throw new InvalidOperationException("A fenced read needs a token. Get the register from WithToken.");
 

@@ -19,7 +19,7 @@ internal sealed class WatchHub : IDisposable
     public WatchHub(ProcessContext process, CoordinationOptions options)
     {
         (Process, _watchesMax) = (process, options.WatchesMax);
-        Source = (process.Registers as IWatchable)?.CreateSource(process) ?? new WatchSource(process);
+        Source = process.Registers.Find<IWatchable>()?.CreateSource(process) ?? new WatchSource(process);
         Interval = options.WatchInterval ?? TimeSpan.FromSeconds(Source.HasNotices ? 5 : 0.25);
     }
 

@@ -10,7 +10,7 @@ internal sealed class Deadline : IDisposable
     /// In place of a timeout: the operation waits up to <see cref="BusyMax"/> for a quorum that answers other
     /// operations, but only <see cref="SilenceMax"/> for one that answers nothing.
     /// </summary>
-    public static readonly TimeSpan WhileQuorumAnswers = TimeSpan.MinValue;
+    public static readonly TimeSpan WhileQuorumAnswers = Timeout.InfiniteTimeSpan;
 
     public static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(5);
 

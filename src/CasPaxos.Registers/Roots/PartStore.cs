@@ -66,10 +66,11 @@ internal sealed class PartStore
     public Func<long> NextRandom { get; init; } = static () => Random.Shared.NextInt64();
 
     /// <summary>Returns the parts of a client; null if it is not one of this library.</summary>
-    public static PartStore? Find(IRegisterClient registers) => (registers as IHasParts)?.Parts;
+    public static PartStore? Find(IRegisterClient registers) => registers.Find<IHasParts>()?.Parts;
 
     public static PartStore Of(IRegisterClient registers) => Find(registers) ?? throw new NotSupportedException(
-        $"Logs and large values need a client of this library, not a {registers.GetType()}.");
+        $"Logs and large values need a client of this library, not a {registers.GetType()}. Derive a decorator " +
+        $"from {nameof(DelegatingRegisterClient)}.");
 
     /// <summary>Says why no root and no part may be created now; null if they may.</summary>
     public ValueTask<string?> FindRefusalAsync(CancellationToken cancellationToken) =>
