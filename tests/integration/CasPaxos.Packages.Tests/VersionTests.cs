@@ -55,22 +55,23 @@ public sealed class VersionTests : IDisposable
     public async Task An_application_whose_cache_has_the_old_packages_gets_the_new_ones()
     {
         var printed = await ShellAsync(
-            $"""
+            $$"""
             export NUGET_PACKAGES=$PWD/cache MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
-            checkout='{Checkout.PathOf()}'
+            checkout='{{Checkout.PathOf()}}'
+            quietly() { "$@" >output 2>&1 || { cat output && exit 1; }; }
             mkdir feed
             for name in CasPaxos CasPaxos.Registers; do
                 cp "$checkout/compatibility/released/5e1264c/$name.nupkg" "feed/$name.0.1.0.nupkg"
             done
-            dotnet new console -o Shop --no-restore >/dev/null
+            quietly dotnet new console -o Shop --no-restore
             echo 'Console.WriteLine(typeof(CasPaxos.Ballot).Assembly.GetName().Version);' >Shop/Program.cs
-            dotnet add Shop package CasPaxos.Registers --source "$PWD/feed" >/dev/null
+            quietly dotnet add Shop package CasPaxos.Registers --source "$PWD/feed"
             ls cache/caspaxos.registers
 
             for name in CasPaxos CasPaxos.Registers; do
-                env -u NUGET_PACKAGES dotnet pack "$checkout/src/$name" -c Release --no-build -o feed >/dev/null
+                quietly env -u NUGET_PACKAGES dotnet pack "$checkout/src/$name" -c Release --no-build -o feed
             done
-            dotnet add Shop package CasPaxos.Registers --source "$PWD/feed" >/dev/null
+            quietly dotnet add Shop package CasPaxos.Registers --source "$PWD/feed"
             ls cache/caspaxos.registers | tail -1
             ls cache/caspaxos | tail -1
             dotnet run --project Shop --no-restore

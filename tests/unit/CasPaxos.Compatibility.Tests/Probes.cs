@@ -11,6 +11,9 @@ internal sealed class Probes
 
     private readonly List<(string Member, string Code)> _lines = [];
 
+    /// <summary>Of the type and the method whose uses are being added.</summary>
+    private ITypeParameterSymbol[] _generics = [];
+
     public Probes(Libraries release)
     {
         var types = release.Assemblies.SelectMany(assembly => TypesIn(assembly.GlobalNamespace)).ToList();
@@ -18,9 +21,11 @@ internal sealed class Probes
         _lines.Add(("the usings", string.Concat(spaces)));
         foreach (var type in types)
         {
+            _generics = [.. type.TypeParameters];
             AddType(type);
             foreach (var member in type.GetMembers().Where(IsPublic))
             {
+                _generics = [.. type.TypeParameters, .. (member as IMethodSymbol)?.TypeParameters ?? []];
                 AddMember(type, member);
             }
         }
@@ -71,8 +76,23 @@ internal sealed class Probes
         parameters.Where(one => !one.IsOptional).Select(one => $"{Modifier(one)}@{one.Name}"),
     }.Select(list => string.Join(", ", list)).Distinct();
 
-    private void Add(string member, string body, string bases = "") =>
-        _lines.Add((member, $"class Probe{_lines.Count}<T>{bases} {{ {body} }}"));
+    private static string Listed(IEnumerable<ITypeParameterSymbol> generics) =>
+        generics.Any() ? $"<{string.Join(", ", generics.Select(one => one.Name))}>" : "";
+
+    private static string Where(ITypeParameterSymbol generic)
+    {
+        string[] constraints =
+        [
+            .. generic.HasReferenceTypeConstraint ? ["class"] : Array.Empty<string>(),
+            .. generic.ConstraintTypes.Select(Name),
+            .. generic.HasConstructorConstraint ? ["new()"] : Array.Empty<string>(),
+        ];
+        return constraints is [] ? "" : $" where {generic.Name} : {string.Join(", ", constraints)}";
+    }
+
+    private void Add(string member, string body, string bases = "") => _lines.Add((
+        member,
+        $"class Probe{_lines.Count}{Listed(_generics)}{bases}{string.Concat(_generics.Select(Where))} {{ {body} }}"));
 
     private void AddType(INamedTypeSymbol type)
     {
@@ -99,9 +119,11 @@ internal sealed class Probes
 
     private static string Implement(ISymbol member) => member switch
     {
-        IPropertySymbol property => $"public {Name(property.Type)} {property.Name} => throw null!; ",
+        IPropertySymbol property => $"public {Name(property.Type)} {property.Name} " +
+            $"{{ get => throw null!; {(property.IsReadOnly ? "" : "set { } ")}}} ",
         IMethodSymbol { MethodKind: MethodKind.Ordinary } method =>
-            $"public {Name(method.ReturnType)} {method.Name}({Declare(method.Parameters)}) => throw null!; ",
+            $"public {Name(method.ReturnType)} {method.Name}{Listed(method.TypeParameters)}" +
+            $"({Declare(method.Parameters)}){string.Concat(method.TypeParameters.Select(Where))} => throw null!; ",
         _ => "",
     };
 
@@ -198,7 +220,7 @@ internal sealed class Probes
         var self = method.IsStatic ? "" : $"{Name(method.ContainingType)} it";
         var declared = string.Join(", ", new[] { self, Declare(method.Parameters) }.Where(part => part != ""));
         var (async, await) = method.ReturnType.Name == nameof(Task) ? ("async ", "await ") : ("", "");
-        var called = method.IsGenericMethod ? $"{method.Name}<T>" : method.Name;
+        var called = method.Name + Listed(method.TypeParameters);
         foreach (var arguments in Arguments(passed))
         {
             Add(name, $"{async}{Name(method.ReturnType)} M({declared}) => {await}{target}.{called}({arguments});");

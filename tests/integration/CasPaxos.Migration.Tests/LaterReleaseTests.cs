@@ -11,14 +11,22 @@ using Orleans.GrainDirectory;
 
 namespace CasPaxos.Migration.Tests;
 
-/// <summary>What 5e1264c has stored opens as it is.</summary>
+/// <summary>What 5e1264c and each later release have stored opens as it is.</summary>
 [Collection(SampleServer.Name)]
-public sealed class SecondReleaseTests(SampleServer samples)
+public sealed class LaterReleaseTests(SampleServer samples)
 {
-    [SkippableFact]
-    public async Task Databases_open_and_migrate_leaves_them_alone()
+    /// <summary>The folders that make.sh has written, except that of the first release.</summary>
+    public static TheoryData<string> Releases =>
+    [
+        .. Directory.GetFiles(Sample.PathOf(), "expected.txt", SearchOption.AllDirectories)
+            .Select(static file => Path.GetFileName(Path.GetDirectoryName(file))!).Except([Sample.First]),
+    ];
+
+    [SkippableTheory]
+    [MemberData(nameof(Releases))]
+    public async Task Databases_open_and_migrate_leaves_them_alone(string release)
     {
-        var sample = await samples.LoadAsync(Sample.Second, "postgres");
+        var sample = await samples.LoadAsync(release, "postgres");
         var before = await sample.DigestAsync();
 
         (await sample.RunAsync("migrate")).Ends(0, "There is nothing to migrate.");
@@ -37,26 +45,28 @@ public sealed class SecondReleaseTests(SampleServer samples)
         Assert.Equal(RefusalReason.Fenced, Assert.IsType<Outcome.Refused>(unfenced).Reason);
     }
 
-    [SkippableFact]
-    public async Task Slots_in_grain_storage_open()
+    [SkippableTheory]
+    [MemberData(nameof(Releases))]
+    public async Task Slots_in_grain_storage_open(string release)
     {
-        await using var silo = await SampleSilo.StartAsync(await samples.LoadAsync(Sample.Second, "storage"));
+        await using var silo = await SampleSilo.StartAsync(await samples.LoadAsync(release, "storage"));
 
         await silo.HasRegistersAsync();
     }
 
-    [Fact]
-    public async Task The_files_of_a_node_open()
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task The_files_of_a_node_open(string release)
     {
         var folder = Directory.CreateTempSubdirectory("caspaxos-sample-");
         try
         {
             await using var archive = new GZipStream(
-                File.OpenRead(Sample.PathOf(Sample.Second, "node.tar.gz")), CompressionMode.Decompress);
+                File.OpenRead(Sample.PathOf(release, "node.tar.gz")), CompressionMode.Decompress);
             await TarFile.ExtractToDirectoryAsync(archive, folder.FullName, overwriteFiles: true);
 
             var node = $"http://127.0.0.1:{FreePorts.Next()}";
-            await using var silo = await SampleSilo.StartAsync(Sample.Second, "node", silo => silo.UseCasPaxosCluster(
+            await using var silo = await SampleSilo.StartAsync(release, "node", silo => silo.UseCasPaxosCluster(
                 options =>
                 {
                     options.Nodes.Add(options.Node = node);
@@ -74,14 +84,15 @@ public sealed class SecondReleaseTests(SampleServer samples)
         }
     }
 
-    [SkippableFact]
-    public async Task An_export_is_imported()
+    [SkippableTheory]
+    [MemberData(nameof(Releases))]
+    public async Task An_export_is_imported(string release)
     {
-        var sample = await samples.CreateAsync(Sample.Second, "postgres");
+        var sample = await samples.CreateAsync(release, "postgres");
         await PostgresCluster.InitializeAsync(
             [.. Sample.Slots.Select(sample.ConnectionString)], new PostgresInitOptions { AllowSharedServer = true });
 
-        (await sample.RunAsync("import", Sample.PathOf(Sample.Second, "export"))).Ends(0, "9 created");
+        (await sample.RunAsync("import", Sample.PathOf(release, "export"))).Ends(0, "9 created");
 
         Assert.Equal("good morning", (await sample.RunAsync("get", "greeting")).Ends(0).Line);
     }
