@@ -138,7 +138,7 @@ internal static class ConfigurationMutants
             new Patch(
                 Controlling,
                 "ScenarioDrawing.Quorums(_random, after)",
-                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 22_700 },
+                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 26_000 },
         New(
             "promises-not-listed",
             "Rows that hold only a promise are not listed.",
@@ -173,7 +173,7 @@ internal static class ConfigurationMutants
             "If damage hides the current value, a change takes the newest intact one without asking an operator.",
             new Patch(Rewriting, "IsSalvaged => AcceptsLoss", "IsSalvaged => true"),
             new Patch(Rewriting, " && AcceptsLoss && MaySalvage", " && Request is AcceptorRequest.Prepare"))
-            with { From = 1_350 },
+            with { From = 4_100 },
         New(
             "next-change-too-early",
             "A change begins before all registers are rewritten for the one before it.",
