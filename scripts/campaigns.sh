@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Builds and runs one of the campaigns that CONTRIBUTING.md describes. The exit status is 1 if it finds a problem.
+#
+#   scripts/campaigns.sh NAME
+#   scripts/campaigns.sh --list
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+simulator=tests/tools/CasPaxos.Simulation
+chaos=tests/tools/CasPaxos.Orleans.Chaos
+declare -A campaigns=(
+    [seeds]="$simulator --seeds 1000000"
+    [rare-mutants]="$simulator --mutants --rare"
+    [model]="$simulator --model --deep"
+    [model-mutants]="$simulator --model --mutants"
+    [coordination]="$simulator --coordination --seeds 50000"
+    [cuts]="$simulator --first 1000000000 --seeds 20000"
+    [parts]="$simulator --parts --seeds 20000"
+    [logs]="$simulator --logs --seeds 20000"
+    [streams]="$simulator --streams --seeds 10000"
+    [faults]="$chaos --minutes 10"
+    [members]="$chaos members --store embedded"
+    [locks]="$chaos locks"
+    [events]="$chaos events"
+    [upgrade]="$chaos upgrade"
+    [move-in]="$chaos move-in --source AdoNet"
+    [transactions]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
+    [backups]="tests/tools/CasPaxos.Orleans.Transactions backups --backups 50"
+    [store-kills]="tests/integration/CasPaxos.Sqlite.Tests kills 1000"
+    [store-flips]="tests/integration/CasPaxos.Sqlite.Tests flips 10000"
+)
+names=$(printf '%s\n' "${!campaigns[@]}" | sort)
+
+if [ "${1:-}" = --list ]; then
+    echo "$names"
+    exit
+elif [ $# -ne 1 ] || [ -z "$1" ] || [ -z "${campaigns[$1]:-}" ]; then
+    echo "There is no campaign '$*'. Name one of: $(paste -sd ' ' <<<"$names")." >&2
+    exit 2
+fi
+
+read -r -a words <<<"${campaigns[$1]}"
+if [ "${words[0]}" != $simulator ]; then
+    scripts/postgres-available.sh
+    scripts/install.sh ip=iproute2
+fi
+
+scripts/build.sh "${words[0]}"
+dotnet run -c Release --no-build --project "${words[0]}" -- "${words[@]:1}"
