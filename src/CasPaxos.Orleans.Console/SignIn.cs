@@ -123,7 +123,7 @@ internal sealed class SignIn(AccessControl access, IHostEnvironment environment,
             return refused.MustWait ? form with { Status = StatusCodes.Status429TooManyRequests } : form;
         }
 
-        var ticket = new Ticket(token, TimeProvider.System.GetUtcNow() + Lifetime);
+        var ticket = new Ticket(token, TimeProvider.System.GetTimestamp());
         lock (_gate)
         {
             _tickets.Add(ticket);
@@ -152,7 +152,7 @@ internal sealed class SignIn(AccessControl access, IHostEnvironment environment,
     {
         lock (_gate)
         {
-            _tickets.RemoveAll(static ticket => ticket.Until < TimeProvider.System.GetUtcNow());
+            _tickets.RemoveAll(static ticket => TimeProvider.System.GetElapsedTime(ticket.Since) > Lifetime);
             return _tickets.Find(ticket => AreEqual(id, ticket.Id));
         }
     }
@@ -160,7 +160,7 @@ internal sealed class SignIn(AccessControl access, IHostEnvironment environment,
     private Caller Identify(Visit visit, string? token, bool count = true) =>
         access.Identify(token, certificate: null, visit.Caller.Remote, count);
 
-    private sealed record Ticket(string Token, DateTimeOffset Until)
+    private sealed record Ticket(string Token, long Since)
     {
         public string Id { get; } = RandomNumberGenerator.GetHexString(64);
 
