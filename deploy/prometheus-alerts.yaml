@@ -117,3 +117,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 has the reason."
+      - alert: CasPaxosConsumerStuck
+        expr: max by (job, provider, queue) (max_over_time(caspaxos_stream_stuck_time_seconds[2m])) > 180
+        labels: {severity: warning}
+        annotations:
+          summary: "A consumer of the stream provider {{ $labels.provider }} has been stuck for {{ $value | humanizeDuration }}. Run caspaxos streams stuck."
+          runbook: docs/runbooks/stuck-consumer.md
+      - alert: CasPaxosStreamLags
+        expr: max by (job, provider, queue) (caspaxos_stream_lag) > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} is {{ $value }} events behind. Run caspaxos streams show."
+          runbook: docs/runbooks/stuck-consumer.md
+      - alert: CasPaxosStreamBacklogFull
+        expr: caspaxos_stream_refused_total > 0 unless caspaxos_stream_refused_total == caspaxos_stream_refused_total offset 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has refused events, because its backlog was full. Run caspaxos streams stuck."
+          runbook: docs/runbooks/stuck-consumer.md
+      - alert: CasPaxosDeadLetters
+        expr: max by (job, provider, queue) (caspaxos_stream_dead_letters) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has {{ $value }} dead letters. Run caspaxos streams dead-letters."
+          runbook: docs/runbooks/stuck-consumer.md

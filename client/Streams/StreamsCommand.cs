@@ -26,10 +26,16 @@ internal static class StreamsCommand
         Arity = ArgumentArity.ZeroOrMore,
     };
 
+    /// <summary>The options that select providers.</summary>
+    public static Symbol[] Filters => [Provider, Service];
+
     public static Command Create() => new(
-        "streams", "Shows the lag of Orleans streams, and manages their dead letters. Needs --direct.")
+        "streams", "Shows the lag of Orleans streams, and manages stuck consumers and dead letters. Needs --direct.")
     {
         Of("show", "Shows the lag and the size of each queue.", ShowAsync),
+        StuckCommand.List(),
+        StuckCommand.Skip(),
+        StuckCommand.Move(),
         Of("dead-letters", "Lists the events that could not be delivered.", ListAsync),
         Of(
             "resend",
@@ -44,6 +50,18 @@ internal static class StreamsCommand
             Ids,
             All),
     };
+
+    public static async Task<List<ProviderName>> FindProvidersAsync(CommandContext context, StreamCatalog catalog) =>
+        ProvidersOf(await FindQueuesAsync(context, catalog));
+
+    /// <summary>Returns the one provider that the options select.</summary>
+    public static async Task<ProviderName> FindProviderAsync(CommandContext context, StreamCatalog catalog)
+    {
+        var providers = await FindProvidersAsync(context, catalog);
+        return providers.Count == 1 ? providers[0] : throw new CommandFailedException(
+            providers.Count == 0 ? ExitCodes.Absent : ExitCodes.Usage,
+            $"Name one stream provider with {Provider.Name}, and if needed {Service.Name}. {Describe(providers)}");
+    }
 
     private static Command Of(
         string name, string description, Func<CommandContext, StreamCatalog, Task<int>> body, params Symbol[] more) =>
@@ -110,7 +128,7 @@ internal static class StreamsCommand
     {
         var table = new TextTable("PROVIDER", "ID", "TIME", "BYTES", "STREAM", "CONSUMER", "ERROR");
         var deadLetters = new List<object>();
-        foreach (var provider in ProvidersOf(await FindQueuesAsync(context, catalog)))
+        foreach (var provider in await FindProvidersAsync(context, catalog))
         {
             await foreach (var letter in catalog.ListLettersAsync(provider, context.Token))
             {
@@ -144,10 +162,7 @@ internal static class StreamsCommand
         Func<IReadOnlyList<LetterName>, CancellationToken, Task<int>> change,
         string result)
     {
-        var providers = ProvidersOf(await FindQueuesAsync(context, catalog));
-        var provider = providers.Count == 1 ? providers[0] : throw new CommandFailedException(
-            providers.Count == 0 ? ExitCodes.Absent : ExitCodes.Usage,
-            $"Name one stream provider with {Provider.Name}, and if needed {Service.Name}. {Describe(providers)}");
+        var provider = await FindProviderAsync(context, catalog);
         var letters = context.Get(All)
             ? await catalog.ListLettersAsync(provider, context.Token).Select(static letter => letter.Name)
                 .ToListAsync(context.Token)

@@ -19,6 +19,9 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
 
     private const int BeginningBytes = 8 * 1024;
 
+    /// <summary>Appended to a prefix, it sorts after all practical keys with that prefix.</summary>
+    private const string Last = "\U0010FFFF";
+
     public RegisterClient Client => registers.Client;
 
     public bool MayRead(Visit visit, string key) => keys.MayShow(visit.Caller, key);
@@ -88,6 +91,25 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
         var outcome = await (execute?.Invoke(operation) ?? Client.ExecuteAsync(key, operation, timeout: null));
         audit.Changed(visit.Caller, key.Text, operation, outcome);
         return outcome;
+    }
+
+    /// <summary>
+    /// Lists what follows a prefix in keys, up to and with the next slash; "#" for keys without one. It jumps from one
+    /// such folder to the next, so it does not read the millions of keys in between.
+    /// </summary>
+    public async Task<(List<string> Folders, string? Next)> ListFoldersAsync(Visit visit, string prefix, string after)
+    {
+        var (folders, next) = (new List<string>(), (string?)after);
+        for (var i = 0; i < PageSize && next is not null; i++)
+        {
+            var page = await ListAsync(visit, prefix, next);
+            var found = page.Registers.Select(one => one.Key.Text[prefix.Length..].Split('/') is [var folder, _, ..]
+                ? $"{folder}/" : "#").ToList();
+            folders.AddRange(found);
+            next = page.Next is not null && found is [.., var last] ? prefix + last + Last : page.Next?.Text;
+        }
+
+        return ([.. folders.Distinct()], next);
     }
 
     /// <summary>

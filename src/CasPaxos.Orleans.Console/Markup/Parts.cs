@@ -62,15 +62,19 @@ internal static class Parts
     }
 
     /// <summary>Names the unreadable registers of a listing, and links to its first and its next page.</summary>
-    public static Html Pager(Visit visit, Registers.RegisterPage page, string parameter = "after")
+    public static Html Pager(Visit visit, Registers.RegisterPage page, string parameter = "after") => H($"""
+        {page.Unreadable.Select(static one => H($"""<p class="notice bad">{KeyLink(one.Key)}: {one.Problem}</p>"""))}
+        {Pager(visit, page.Next?.Text, parameter)}
+        """);
+
+    /// <summary>Links to the first page of a listing, and to the one after a key.</summary>
+    public static Html Pager(Visit visit, string? next, string parameter)
     {
         var others = visit.Context.Request.Query.Keys.Where(name => name != parameter && name.All(char.IsAsciiLetter))
             .Select(name => (name, (object?)visit.Query(name))).ToArray();
         return H($"""
-            {page.Unreadable.Select(
-                static one => H($"""<p class="notice bad">{KeyLink(one.Key)}: {one.Problem}</p>"""))}
             <p class="row">{(visit.Query(parameter) is "" ? null : Link("First page", Url(visit.Page, others)))}
-            {(page.Next is { } next ? Link("Next page", Url(visit.Page, [.. others, (parameter, next)])) : null)}</p>
+            {(next is not null ? Link("Next page", Url(visit.Page, [.. others, (parameter, next)])) : null)}</p>
             """);
     }
 }

@@ -15,13 +15,11 @@ namespace CasPaxos.Orleans.Web.Pages;
 /// <summary>What Orleans stores: the states of grains, their reminders, and the membership.</summary>
 internal sealed class GrainsPage(
     VisitorRegisters registers,
+    IRegisterClient client,
     IEnumerable<ReservedPrefix> storages,
     IMembershipTable membership,
     IOptions<ClusterOptions> cluster)
 {
-    /// <summary>Appended to a prefix, it sorts after all practical keys with that prefix.</summary>
-    private const string Last = "\U0010FFFF";
-
     private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
 
     public static IEnumerable<string> PrefixesOf(IEnumerable<ReservedPrefix> storages) =>
@@ -36,6 +34,7 @@ internal sealed class GrainsPage(
             parts.Add(await (type is "" ? ListTypesAsync(visit, service) : ListStatesAsync(visit, service, type, id)));
         }
 
+        parts.Add(await new JournaledGrains(registers, client, cluster.Value.ServiceId).ShowAsync(visit));
         return Frame(visit, "Grains", H($"{Search(visit)}{parts}"));
     }
 
@@ -74,25 +73,15 @@ internal sealed class GrainsPage(
             ])));
     }
 
-    /// <summary>Jumps from type to type, so it does not read the millions of states in between.</summary>
     private async Task<Html> ListTypesAsync(Visit visit, string service)
     {
-        var (types, after) = (new List<string>(), (string?)visit.Query("after"));
-        for (var i = 0; i < VisitorRegisters.PageSize && after is not null; i++)
-        {
-            var page = await registers.ListAsync(visit, service, after);
-            var found = page.Registers.Select(one => one.Key.Text[service.Length..].Split('/') is [var type, _, ..]
-                ? $"{type}/" : "#").ToList();
-            types.AddRange(found);
-            after = page.Next is not null && found is [.., var last] ? service + last + Last : page.Next?.Text;
-        }
-
-        var links = types.Distinct().Select(type => Uri.UnescapeDataString(type[..^1]) is [_, ..] name
+        var (types, after) = await registers.ListFoldersAsync(visit, service, visit.Query("after"));
+        var links = types.Select(type => Uri.UnescapeDataString(type[..^1]) is [_, ..] name
             ? Link(name, Url("grains", ("type", name)))
             : Link("States with very long names", Url("registers", ("prefix", service + type))));
         return H($"""
             {Table($"Types in {service}", ["Grain type"], links.Select(static object?[] (link) => [link]))}
-            {Pager(visit, new RegisterPage([], after is null ? null : new RegisterKey(after)))}
+            {Pager(visit, after, "after")}
             """);
     }
 
@@ -121,11 +110,11 @@ internal sealed class GrainsPage(
     }
 
     /// <summary>By default, Orleans calls the class AccountGrain "account".</summary>
-    private static string[] SpellType(string type) =>
+    public static string[] SpellType(string type) =>
         [type, (type is [_, .., 'G', 'r', 'a', 'i', 'n'] ? type[..^"Grain".Length] : type).ToLowerInvariant()];
 
     /// <summary>Orleans writes a Guid without dashes, and an integer in hexadecimal digits.</summary>
-    private static string[] SpellId(string id) =>
+    public static string[] SpellId(string id) =>
         Guid.TryParse(id, out var guid) ? [id, $"{GrainIdKeyExtensions.CreateGuidKey(guid)}"]
         : long.TryParse(id, CultureInfo.InvariantCulture, out var number)
         ? [id, $"{GrainIdKeyExtensions.CreateIntegerKey(number)}"]

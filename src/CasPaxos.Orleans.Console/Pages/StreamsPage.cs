@@ -8,7 +8,7 @@ using static CasPaxos.Orleans.Web.Parts;
 
 namespace CasPaxos.Orleans.Web.Pages;
 
-/// <summary>The lag of the queues of Orleans streams, and their dead letters.</summary>
+/// <summary>The lag of the queues of Orleans streams, their stuck consumers, and their dead letters.</summary>
 internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient registers, AuditLog audit)
 {
     private static readonly LogOptions Patience = new() { Timeout = TimeSpan.FromSeconds(5) };
@@ -20,11 +20,19 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
             .ToListAsync(visit.Aborted);
         var more = letters.Count < VisitorRegisters.PageSize ? null
             : H($"<p>These are the first. {Code("caspaxos streams dead-letters")} lists all.</p>");
+        var stuck = await catalog.Stuck.ListAsync(provider: null, visit.Aborted).ToListAsync(visit.Aborted);
+        var moreStuck = stuck.Count <= VisitorRegisters.PageSize ? null
+            : H($"<p>These have waited longest. {Code("caspaxos streams stuck")} lists all {stuck.Count}.</p>");
         var body = H($"""
             <div id="queues" data-live>{Table(
                 "Queues",
                 ["Service", "Provider", "Queue", "Lag", "Lag in bytes", "Retained bytes", "Dead letters"],
                 queues.Select(DescribeQueue))}</div>
+            <div id="stuck" data-live>{Table(
+                "Stuck consumers",
+                ["Provider", "Id", "Since", "Position", "Stream", "Consumer", "Error", "Request"],
+                stuck.OrderBy(static one => one.Since).Take(VisitorRegisters.PageSize).Select(DescribeStuck))}
+            {moreStuck}</div>
             <div id="letters" data-live>{Table(
                 "Dead letters",
                 ["Provider", "Id", "Time", "Stream", "Consumer", "Error", "Action"],
@@ -44,6 +52,57 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
             : throw new InvalidOperationException($"The dead letter {letter.Id} no longer exists.");
     });
 
+    /// <summary>Has the forms, since the list replaces its rows while somebody types.</summary>
+    public Task<IResult> ShowConsumerAsync(Visit visit) => WithCatalogAsync(visit, async catalog =>
+    {
+        var name = NameIn(visit);
+        var stuck = await catalog.Stuck.FindAsync(name, visit.Aborted) ?? throw NotStuck(name);
+        var facts = Facts(
+            ("Stream", stuck.Stream),
+            ("Consumer", stuck.Consumer),
+            ("Since", $"{stuck.Since:u}"),
+            ("Position", stuck.Position),
+            ("Error", stuck.Error),
+            ("Request", stuck.Request));
+        var skip = Form(visit, UrlOf("skip", name), H($"""
+            <p>The event becomes a dead letter, and the consumer gets the next one.</p><button>Skip the event</button>
+            """));
+        var move = Form(visit, UrlOf("move", name), H($"""
+            {Input($"Position: an index, {StuckCatalog.Oldest} or {StuckCatalog.End}", "position")}
+            <label class="check"><input type="checkbox" name="loss" value="accepted">
+            Accept that a move forward drops the consumer's events in between</label><button>Move</button>
+            """));
+        var forms = visit.IsAdmin && stuck.Request is null ? H($"<h2>Skip</h2>{skip}<h2>Move</h2>{move}") : null;
+        return new Page(visit, $"Consumer {name.Id}", H($"{facts}{forms}")) { Section = "Streams" };
+    });
+
+    public Task<IResult> SkipAsync(Visit visit) =>
+        RequestAsync(visit, "skip", (catalog, name) => catalog.SkipAsync(name, visit.Aborted));
+
+    public Task<IResult> MoveAsync(Visit visit)
+    {
+        var position = visit.Field("position").Trim();
+        StuckCatalog.CheckPosition(position);
+        return RequestAsync(
+            visit,
+            $"move --to {position}",
+            (catalog, name) => catalog.MoveAsync(name, position, visit.Field("loss") is not "", visit.Aborted));
+    }
+
+    private static StuckName NameIn(Visit visit) =>
+        StuckName.Parse(new ProviderName(visit.Query("service"), visit.Query("provider")), visit.Query("id"));
+
+    private static string UrlOf(string page, StuckName name) => Url(
+        page, ("service", name.Queue.Provider.ServiceId), ("provider", name.Queue.Provider.Name), ("id", name.Id));
+
+    private static InvalidOperationException NotStuck(StuckName name) => new($"Consumer {name.Id} is no longer stuck.");
+
+    private static object?[] DescribeStuck(StoredStuck stuck) =>
+    [
+        stuck.Name.Queue.Provider.Name, Link(stuck.Name.Id, UrlOf("consumer", stuck.Name)), $"{stuck.Since:u}",
+        stuck.Position, stuck.Stream, stuck.Consumer, stuck.Error, stuck.Request,
+    ];
+
     private static object?[] DescribeQueue(StoredQueue queue) =>
     [
         queue.Name.Provider.ServiceId, queue.Name.Provider.Name, queue.Name.Number,
@@ -60,10 +119,23 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
         return [provider.Name, letter.Id, $"{letter.Time:u}", letter.Stream, letter.Consumer, letter.Error, action];
     }
 
+    private Task<IResult> RequestAsync(
+        Visit visit, string command, Func<StuckCatalog, StuckName, Task<ConsumerRequest?>> store) =>
+        WithCatalogAsync(visit, async catalog =>
+        {
+            var name = NameIn(visit);
+            visit.Caller.Demand(AccessRights.Write, $"streams/{name.Queue.Provider.Name}/");
+            audit.BeganJob(visit.Caller, $"streams {command} {name.Id} --provider {name.Queue.Provider.Name}");
+            return await store(catalog.Stuck, name) is null
+                ? throw NotStuck(name)
+                : Results.Redirect($"{visit.Root}/streams");
+        });
+
     private async Task<IResult> WithCatalogAsync(Visit visit, Func<StreamCatalog, Task<IResult>> answer)
     {
         visitor.DemandRead(visit, LogKeys.Prefix + ProviderName.AllQueues);
         visitor.DemandRead(visit, LogKeys.Prefix + ProviderName.AllLetters);
+        visitor.DemandRead(visit, LogKeys.Prefix + StuckName.All);
         await using var logs = new LogClient(registers, Patience);
         try
         {

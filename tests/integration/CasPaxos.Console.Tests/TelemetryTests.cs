@@ -36,7 +36,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         Assert.Equal([], Find(scraped, @"(?m)^(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries + page, @"(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries, @"(\w+)=~?""|by \((?:(?<1>\w+)(?:, )?)+\)")
-            .Except(["job", "instance", .. Find(scraped, @"(\w+)=""")]));
+            .Except(["job", "instance", .. StuckToolTests.Labels, .. Find(scraped, @"(\w+)=""")]));
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         Type[] parts =
         [
             typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
-            typeof(Orleans.CasPaxosOptions),
+            typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin),
         ];
         parts.SelectMany(type => type.Assembly.GetTypes())
             .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
