@@ -49,6 +49,12 @@ internal static class ImportCommand
             "UseOrleans3CompatibleHasher. The import then cannot check KEYKIND, and cannot tell x from 0+x.",
     };
 
+    private static readonly Option<bool> AnySerializer = new("--any-serializer")
+    {
+        Description = "During a move: imports although the storage has another serializer than its source. Use this " +
+            "only if it reads the payloads of the source without a loss.",
+    };
+
     private static readonly Option<string> KeyPrefix = new("--key-prefix")
     {
         Description = "The KeyPrefix of the grain storage.",
@@ -79,7 +85,7 @@ internal static class ImportCommand
             "contain another state, and does not change them. After an interruption, run it again to continue. With " +
             "--service-id, imports only the rows of that service. Exit code 0 if no row is left, otherwise 2.")
         {
-            From, State, DryRun, Overwrite, SkipUnmapped, AnyHash, KeyPrefix, Storage, ValueBytesMax,
+            From, State, DryRun, Overwrite, SkipUnmapped, AnyHash, AnySerializer, KeyPrefix, Storage, ValueBytesMax,
         };
         CommandLineProgram.SetAction(command, RunAsync);
         return command;
@@ -101,6 +107,7 @@ internal static class ImportCommand
             direct, context.Token, new ChangeCatalog(settings.ValueBytesMax));
         var move = await ImportDuringMove.FindAsync(
             context, service.Registers, serviceId, context.Get(Storage) ?? [], settings);
+        move.RequireSameSerializer(isWaived: context.Get(AnySerializer));
         await using var report = new ImportReport(context, settings.DryRun);
         var import = new StateImport(
             service.Registers, mappings, settings with { IsMoving = move.IsMoving }, report.Row);

@@ -36,7 +36,7 @@ internal static class MoveInCommand
             CancelAsync),
         CommandLineProgram.Of(
             "forget",
-            "Forgets a copy job, so that its failures no longer prevent phase Done. The states that it has not " +
+            "Forgets a copy job or a refusal, so that it no longer prevents phase Done. The states that were not " +
             "copied are then lost, unless another job has copied them. Exit code 3 if there is no such job.",
             ForgetAsync,
             Job),
@@ -152,14 +152,16 @@ internal static class MoveInCommand
 
         foreach (var (job, copy) in move.Copies)
         {
-            yield return string.Create(
-                CultureInfo.InvariantCulture,
-                $"  job {ShellText.Escape(job)}: {copy.Copied} copied, {copy.Present} already here, {copy.Absent} " +
-                $"not in the source, {copy.Failed} failed; " +
-                $"{(copy.Finished ? "finished" : "unfinished")} at {copy.At:u}");
+            yield return RefusedStates.IsEntry(job) && !copy.IsComplete
+                ? string.Create(CultureInfo.InvariantCulture, $"  {ShellText.Escape(job)}, since {copy.At:u}")
+                : string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  job {ShellText.Escape(job)}: {copy.Copied} copied, {copy.Present} already here, " +
+                    $"{copy.Absent} not in the source, {copy.Failed} failed; " +
+                    $"{(copy.Finished ? "finished" : "unfinished")} at {copy.At:u}");
         }
 
-        yield return $"  next: {NextStep(move)}";
+        yield return $"  next: {ShellText.Escape(NextStep(move))}";
     }
 
     private static string NextStep(MoveRecord move) => move switch
@@ -167,6 +169,7 @@ internal static class MoveInCommand
         { Stage: MoveStage.Ended } => "nothing; the move has ended.",
         { Stage: MoveStage.Prepared } => "when every silo is in phase Prepare, roll out Move.",
         { Strangers.IsEmpty: false } => "stop the silos without a phase. What they write to the source is lost.",
+        _ when RefusedStates.FindRemedy(move) is { } remedy => remedy,
         { IsCopied: false, Subject.Storage: null } => "wait until the silos have copied the reminders.",
         { IsCopied: false } => "copy the states that no grain has used, until every job has finished without failures.",
         _ when move.Silos.ContainsValue(MovePhase.Prepare) => "roll out Move to the remaining silos.",

@@ -55,6 +55,20 @@ internal sealed class ImportDuringMove(
             : throw new CommandFailedException(ExitCodes.Refused, problem);
     }
 
+    /// <summary>The import has no types, so it can neither convert a payload nor prove that it is read whole.</summary>
+    /// <exception cref="CommandFailedException">A storage has another serializer than its source.</exception>
+    public void RequireSameSerializer(bool isWaived)
+    {
+        if (!isWaived && moves.Find(static move => move.Converts) is { } other)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused,
+                $"The serializer of {other.Subject} is not that of its source, and the import copies payloads as " +
+                "they are. Copy the states with IGrainStateMover, which converts and checks them. If the serializer " +
+                "reads the source's payloads without a loss, add --any-serializer.");
+        }
+    }
+
     /// <summary>Records the counts of states in each move.</summary>
     /// <param name="import">The import.</param>
     /// <param name="states">The states that it copies.</param>

@@ -77,13 +77,12 @@ internal sealed class MoveGate(
     /// Call it after a register was found absent, and before it is created from the source. The move can end without a
     /// silo that was declared dead. If that silo still runs, it must not copy what was deleted since.
     /// </summary>
+    /// <returns>The record.</returns>
     /// <exception cref="OrleansConfigurationException">The move has ended.</exception>
-    public async Task AllowCopyAsync(CancellationToken cancellationToken)
+    public async Task<MoveRecord?> AllowCopyAsync(CancellationToken cancellationToken)
     {
-        if (await ReadAsync(cancellationToken) is { Stage: MoveStage.Ended })
-        {
-            throw ToException(MoveRules.Ended);
-        }
+        var record = await ReadAsync(cancellationToken);
+        return record is { Stage: MoveStage.Ended } ? throw ToException(MoveRules.Ended) : record;
     }
 
     /// <summary>Lets the registers take over, if all silos are prepared for it.</summary>

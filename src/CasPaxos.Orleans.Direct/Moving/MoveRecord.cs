@@ -103,6 +103,13 @@ internal sealed record MoveRecord(
         RespectRequiredConstructorParameters = true,
     };
 
+    /// <summary>
+    /// True if the source has another kind of serializer, so that its payloads cannot be copied as they are. Silos of
+    /// release 0.3 drop this note, and the others add it again.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Converts { get; init; }
+
     /// <summary>True if a job has run, and the latest run of every job has copied all of its input.</summary>
     [JsonIgnore]
     public bool IsCopied => !Copies.IsEmpty && Copies.Values.All(static copy => copy.IsComplete);

@@ -32,6 +32,7 @@ internal static class MoveRules
             (MovePhase.Prepare, MoveStage.Done) => new("Silos have run in phase Done. Use Move or Done."),
             (MovePhase.Prepare or MovePhase.Move, MoveStage.Ended) => Ended,
             (MovePhase.Done, MoveStage.Moving) => FindLagging(record, live, MovePhase.Prepare) ?? FindUncopied(record),
+            (MovePhase.Done, MoveStage.Done) => FindRefused(record),
             (MovePhase.None, _) => FindLagging(record, live, MovePhase.Move) ?? FindUncopied(record),
             _ => null,
         };
@@ -78,8 +79,12 @@ internal static class MoveRules
                 MayPass: true)
             : null;
 
+    private static MoveRefusal? FindRefused(MoveRecord record) =>
+        RefusedStates.FindRemedy(record) is { } remedy ? new(remedy) : null;
+
     private static MoveRefusal? FindUncopied(MoveRecord record) =>
         record.IsCopied ? null
+        : FindRefused(record) is { } refused ? refused
         : record.Subject.Storage is null ? new(
             "They are not all copied yet. The silos do this by themselves: see 'caspaxos move-in status'.",
             MayPass: true)

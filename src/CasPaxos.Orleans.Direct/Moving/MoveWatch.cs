@@ -31,6 +31,9 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
     /// <summary>Cleans up in the background, on the silo that ends the move. May be null.</summary>
     public Func<CancellationToken, Task>? CleanUp { get; set; }
 
+    /// <summary>Returns <see cref="MoveRecord.Converts"/>. Null if this silo has no source of states.</summary>
+    public Func<bool>? Converts { get; set; }
+
     /// <summary>A second call has no effect, since a provider may be added twice.</summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -84,6 +87,7 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
                 mismatched = [.. gone, .. strangers];
                 return record with
                 {
+                    Converts = Converts?.Invoke() ?? record.Converts,
                     Silos = silos.RemoveRange(gone.Intersect(lasting)),
                     Strangers = [.. strangers.Intersect(lasting.Union(record.Strangers))],
                 };

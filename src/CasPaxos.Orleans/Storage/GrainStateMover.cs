@@ -33,7 +33,8 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
                 $"States can be copied only in phase Move, but {parts.Gate.Subject} is in phase {parts.Gate.Phase}.");
         }
 
-        var run = new Run<TState>(parts, moving, stateName);
+        var record = await parts.Gate.UpdateAsync(static record => record, cancellationToken);
+        var run = new Run<TState>(parts, moving, stateName, [.. record?.Copies.Keys ?? []]);
         await parts.Gate.ReportAsync(job, run.Counts(finished: false), cancellationToken);
         var copying = run.CopyAsync(grains, cancellationToken);
         while (await Task.WhenAny(copying, Task.Delay(ReportEvery, parts.Gate.Time, CancellationToken.None)) != copying)
@@ -43,7 +44,10 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
         }
 
         var counts = run.Counts(finished: await copying);
-        await parts.Gate.ReportAsync(job, counts, cancellationToken);
+        await parts.Gate.UpdateAsync(
+            record => MoveRecord.Report(KeyValuePair.Create(job, counts))(
+                RefusedStates.Remove(record, run.FindSettled(counts))),
+            cancellationToken);
         if (counts is { Copied: 0, Present: 0, Failed: 0, Absent: > 0 })
         {
             LogNothingFound(job, stateName, counts.Absent);
@@ -77,8 +81,10 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
         "The copy job '{Job}' has found the state '{State}' for none of its {Grains} grains. Check the name and ids.")]
     private partial void LogNothingFound(string job, string state, long grains);
 
-    private sealed class Run<TState>(StorageParts parts, MovingGrainStorage storage, string stateName)
+    private sealed class Run<TState>(
+        StorageParts parts, MovingGrainStorage storage, string stateName, HashSet<string> entriesBefore)
     {
+        private readonly ConcurrentQueue<string> _settled = new();
         private long _copied;
         private long _present;
         private long _absent;
@@ -92,6 +98,12 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
             Failures.Count,
             finished,
             parts.Gate.Time.GetUtcNow());
+
+        /// <summary>Returns the refusals from before this run that it has made up for.</summary>
+        public IEnumerable<string> FindSettled(CopyCounts counts) =>
+            counts.IsComplete && counts.Copied + counts.Present > 0
+                ? _settled.Append(RefusedStates.CopiesOf(stateName)).Where(entriesBefore.Contains)
+                : _settled;
 
         /// <returns>False if it has given up.</returns>
         public async Task<bool> CopyAsync(IAsyncEnumerable<GrainId> grains, CancellationToken cancellationToken)
@@ -114,6 +126,10 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
                     ? false
                     : await storage.CopyAsync<TState>(stateName, grain, cancellationToken);
                 Interlocked.Increment(ref copied is null ? ref _absent : ref copied.Value ? ref _copied : ref _present);
+                if (RefusedStates.CopyOf(stateName, grain) is var entry && entriesBefore.Contains(entry))
+                {
+                    _settled.Enqueue(entry);
+                }
             }
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {

@@ -21,7 +21,8 @@ public interface IGrainStateMover
     /// <param name="cancellationToken">Interrupts the job.</param>
     /// <exception cref="InvalidOperationException">The storage is not in <see cref="MovePhase.Move"/>.</exception>
     /// <exception cref="AggregateException">
-    /// States could not be copied; each inner exception names one. The job goes on until 100 have failed.
+    /// States could not be copied, or would lose a field; each inner exception names one. The job goes on until 100
+    /// have failed.
     /// </exception>
     Task<GrainStateCopyResult> CopyAsync<TState>(
         string job,

@@ -22,12 +22,14 @@ namespace CasPaxos.Orleans.Storage;
 /// <param name="gate">The move.</param>
 /// <param name="serializer">The serializer of the target.</param>
 /// <param name="activators">Creates empty states.</param>
+/// <param name="proof">Checks every state before it goes into a register.</param>
 internal sealed class MovingGrainStorage(
     Lazy<IGrainStorage> source,
     IGrainStorage target,
     MoveGate gate,
     IGrainStorageSerializer serializer,
-    IActivatorProvider activators) : IGrainStorage
+    IActivatorProvider activators,
+    MoveProof proof) : IGrainStorage
 {
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -49,6 +51,7 @@ internal sealed class MovingGrainStorage(
             var seen = await ReadSourceAsync<T>(call);
             if (!await HasMovedAsync(call))
             {
+                proof.Preview(stateName, grainId, seen.RecordExists ? seen.State : default);
                 Assign(seen, grainState);
                 return;
             }
@@ -90,7 +93,7 @@ internal sealed class MovingGrainStorage(
             return null;
         }
 
-        if (await TryCopyAsync(call, seen) is not null)
+        if (await TryCopyAsync(call, seen, isOfJob: true) is not null)
         {
             return true;
         }
@@ -108,10 +111,20 @@ internal sealed class MovingGrainStorage(
                 state.ETag = await TranslateAsync<T>(call, state.ETag);
             }
 
+            try
+            {
+                await proof.RequireWriteAsync(call.StateName, call.Grain, clear ? default : state.State);
+            }
+            catch (Exception failure) when (MoveGate.IsOutage(failure))
+            {
+                throw Unavailable(call, failure);
+            }
+
             await ApplyAsync(target, call, state, clear);
             return;
         }
 
+        proof.Preview(call.StateName, call.Grain, clear ? default : state.State);
         var before = Assign(state, new GrainState<T>());
         await ApplyAsync(source.Value, call, state, clear);
         try
@@ -160,14 +173,22 @@ internal sealed class MovingGrainStorage(
     }
 
     /// <summary>Creates the register from a state of the source; null if another may have been first.</summary>
-    private async Task<IGrainState<T>?> TryCopyAsync<T>(Call call, GrainState<T> seen)
+    private async Task<IGrainState<T>?> TryCopyAsync<T>(Call call, GrainState<T> seen, bool isOfJob = false)
     {
         var copy = Assign(seen, new GrainState<T>());
         copy.ETag = null;
         try
         {
-            await gate.AllowCopyAsync(call.Token);
+            var record = await gate.AllowCopyAsync(call.Token);
+            await proof.RequireCopyAsync(
+                call.StateName, call.Grain, seen.RecordExists ? seen.State : default, ReadAgainAsync, isOfJob);
             await ApplyAsync(target, call, copy, clear: !seen.RecordExists);
+            if (RefusedStates.CopyOf(call.StateName, call.Grain) is var entry
+                && record?.Copies.ContainsKey(entry) == true)
+            {
+                await gate.UpdateAsync(record => RefusedStates.Remove(record, [entry]), call.Token);
+            }
+
             return copy;
         }
         catch (InconsistentStateException)
@@ -183,6 +204,11 @@ internal sealed class MovingGrainStorage(
         {
             throw Unavailable(call, failure); // A copy changes no state.
         }
+
+        // After a late write, the two reads would differ in fields that are stored.
+        async Task<T?> ReadAgainAsync() => await ReadSourceAsync<T>(call) is var again && AreSame(again.ETag, seen.ETag)
+            ? again.State
+            : throw new InconsistentStateException($"The source of {call} has changed during its copy.");
     }
 
     /// <summary>Reads the register after a copy that was refused, or may have been.</summary>

@@ -28,8 +28,12 @@ internal sealed class SourceState<T>(Func<T> create, IGrainStorageSerializer ser
         return new() { State = State, ETag = ETag, RecordExists = _exists ?? HasContent() };
 
         // Two empty states differ if they contain the time or a new id. Then only the source's traces can tell.
-        bool HasContent() => State is not null && !AreSame(State, empty)
-            && (!string.IsNullOrEmpty(ETag) || !ReferenceEquals(State, given) || AreSame(empty, create()));
+        bool HasContent() => State is not null && (HasOtherFields() || (!AreSame(State, empty)
+            && (!string.IsNullOrEmpty(ETag) || !ReferenceEquals(State, given) || AreSame(empty, create()))));
+
+        // The serializer is that of the target, and may not see all that the source has stored.
+        bool HasOtherFields() => empty is not null
+            && StateGraph.FindDifference(empty, State, StateGraph.FindDifferences(empty, create())) is not null;
     }
 
     private bool AreSame(T left, T right) =>

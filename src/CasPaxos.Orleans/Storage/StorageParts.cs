@@ -35,14 +35,7 @@ internal sealed class StorageParts : SiloMove
             Activators,
             new SummarizingLogger<CasPaxosGrainStorage>(services.GetRequiredService<ILogger<CasPaxosGrainStorage>>()),
             contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
-        Storage = HasSource
-            ? new MovingGrainStorage(
-                new(() => services.GetRequiredKeyedService<IGrainStorage>(options.MoveFrom)),
-                plain,
-                Gate,
-                options.GrainStorageSerializer,
-                Activators)
-            : plain;
+        Storage = HasSource ? Move(plain, services) : plain;
     }
 
     public string ServiceId { get; }
@@ -52,4 +45,14 @@ internal sealed class StorageParts : SiloMove
     public IActivatorProvider Activators { get; }
 
     public IGrainStorage Storage { get; }
+
+    private MovingGrainStorage Move(IGrainStorage target, IServiceProvider services)
+    {
+        var (name, serializer) = (Options.MoveFrom!, Options.GrainStorageSerializer);
+        var source = new Lazy<IGrainStorage>(() => services.GetRequiredKeyedService<IGrainStorage>(name));
+        var change = new Lazy<SerializerChange>(() => SerializerChange.From(source.Value, name, serializer, services));
+        var proof = new MoveProof(change, Gate, services.GetRequiredService<ILogger<MoveProof>>());
+        Watch.Converts = () => change.Value.IsOtherKind;
+        return new(source, target, Gate, serializer, Activators, proof);
+    }
 }

@@ -1,5 +1,7 @@
 using CasPaxos.Orleans;
 using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
 using Orleans.TestingHost;
 
 namespace CasPaxos.Client.Tests;
@@ -112,6 +114,21 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
             select $"{move.GetProperty("storage")} {job.Name} {job.Value.GetProperty("failed").GetInt64() > 0}");
     }
 
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task The_import_refuses_to_copy_payloads_for_another_serializer()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare);
+        await using var silo = await StartAsync(own, MovePhase.Move, isBinary: true);
+        await Eventually.HoldsAsync(async () => (await ImportAsync(own, [.. Notes, "--dry-run"])).Errors
+            .Contains("IGrainStateMover", StringComparison.Ordinal));
+
+        Assert.Equal(2, (await ImportAsync(own, Notes)).ExitCode);
+        Assert.Equal(0, (await ImportAsync(own, [.. Notes, "--any-serializer"])).ExitCode);
+    }
+
     private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
 
     private static IGuidNoteGrain[] GuidNotesOf(InProcessTestCluster silo) =>
@@ -131,8 +148,8 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         await (await StartAsync(registers, phase, second)).DisposeAsync();
 
     private Task<InProcessTestCluster> StartAsync(
-        PostgresTestCluster registers, MovePhase phase, string second = "Default") => AdoNetSource.StartSiloAsync(
-        silo =>
+        PostgresTestCluster registers, MovePhase phase, string second = "Default", bool isBinary = false) =>
+        AdoNetSource.StartSiloAsync(silo =>
         {
             silo.AddAdoNetGrainStorage(
                 "old", old => (old.Invariant, old.ConnectionString) = ("Npgsql", source.Database));
@@ -144,6 +161,11 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
                     (options.MovePhase, options.MoveFrom) = (phase, phase == MovePhase.None ? null : "old");
                     (options.DeleteStateOnClear, options.Timeout) = (true, TimeSpan.FromSeconds(30));
                 });
+            }
+
+            if (isBinary)
+            {
+                silo.Services.AddKeyedSingleton<IGrainStorageSerializer, OrleansGrainStorageSerializer>("Default");
             }
         });
 }

@@ -3,6 +3,7 @@ using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -22,6 +23,12 @@ internal sealed class OldStorage : IGrainStorage
     /// <summary>False for a provider that sets only the state when it reads, and ignores ETags.</summary>
     public bool IsComplete { get; set; } = true;
 
+    /// <summary>Its serializer. A move cannot see it, as with a provider that serializes by itself.</summary>
+    public Func<IGrainStorageSerializer> Serializer { get; set; } = static () => Storages.Serializer;
+
+    /// <summary>Lets a move see the serializer, as Orleans' providers do.</summary>
+    public IGrainStorageSerializer? Shown { get; set; }
+
     /// <summary>Lets something happen in the middle of the next call.</summary>
     public void Once(string moment, Func<Task> action) => _once[moment] = action;
 
@@ -29,7 +36,7 @@ internal sealed class OldStorage : IGrainStorage
         RunAsync("read", () =>
         {
             var exists = _rows.TryGetValue((stateName, grainId), out var row);
-            grainState.State = exists ? Storages.Serializer.Deserialize<T>(row.Bytes) : Activator.CreateInstance<T>();
+            grainState.State = exists ? Serializer().Deserialize<T>(row.Bytes) : Activator.CreateInstance<T>();
             if (IsComplete)
             {
                 (grainState.RecordExists, grainState.ETag) = (exists, row.ETag);
@@ -41,7 +48,7 @@ internal sealed class OldStorage : IGrainStorage
         {
             Expect(stateName, grainId, grainState.ETag);
             (grainState.ETag, grainState.RecordExists) = ($"{++_etags}", true);
-            _rows[(stateName, grainId)] = (grainState.ETag, Storages.Serializer.Serialize(grainState.State));
+            _rows[(stateName, grainId)] = (grainState.ETag, Serializer().Serialize(grainState.State));
         });
 
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -82,7 +89,8 @@ internal sealed class MoveCluster : IDisposable
     private HashSet<string>? _frozen;
     private int _silos;
 
-    public MoveCluster() => _services = new ServiceCollection().AddSerializer().AddLogging()
+    public MoveCluster(ILoggerProvider? log = null) => _services = new ServiceCollection().AddSerializer()
+        .AddLogging(logging => logging.AddProvider(log ?? NullLoggerProvider.Instance))
         .AddKeyedSingleton<IGrainStorage>("old", Old).BuildServiceProvider();
 
     public OldStorage Old { get; } = new();

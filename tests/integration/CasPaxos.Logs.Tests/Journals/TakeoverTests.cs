@@ -1,5 +1,4 @@
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using Microsoft.Extensions.DependencyInjection;
@@ -127,17 +126,6 @@ public sealed class TakeoverTests(JournalSilos silos)
         await StoreAsync([new Stamped { Number = 7 }]);
 
         Assert.Equal([7], (await silos.First.Tally(_key).LookAsync()).Numbers);
-    }
-
-    [Fact]
-    public void A_field_is_excused_only_in_the_objects_in_which_two_reads_differ()
-    {
-        Secretive[] first = [new() { Secret = 1 }, new() { Secret = 2 }];
-        Secretive[] second = [new() { Secret = 9 }, new() { Secret = 2 }];
-        var unstored = StateGraph.FindDifferences(first, second);
-
-        StateGraph.RequireEqual(first[0], new Secretive(), unstored);
-        Assert.Throws<InvalidDataException>(() => StateGraph.RequireEqual(first[1], new Secretive(), unstored));
     }
 
     [Fact]

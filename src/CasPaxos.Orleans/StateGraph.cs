@@ -1,0 +1,198 @@
+using System.Collections;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// Walks two states side by side, through all fields, also private ones. Serializers leave out fields without a word,
+/// and only a comparison shows it. In doubt, two states differ.
+/// </summary>
+internal sealed class StateGraph
+{
+    /// <summary>Serializers need more stack for each level than this walk.</summary>
+    private const int SerializedDepthMax = 200;
+
+    private readonly Dictionary<object, object> _seen = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<Type> _types = [];
+    private ObjectFields _ignored = new();
+    private int _depthMax = int.MaxValue;
+    private bool _collects;
+
+    /// <summary>Returns the application's types that occur in a state.</summary>
+    /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
+    public static IReadOnlyCollection<Type> TypesOf(object state)
+    {
+        var graph = new StateGraph { _depthMax = SerializedDepthMax };
+        graph.Compare(state, state, Place.Of(state));
+        return graph._types;
+    }
+
+    /// <summary>Returns a sentence that names the first field in which a copy differs; null if there is none.</summary>
+    /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
+    public static string? FindDifference(object state, object? copy, ObjectFields? ignored = null) =>
+        new StateGraph { _ignored = ignored ?? new() }.Compare(state, copy, Place.Of(state)) is { } member
+            ? $"{NameOf(member)} is different after serialization."
+            : null;
+
+    /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
+    public static void RequireEqual(object state, object? copy, ObjectFields? ignored = null)
+    {
+        if (FindDifference(state, copy, ignored) is { } difference)
+        {
+            throw new InvalidDataException(difference);
+        }
+    }
+
+    /// <summary>Returns the fields of the left state's objects in which the right one differs.</summary>
+    public static ObjectFields FindDifferences(object left, object? right)
+    {
+        var graph = new StateGraph { _collects = true };
+        try
+        {
+            return graph.Compare(left, right, Place.Of(left)) is null ? graph._ignored : new();
+        }
+        catch (InvalidDataException)
+        {
+            return new();
+        }
+    }
+
+    /// <returns>The field or type with the first difference; null if there is none.</returns>
+    private MemberInfo? Compare(object? left, object? right, Place place)
+    {
+        if (left is null or string or GrainReference || right is null || left.GetType().IsPrimitive)
+        {
+            return Equals(left, right) ? null : place.Member;
+        }
+
+        if (place.Depth > _depthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        {
+            throw new InvalidDataException(
+                $"At {NameOf(place.Member)}, objects are nested deeper than {place.Depth - 1}.");
+        }
+
+        var (layout, other) = (StateLayout.Of(left.GetType()), StateLayout.Of(right.GetType()));
+        if (!layout.MayBecome(other, place.Declared))
+        {
+            return place.Member;
+        }
+
+        _types.UnionWith(layout.OwnTypes);
+        if (layout.AreEqualValues(left, right) is { } areEqual)
+        {
+            return areEqual ? null : place.Member;
+        }
+
+        if (left is not (ValueType or Array { Length: 0 }) && !_seen.TryAdd(left, right))
+        {
+            if (ReferenceEquals(_seen[left], right))
+            {
+                return null;
+            }
+
+            // A change of an object that occurs twice shows in both places, so the copy must have one object too.
+            if (!layout.IsImmutable)
+            {
+                return place.Member;
+            }
+
+            _seen[left] = right;
+        }
+
+        return CompareFields(left, right, layout, place) ?? CompareItems(left, right, layout, other, place);
+    }
+
+    private MemberInfo? CompareFields(object left, object right, StateLayout layout, Place place)
+    {
+        foreach (var field in layout.Fields)
+        {
+            var (isOwn, value) = (!StateLayout.IsLibrary(field.DeclaringType!), field.GetValue(left));
+            var inner = new Place(isOwn ? field : place.Member, field.FieldType, place.Depth + 1);
+            if (_ignored.Excuses(left, field, value) || Compare(value, field.GetValue(right), inner) is not { } member)
+            {
+                continue;
+            }
+
+            if (!_collects || left is ValueType || !isOwn)
+            {
+                return member;
+            }
+
+            _ignored.Add(left, field);
+        }
+
+        return null;
+    }
+
+    private MemberInfo? CompareItems(object left, object right, StateLayout layout, StateLayout other, Place place)
+    {
+        if (layout.ItemType is not { } itemType)
+        {
+            return null;
+        }
+
+        var inner = new Place(place.Member, itemType, place.Depth + 1);
+        if (Compare(layout.ComparerOf(left), other.ComparerOf(right), inner) is not null)
+        {
+            return place.Member;
+        }
+
+        var (items, others) = (layout.ItemsOf(left), other.ItemsOf(right));
+        return (items, others) switch
+        {
+            (null, _) or (_, null) => items == others ? null : place.Member,
+            (byte[] bytes, byte[] copied) => bytes.AsSpan().SequenceEqual(copied) ? null : place.Member,
+            _ => CompareInOrder(items, others, inner),
+        };
+    }
+
+    private MemberInfo? CompareInOrder(IEnumerable left, IEnumerable right, Place place)
+    {
+        using var others = right.Cast<object?>().GetEnumerator();
+        foreach (var item in left)
+        {
+            if ((others.MoveNext() ? Compare(item, others.Current, place) : place.Member) is { } member)
+            {
+                return member;
+            }
+        }
+
+        return others.MoveNext() ? place.Member : null;
+    }
+
+    private static string NameOf(MemberInfo place) => place is FieldInfo
+        ? $"{place.DeclaringType!.Name}.{place.Name.TrimStart('<').Split('>')[0]}"
+        : place.Name;
+
+    /// <summary>Where a value is.</summary>
+    /// <param name="Member">The application's innermost field around it, or else the type of the state.</param>
+    /// <param name="Declared">The type as which the application sees it.</param>
+    /// <param name="Depth">The number of objects around it.</param>
+    private readonly record struct Place(MemberInfo Member, Type Declared, int Depth)
+    {
+        public static Place Of(object state) => new(state.GetType(), state.GetType(), Depth: 0);
+    }
+}
+
+/// <summary>Fields of single objects, which are told apart by their identity.</summary>
+internal sealed class ObjectFields
+{
+    private readonly Dictionary<object, List<FieldInfo>> _fields = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>
+    /// True to include private fields that are null because no constructor has run. That is how Orleans' serializer
+    /// creates a type that has no constructor without parameters.
+    /// </summary>
+    public bool HasUninitialized { get; set; }
+
+    public void Add(object owner, FieldInfo field) =>
+        _fields[owner] = [.. _fields.GetValueOrDefault(owner) ?? [], field];
+
+    public bool Excuses(object owner, FieldInfo field, object? value) =>
+        _fields.GetValueOrDefault(owner)?.Contains(field) == true
+        || (HasUninitialized && value is null && owner is not ValueType
+            && field is { IsPrivate: true, IsInitOnly: true }
+            && !field.Name.StartsWith('<') && !field.IsDefined(typeof(IdAttribute))
+            && !StateLayout.IsLibrary(field.DeclaringType!) && owner.GetType().GetConstructor(Type.EmptyTypes) is null);
+}
