@@ -59,6 +59,21 @@ public sealed class MoveSerializerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_serializer_that_reads_both_forms_ends_a_move_that_has_begun_with_JSON()
+    {
+        var early = Storages.NewGrain();
+        await _cluster.Old.WriteStateAsync("money", early, new GrainState<Wallet>(new() { Owner = "ada" }));
+        await PayAsync(_cluster.Old, _grain, 100);
+        await CopyAsync(await RollAsync(Serializers.Json(), Prepare, Move), early);
+
+        await CopyAsync(await RollAsync(new BothForms(), Move), early, _grain);
+
+        var done = (await RollAsync(new BothForms(), Done)).Storage;
+        Assert.Equal("ada", (await ReadAsync(done, early)).State!.Owner);
+        Assert.Equal(100, (await ReadAsync(done, _grain)).State!.Get());
+    }
+
+    [Fact]
     public async Task Many_refusals_keep_the_record_small_and_one_job_ends_them()
     {
         var grains = Enumerable.Range(0, RefusedStates.NamedMax + 20).Select(_ => Storages.NewGrain()).ToArray();
@@ -229,6 +244,16 @@ public sealed class MoveSerializerTests : IDisposable
         public string Shout() => _upper ??= Text.ToUpperInvariant();
 
         public override string ToString() => $"{_instance}";
+    }
+
+    /// <summary>The serializer that docs/moving.md recommends.</summary>
+    private sealed class BothForms : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => Serializers.Binary.Serialize(input);
+
+        public T? Deserialize<T>(BinaryData input) =>
+            (input.ToMemory().Span is [(byte)'{' or (byte)'[', ..] ? Serializers.Json() : Serializers.Binary)
+            .Deserialize<T>(input);
     }
 
     private sealed class Events : ILoggerProvider, ILogger
