@@ -34,7 +34,8 @@ internal static class StatusCommand
         string[] warnings =
         [
             .. status.Slots.Where(slot => slot.Serves)
-                .Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now)).OfType<string>(),
+                .Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
+                .Append(ClockHealth.FindWarning(status.Silos)).OfType<string>(),
             .. service.Warnings,
         ];
         if (context.Printer.Json)

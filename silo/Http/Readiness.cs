@@ -35,6 +35,9 @@ internal sealed record ReadinessReport(
     /// <summary>The scheduled backups; null if this silo has no schedule.</summary>
     public BackupHealth? Backup { get; init; }
 
+    /// <summary>What is wrong with this silo's clock. It is among the warnings too.</summary>
+    private string? ClockWarning { get; init; }
+
     /// <summary>The part for callers without rights: it contains no messages of databases or sockets.</summary>
     public ReadinessReport WithoutPlaces() => this with
     {
@@ -51,6 +54,7 @@ internal sealed record ReadinessReport(
         var now = TimeProvider.System.GetUtcNow();
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
         var (service, backup) = (Find(ServiceHealth.ServiceName), Find(BackupHealth.Name)?.Backup);
+        var clock = Find(ClockHealth.Name)?.Clock?.Warning;
         var problem = string.Join(' ', problems.Select(entry => entry.Description));
         return new ReadinessReport(
             report.Status != HealthStatus.Unhealthy,
@@ -62,10 +66,12 @@ internal sealed record ReadinessReport(
             service?.Slots)
         {
             Backup = backup,
+            ClockWarning = clock,
             Warnings =
             [
                 .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
                     .Append(certificate?.FindWarning(now))
+                    .Append(clock)
                     .Append(backup is { NeedsAttention: true } ? $"{backup}" : null).OfType<string>(),
             ],
         };
@@ -84,7 +90,8 @@ internal sealed record ReadinessReport(
         var lost = (Slots ?? []).Where(slot => !slot.Reachable)
             .Select(slot => $"Slot {slot.Slot}: {PublicProblems.NotServing}").ToList();
         return lost.Count > 0 ? string.Join(' ', lost)
-            : Ready && Backup is { IsOverdue: true } ? $"{Backup}"
+            : ClockWarning is not null && (Ready || Slots is [_, ..]) ? ClockWarning
+            : Ready && Backup is { IsOverdue: true } or { IsInFuture: true } ? $"{Backup}"
             : Ready || Slots is [_, ..] ? StoreProblem
             : PublicProblems.NoQuorum;
     }

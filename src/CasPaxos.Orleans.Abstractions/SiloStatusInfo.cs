@@ -15,4 +15,11 @@ public sealed record SiloStatusInfo(
     /// <summary>The version of its CasPaxos packages; null if it names none.</summary>
     [Id(4)]
     public string? Version { get; init; }
+
+    /// <summary>
+    /// By how much its clock is ahead of that of the silo that answered, at least; negative if it is behind. Null if
+    /// it has not been measured.
+    /// </summary>
+    [Id(5)]
+    public TimeSpan? ClockOffset { get; init; }
 }

@@ -29,6 +29,7 @@ internal partial class CasPaxosMembershipTable(
     : IMembershipTable
 {
     private readonly MembershipKeys _keys = new(cluster);
+    private readonly FutureTimes? _future = silo is null ? null : new(silo, registers.Time);
     private SiloAddress? _self = silo;
     private MembershipRecord _seen = MembershipRecord.Empty;
     private int? _restored;
@@ -46,7 +47,19 @@ internal partial class CasPaxosMembershipTable(
     public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default)
     {
         var (table, etag) = await ReadTableAsync(cancellationToken);
+        while (_future?.RemovePredecessors(table) is { } kept)
+        {
+            var swap = new Change.CompareAndSwap(etag, kept.Encode());
+            if (await registers.DecideAsync(_keys.Table, swap, timeout, cancellationToken) is Outcome.Applied)
+            {
+                LogPredecessors(table.Rows.Length - kept.Rows.Length);
+            }
+
+            (table, etag) = await ReadTableAsync(cancellationToken);
+        }
+
         var entries = await Task.WhenAll(table.Rows.Select(row => ToEntryAsync(row, cancellationToken)));
+        _future?.Correct(entries.Select(static entry => entry.Item1));
         return new MembershipTableData([.. entries], new TableVersion(table.Version, etag.ToString()));
     }
 
@@ -320,7 +333,7 @@ internal partial class CasPaxosMembershipTable(
         }
     }
 
-    /// <summary>Finds dead silos whose rows and heartbeats are all older than a time.</summary>
+    /// <summary>Finds dead silos whose rows and heartbeats are all older than a time, or dated in the future.</summary>
     private async Task<HashSet<MembershipRow>> FindDefunctAsync(
         MembershipRecord table, DateTimeOffset beforeDate, CancellationToken cancellationToken)
     {
@@ -328,7 +341,8 @@ internal partial class CasPaxosMembershipTable(
         var alive = await Task.WhenAll(dead.Select(row => ReadAliveTimeAsync(row, cancellationToken)));
         return dead.Where((_, i) => IsBefore(alive[i])).ToHashSet();
 
-        bool IsBefore(DateTime time) => DateTime.SpecifyKind(time, DateTimeKind.Utc) < beforeDate.UtcDateTime;
+        bool IsBefore(DateTime time) => DateTime.SpecifyKind(time, DateTimeKind.Utc) < beforeDate.UtcDateTime
+            || _future?.Contains(time) == true;
     }
 
     private async Task<List<RegisterKey>> ListAliveAsync(MembershipKeys keys, CancellationToken cancellationToken)
@@ -351,6 +365,10 @@ internal partial class CasPaxosMembershipTable(
 
     [LoggerMessage(3004, LogLevel.Information, "Removed {Removed} defunct silos from the table; {Kept} are left.")]
     private partial void LogCleaned(int removed, int kept);
+
+    [LoggerMessage(2155, LogLevel.Warning,
+        "Removed {Count} earlier silos at this address from the table. They had started with a clock that was ahead.")]
+    private partial void LogPredecessors(int count);
 
     [LoggerMessage(3008, LogLevel.Error, "{Problem}")]
     private partial void LogRefused(string problem);

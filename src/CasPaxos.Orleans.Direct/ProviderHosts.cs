@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -17,6 +18,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
 
     public static void AddTo(IServiceCollection services)
     {
+        ClockWatch.AddTo(services);
         services.TryAddSingleton<ProviderHosts>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
             static provider => provider.GetRequiredService<ProviderHosts>()));

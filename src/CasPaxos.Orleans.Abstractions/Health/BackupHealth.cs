@@ -13,13 +13,20 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
     /// <summary>True if the last attempt gave no good backup.</summary>
     public bool LastAttemptFailed { get; init; }
 
-    internal bool NeedsAttention => IsOverdue || LastAttemptFailed;
+    /// <summary>
+    /// True if a clock is or was wrong, so that the backup is dated in the future. <see cref="Age"/> is then only the
+    /// time for which this silo has known of it.
+    /// </summary>
+    public bool IsInFuture { get; init; }
+
+    internal bool NeedsAttention => IsOverdue || LastAttemptFailed || IsInFuture;
 
     /// <summary>Describes the state. The text names no places.</summary>
     public override string ToString() =>
         (LastGood is { } at
             ? $"The last good backup is {Age:c} old, from {at:u}{(OneMoment ? "" : ", and is a listing")}."
             : $"There is no good backup yet, after {Age:c}.")
+        + (IsInFuture ? " Its date is in the future, so it may be older. Check the clocks." : "")
         + (IsOverdue ? " The next one is overdue." : "")
         + (LastAttemptFailed ? " The last attempt failed; log event 2783 says why." : "");
 }

@@ -18,10 +18,12 @@ public sealed record RegisterHealth(
 {
     /// <summary>
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
-    /// operations. In the entry <c>backup</c>, true if a backup is overdue.
+    /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. The entry
+    /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating.
     /// </summary>
     public bool IsDegraded => HasQuorum
-        && (Backup?.IsOverdue == true || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
+        && (Backup is { IsOverdue: true } or { IsInFuture: true } || Clock is not null
+            || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
 
     /// <summary>In the entry <c>backup</c>, the state of the scheduled backups; otherwise null.</summary>
     public BackupHealth? Backup { get; init; }
@@ -35,8 +37,11 @@ public sealed record RegisterHealth(
     /// <summary>True if this use of registers keeps its quorum when any one node or database stops.</summary>
     public bool MayStop => HasQuorum && StopObstacle is null;
 
+    /// <summary>In the entry <c>clock</c>, what is wrong; otherwise null.</summary>
+    internal ClockHealth? Clock { get; init; }
+
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? Backup?.ToString() ?? string.Join(' ', Slots
+    public override string ToString() => Problem ?? Clock?.Warning ?? Backup?.ToString() ?? string.Join(' ', Slots
         .Select(slot => slot.Reachable
             ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
             : $"Slot {slot.Slot}: {slot.Problem}")

@@ -31,7 +31,11 @@ internal sealed record Overview(
     /// <summary>The scheduled backups; null if the silo that answered has no schedule.</summary>
     public BackupHealth? Backup { get; init; }
 
-    public bool IsHealthy => Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
+    /// <summary>What is wrong with the clock of the silo that answered; null if nothing is.</summary>
+    public string? ClockWarning { get; init; }
+
+    public bool IsHealthy => ClockWarning is null
+        && Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
         && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
 
     public string Summary =>
@@ -49,7 +53,7 @@ internal sealed record Overview(
 
     internal IEnumerable<string> Warnings => Slots.Where(static slot => slot.Problem is null)
         .Select(static slot => NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow()))
-        .OfType<string>();
+        .Append(ClockWarning).OfType<string>();
 
     internal string LagNote => VerifiedAt is { } at
         ? $"Behind: the registers that a slot lacked in the verification of {at:u}."

@@ -65,9 +65,8 @@ internal sealed class BackupFolder(string folder, Guid cluster)
     /// <param name="kept">How many stay.</param>
     public void Prune(string latest, int kept)
     {
-        var files = Find($@"\d{{8}}T\d{{6}}Z({Listing}|{Incomplete})?\.jsonl\.gz").Where(IsOwn)
-            .OrderByDescending(path => path == latest).ThenByDescending(static path => path, StringComparer.Ordinal)
-            .ToList();
+        var own = Find($@"\d{{8}}T\d{{6}}Z({Listing}|{Incomplete})?\.jsonl\.gz").Where(IsOwn);
+        var files = BackupOrder.NewestFirst(own, latest, timeAt: _prefix.Length);
         var complete = files.FindAll(static path => !path.EndsWith($"{Incomplete}.jsonl.gz", StringComparison.Ordinal));
         var moment = complete.Find(static path => !path.EndsWith($"{Listing}.jsonl.gz", StringComparison.Ordinal));
         foreach (var path in files.Skip(kept).Where(path => path != complete.FirstOrDefault() && path != moment))

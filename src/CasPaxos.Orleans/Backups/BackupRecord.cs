@@ -1,4 +1,5 @@
 using System.Text.Json;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Maintenance;
 
@@ -49,6 +50,12 @@ internal sealed record BackupRecord(DateTimeOffset Since)
             return null;
         }
     }
+
+    /// <summary>
+    /// True if the last backup is dated in the future, and the record has stood for long enough to compare the clocks.
+    /// </summary>
+    public bool IsMisdated(DateTimeOffset now, TimeSpan unchanged) =>
+        unchanged >= Retry && ClockHealth.IsInFuture(Written, now);
 
     /// <summary>Says whether a silo should begin a backup.</summary>
     /// <param name="silo">The silo.</param>

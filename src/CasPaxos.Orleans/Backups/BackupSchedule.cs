@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -16,6 +17,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 {
     private readonly SiloRegisters _registers;
     private readonly BackupWatch _watch;
+    private readonly ClockWatch _clocks;
     private readonly CasPaxosOptions _options;
     private readonly string _silo;
     private readonly ILogger _logger;
@@ -23,15 +25,17 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     private readonly PeriodicSweep _looks;
     private (ETag ETag, long At)? _seen;
     private bool _isTidy;
+    private bool _hasRedated;
 
     public BackupSchedule(
         SiloRegisters registers,
         BackupWatch watch,
+        ClockWatch clocks,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
         ILogger<BackupSchedule> logger)
     {
-        (_registers, _watch, _options, _logger) = (registers, watch, options.Value, logger);
+        (_registers, _watch, _clocks, _options, _logger) = (registers, watch, clocks, options.Value, logger);
         _silo = silo.SiloAddress.Endpoint.ToString();
         _lookInterval = BackupRecord.LookInterval(_options.BackupInterval);
         _looks = new(_options.BackupFolder is null ? TimeSpan.Zero : _lookInterval, static () => true, TryLookAsync);
@@ -72,9 +76,16 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         _watch.Show(record);
         _seen = _seen?.ETag == stored.ETag ? _seen : (stored.ETag, Client.Time.GetTimestamp());
         var run = new RunningBackup(Guid.NewGuid(), _silo);
-        if (record.IsDue(_silo, _options.BackupInterval, now, Client.Time.GetElapsedTime(_seen!.Value.At))
+        var unchanged = Client.Time.GetElapsedTime(_seen!.Value.At);
+
+        // A backup from a clock that was ahead has no known age, so it is made again. But not while clocks differ, and
+        // only once: two silos would answer each other's backups, and prune all earlier ones.
+        var redates = !_hasRedated && _clocks.Health is null && record.IsMisdated(now, unchanged);
+        record = redates ? record with { Written = null } : record;
+        if (record.IsDue(_silo, _options.BackupInterval, now, unchanged)
             && await SwapAsync(stored, record with { Running = run }, stop))
         {
+            _hasRedated |= redates;
             await RunAsync(run, stop);
         }
         else if (!_isTidy && record.Running is null)

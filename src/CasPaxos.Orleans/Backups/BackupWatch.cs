@@ -12,27 +12,40 @@ internal sealed class BackupWatch(IOptions<CasPaxosOptions> options, IServicePro
     /// <summary>Short intervals need more than their own length to get over the death of a silo.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMinutes(1);
 
-    private volatile BackupRecord? _record;
+    private volatile Seen? _seen;
 
     public string Name => BackupHealth.Name;
 
     /// <summary>Null if this silo has no schedule, or has not read its record yet.</summary>
-    public BackupHealth? Health => _record is { } record
-        ? Describe(record, options.Value.BackupInterval, TimeProvider.System.GetUtcNow())
+    public BackupHealth? Health => _seen is { } seen
+        ? Describe(
+            seen.Record,
+            options.Value.BackupInterval,
+            TimeProvider.System.GetUtcNow(),
+            TimeProvider.System.GetElapsedTime(seen.GoodSince))
         : null;
 
-    public static BackupHealth Describe(BackupRecord record, TimeSpan interval, DateTimeOffset now)
+    /// <param name="record">The record.</param>
+    /// <param name="interval">The time between two backups.</param>
+    /// <param name="now">This silo's clock.</param>
+    /// <param name="known">For how long this silo has known the last good backup. It is at least that old.</param>
+    public static BackupHealth Describe(
+        BackupRecord record, TimeSpan interval, DateTimeOffset now, TimeSpan known = default)
     {
-        var age = TimeSpan.FromSeconds(Math.Max(0, (long)(now - (record.Good?.At ?? record.Since)).TotalSeconds));
+        var at = record.Good?.At ?? record.Since;
+        var age = TimeSpan.FromSeconds((long)Math.Max(known.TotalSeconds, (now - at).TotalSeconds));
         return new(record.Good?.At, age, record.Good?.OneMoment ?? false, IsOverdue: age > (2 * interval) + Grace)
         {
             LastAttemptFailed = record.FailedOn is not null,
+            IsInFuture = record.Good is not null && ClockHealth.IsInFuture(at, now),
         };
     }
 
     public void Show(BackupRecord record)
     {
-        _record = record;
+        _seen = _seen is { } seen && seen.Record.Good == record.Good
+            ? seen with { Record = record }
+            : new(record, TimeProvider.System.GetTimestamp());
         services.GetService<HealthSources>()?.Add(this);
         Measure();
     }
@@ -48,6 +61,8 @@ internal sealed class BackupWatch(IOptions<CasPaxosOptions> options, IServicePro
     /// <summary>It always reports a quorum, because the health of the register service shows that.</summary>
     public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
         Task.FromResult(new RegisterHealth(HasQuorum: true, []) { Backup = Health });
+
+    private sealed record Seen(BackupRecord Record, long GoodSince);
 }
 
 /// <summary>The metrics of scheduled backups. They belong to the meter of <see cref="Telemetry"/>.</summary>

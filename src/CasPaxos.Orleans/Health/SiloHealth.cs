@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -16,6 +17,8 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
     {
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, SiloHealth>());
         services.AddHostedService<ProcessWatch>();
+        services.TryAddSingleton<IPeerClocks, PeerClocks>();
+        ClockWatch.AddTo(services);
     }
 
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers;
@@ -27,6 +28,7 @@ internal sealed class ClusterMonitor(
     SiloVersions versions,
     ClientKeys keys,
     BackupWatch backups,
+    ClockWatch clocks,
     IClusterMembershipService membership,
     ILocalSiloDetails self)
 {
@@ -133,6 +135,7 @@ internal sealed class ClusterMonitor(
             MayStop = obstacle is null,
             StopObstacle = obstacle,
             Backup = backups.Health,
+            ClockWarning = clocks.Health?.Warning,
         };
     }
 
@@ -176,7 +179,11 @@ internal sealed class ClusterMonitor(
         var found = measures
             ? (await reporter.SurveyAsync(default)).Verification
             : (await VerificationRecord.ReadAsync(registers.Client, default)).Last;
-        _lag = found is null || found.Ended < _lag?.Ended ? _lag : found;
+        _lag = found is null || EndOf(found) < EndOf(_lag) ? _lag : found;
+
+        // A result from a clock that was ahead would otherwise stay the latest.
+        DateTimeOffset? EndOf(VerificationReport? report) =>
+            ClockHealth.IsInFuture(report?.Ended, clocks.Time.GetUtcNow()) ? DateTimeOffset.MinValue : report?.Ended;
     }
 
     private static async Task<T?> TryAsync<T>(Task<T> call, TimeSpan timeout)

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers.Maintenance;
@@ -12,6 +13,8 @@ internal sealed class ServiceReporter(
     SiloVersions versions,
     AcceptorMap map,
     IOptions<CasPaxosOptions> options,
+    ClockWatch clocks,
+    ILocalSiloDetails self,
     IClusterMembershipService membership)
 {
     private readonly Lock _gate = new();
@@ -56,6 +59,9 @@ internal sealed class ServiceReporter(
                         map.FindSlot(member.SiloAddress))
                     {
                         Version = versions.Find(member.SiloAddress),
+                        ClockOffset = member.SiloAddress.Equals(self.SiloAddress) ? TimeSpan.Zero
+                            : clocks.Offsets.TryGetValue(member.SiloAddress, out var offset) ? offset
+                            : null,
                     }),
             ],
         };

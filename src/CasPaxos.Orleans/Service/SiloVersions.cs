@@ -13,6 +13,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
 
     private const string SoftwareProperty = "caspaxos.version";
     private const string RollCallProperty = "caspaxos.roll-call";
+    private const string ClockProperty = "caspaxos.clock";
 
     /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
     public int CommonProtocol => membership.CurrentSnapshot.Members.Values
@@ -45,6 +46,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     /// <summary>False if a silo may need frequent heartbeats without asking for them, as those of 5e1264c do.</summary>
     public bool CallsRoll(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(RollCallProperty) == true;
 
+    /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.TimeAsync"/>, as those of release 0.3 do.</summary>
+    public bool TellsTime(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(ClockProperty) == true;
+
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.
         : FindProperties(silo) is not { } grain ? Versions.Protocol // It has no register service.
@@ -62,6 +66,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
             {
                 properties[SoftwareProperty] = Versions.Software;
                 properties[RollCallProperty] = "true";
+                properties[ClockProperty] = "true";
                 properties[ProtocolProperty] = Versions.Protocol.ToString(CultureInfo.InvariantCulture);
             }
         }

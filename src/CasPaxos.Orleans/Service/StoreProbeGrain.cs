@@ -1,6 +1,8 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers.Maintenance;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -19,6 +21,10 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
     /// <summary>Returns the <see cref="SiloReport"/> of the silo, as JSON.</summary>
     [Alias("Report")]
     Task<byte[]> ReportAsync();
+
+    /// <summary>Returns the time of the silo; null if it is not active, so that another one has answered.</summary>
+    [Alias("Time")]
+    Task<DateTimeOffset?> TimeAsync();
 }
 
 /// <inheritdoc cref="IStoreProbeGrain"/>
@@ -37,6 +43,17 @@ internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor moni
         }
 
         return Documents.Write(await monitor.ReportAsync());
+    }
+
+    public Task<DateTimeOffset?> TimeAsync()
+    {
+        if (this.GetPrimaryKeyString() == silo.SiloAddress.ToParsableString())
+        {
+            return Task.FromResult<DateTimeOffset?>(ServiceProvider.GetRequiredService<ClockWatch>().Time.GetUtcNow());
+        }
+
+        DeactivateOnIdle();
+        return Task.FromResult<DateTimeOffset?>(null);
     }
 
     public async Task<string?> ProbeAsync(string address)
@@ -68,6 +85,9 @@ internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider mani
     /// <summary>Asks a silo what it sees of the present members.</summary>
     public async Task<SiloReport> ReportAsync(SiloAddress silo) =>
         Documents.Read<SiloReport>(await GrainOn(silo).ReportAsync());
+
+    /// <inheritdoc cref="IStoreProbeGrain.TimeAsync"/>
+    public async Task<DateTimeOffset?> TimeAsync(SiloAddress silo) => await GrainOn(silo).TimeAsync();
 
     private IStoreProbeGrain GrainOn(SiloAddress silo)
     {

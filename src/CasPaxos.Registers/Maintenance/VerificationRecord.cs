@@ -56,7 +56,10 @@ internal sealed record VerificationRecord
         : new VerificationRecord
         {
             Last = report,
-            Sizes = [.. Sizes.Append(new SizeSample(ended, report.Registers, report.ValueBytes))
+
+            // Later samples come from a clock that was ahead. They would hide the growth until their time.
+            Sizes = [.. Sizes.Where(size => size.At - ended < TimeSpan.FromMinutes(1))
+                .Append(new SizeSample(ended, report.Registers, report.ValueBytes))
                 .DistinctBy(static size => size.At.UtcDateTime.Date).TakeLast(DaysMax)],
         };
 }
