@@ -15,6 +15,8 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly ConcurrentQueue<RegisterHost> _hosts = [];
+    private readonly Lock _gate = new();
+    private bool _isActive;
 
     public static void AddTo(IServiceCollection services)
     {
@@ -39,7 +41,15 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
     public RegisterHost Add(RegisterHostOptions options)
     {
         var host = new RegisterHost(options, services, logger);
-        _hosts.Enqueue(host);
+        lock (_gate)
+        {
+            _hosts.Enqueue(host);
+            if (_isActive)
+            {
+                _ = host.Erasing.Start(CancellationToken.None);
+            }
+        }
+
         return host;
     }
 
@@ -54,8 +64,8 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         lifecycle.Subscribe(
             nameof(ProviderHosts),
             ServiceLifecycleStage.Active,
-            stop => Task.WhenAll(_hosts.Select(host => host.Erasing.Start(stop))),
-            stop => Task.WhenAll(_hosts.Select(host => host.Erasing.StopAsync(stop))));
+            stop => Task.WhenAll(SetActive(true).Select(host => host.Erasing.Start(stop))),
+            stop => Task.WhenAll(SetActive(false).Select(host => host.Erasing.StopAsync(stop))));
     }
 
     public void Dispose()
@@ -63,6 +73,16 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         foreach (var host in _hosts)
         {
             host.Dispose();
+        }
+    }
+
+    /// <returns>The hosts that were added before.</returns>
+    private RegisterHost[] SetActive(bool isActive)
+    {
+        lock (_gate)
+        {
+            _isActive = isActive;
+            return [.. _hosts];
         }
     }
 

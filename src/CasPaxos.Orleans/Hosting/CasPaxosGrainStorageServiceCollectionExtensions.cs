@@ -1,13 +1,11 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration.Overrides;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Storage;
@@ -82,17 +80,8 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
             DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
     }
 
-    private static StorageParts Make(IServiceProvider services, string name)
-    {
-        var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
-        return new StorageParts(
-            name,
-            services.GetProviderClusterOptions(name).Value.ServiceId,
-            options,
-            services.GetRequiredService<ProviderHosts>().Connect(options.ToOwnHost(name)),
-            new MoveMembers(services),
-            services);
-    }
+    private static StorageParts Make(IServiceProvider services, string name) => CasPaxosGrainStorageFactory.Assemble(
+        services, name, services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name));
 }
 
 /// <summary>Adds the storages of the configuration.</summary>
