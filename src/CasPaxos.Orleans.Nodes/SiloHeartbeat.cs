@@ -17,6 +17,7 @@ internal sealed partial class SiloHeartbeat(
     SiloVersions versions,
     IClusterMembershipService membership,
     IOptions<ClusterMembershipOptions> options,
+    ServiceMembership others,
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
@@ -33,6 +34,7 @@ internal sealed partial class SiloHeartbeat(
         ServiceLifecycleStage.AfterRuntimeGrainServices,
         _ =>
         {
+            others.HeartbeatPeriod = Period; // They answer roll calls as this silo does.
             _running = Task.Run(RunAsync, CancellationToken.None);
             return Task.CompletedTask;
         },

@@ -44,6 +44,9 @@ public static class CasPaxosClusteringExtensions
         ArgumentNullException.ThrowIfNull(builder);
         AddOptions(builder.Services, configure);
         ProviderHosts.AddTo(builder.Services);
+        builder.Services.AddSingleton(Connect);
+        builder.Services.AddSingleton<IServiceMembership>(
+            static services => services.GetRequiredService<ServiceMembership>());
         builder.Services.AddSingleton<IMembershipTable>(Make);
         return builder;
     }
@@ -76,7 +79,14 @@ public static class CasPaxosClusteringExtensions
         return builder;
     }
 
-    private static CasPaxosMembershipTable Make(IServiceProvider services)
+    private static CasPaxosMembershipTable Make(IServiceProvider services) => new(
+        services.GetRequiredService<ServiceMembership>().Registers,
+        services.GetRequiredService<IOptions<ClusterOptions>>().Value,
+        services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.TimeLimit,
+        services.GetRequiredService<ILogger<CasPaxosMembershipTable>>(),
+        services.GetService<ILocalSiloDetails>()?.SiloAddress);
+
+    private static ServiceMembership Connect(IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value;
         var cluster = services.GetRequiredService<IOptions<ClusterOptions>>().Value;
@@ -85,13 +95,15 @@ public static class CasPaxosClusteringExtensions
             ErasePrefix = new MembershipKeys(cluster).AlivePrefix,
             EraseInterval = TimeSpan.FromHours(1),
         };
-        return new CasPaxosMembershipTable(
+        var membership = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
+        return new ServiceMembership(
             services.GetService<INodeSlots>()?.ConnectMembership(own)
                 ?? services.GetRequiredService<ProviderHosts>().Connect(own),
             cluster,
-            options.TimeLimit,
-            services.GetRequiredService<ILogger<CasPaxosMembershipTable>>(),
-            services.GetService<ILocalSiloDetails>()?.SiloAddress);
+            options.TimeLimit)
+        {
+            HeartbeatPeriod = membership.IAmAliveTablePublishTimeout,
+        };
     }
 
     private static void AddOptions(

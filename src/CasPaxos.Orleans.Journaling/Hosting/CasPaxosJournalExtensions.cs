@@ -2,11 +2,13 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Jobs;
 using CasPaxos.Orleans.Journaling;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Journaling;
 using Orleans.Journaling.Json;
@@ -63,19 +65,30 @@ public static class CasPaxosJournalExtensions
         }
     }
 
-    private static JournalProvider Make(IServiceProvider services, string name)
+    private static JobShards Make(IServiceProvider services, string name)
     {
         var options = services.GetRequiredService<IOptionsMonitor<CasPaxosJournalOptions>>().Get(name);
         var own = !options.HasDatabases
             ? null
             : options.ToHostOptions($"journal storage {name}") with { EraseInterval = TimeSpan.FromMinutes(10) };
-        var serviceId = services.GetProviderClusterOptions(name).Value.ServiceId;
-        return new JournalProvider(
-            $"orleans/journals/{Uri.EscapeDataString(serviceId)}/{Uri.EscapeDataString(name)}/",
+        var service = Uri.EscapeDataString(services.GetProviderClusterOptions(name).Value.ServiceId);
+        var clusterId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;
+        var registers = services.GetRequiredService<ProviderHosts>().Connect(own);
+        var journals = new JournalProvider(
+            $"orleans/journals/{service}/{Uri.EscapeDataString(name)}/",
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             options,
-            services.GetRequiredService<ProviderHosts>().Connect(own),
+            registers,
             services.GetRequiredService<ILocalSiloDetails>(),
             services.GetRequiredService<ILogger<JournalProvider>>());
+
+        // Imports and restores leave out the keys of the membership. No escaped cluster id has a dollar sign.
+        var pulses = $"{ReservedKeys.Membership}{service}/$jobs/{Uri.EscapeDataString(name)}/";
+        var others = new OtherClusters(
+            new ClusterPulse(registers, pulses, clusterId, options.TimeLimit),
+            services,
+            services.GetRequiredService<ILogger<OtherClusters>>());
+        others.Participate(services.GetRequiredService<ISiloLifecycle>());
+        return new JobShards(journals, clusterId, new(services.GetRequiredService<IClusterMembershipService>), others);
     }
 }

@@ -1,0 +1,130 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Journaling;
+using Orleans.Journaling;
+
+namespace CasPaxos.Orleans.Jobs;
+
+/// <summary>
+/// Lets several clusters of one service share a storage of jobs. Orleans assumes one cluster: it takes a shard from any
+/// owner that it does not know, and first waits until its membership has the version that the shard names, which
+/// another cluster may never reach. So each shard also names its cluster. Orleans does not see the shards of other
+/// running clusters, and sees those of ended ones as released.
+/// </summary>
+/// <remarks>A mistake here loses no job, because whoever opens a shard fences its former writer.</remarks>
+internal sealed class JobShards(
+    JournalProvider journals, string clusterId, Lazy<IClusterMembershipService> membership, OtherClusters others)
+    : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+{
+    private const string Prefix = OrleansInternals.Jobs.JournalPrefix;
+    private const string Owner = OrleansInternals.Jobs.OwnerProperty;
+    private const string Version = OrleansInternals.Jobs.MembershipVersionProperty;
+    private const string Poisoned = OrleansInternals.Jobs.PoisonedProperty;
+
+    /// <summary>Release 0.3 neither writes nor reads this property.</summary>
+    private const string Cluster = "CasPaxosClusterId";
+
+    public IJournalStorage CreateStorage(JournalId journalId) => IsShard(journalId)
+        ? new ShardStorage(journals.CreateStorage(journalId), this)
+        : journals.CreateStorage(journalId);
+
+    public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
+        JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        Dictionary<string, bool> running = [];
+        await foreach (var entry in journals.ListAsync(query, cancellationToken))
+        {
+            if (!IsShard(entry.Id) || entry.Metadata is not { } shard || !shard.Properties.ContainsKey(Version))
+            {
+                yield return entry;
+            }
+            else if (await IsOursAsync(shard.Properties, cancellationToken))
+            {
+                yield return new(entry.Id, Without(shard, Version));
+            }
+            else if (!await IsInUseAsync(shard.Properties, running, cancellationToken))
+            {
+                // A young silo claims only a few shards in each search, so the searches go on until none is left.
+                if (!shard.Properties.ContainsKey(Poisoned))
+                {
+                    others.SearchAgain();
+                }
+
+                // Without an owner, the change of the cluster does not count as a crash that the shard has caused.
+                yield return new(entry.Id, Without(shard, Version, Owner));
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        others.Dispose();
+        journals.Dispose();
+    }
+
+    /// <summary>Returns the metadata of a shard without the version for which Orleans would wait.</summary>
+    public async Task<IJournalMetadata?> ShowAsync(IJournalMetadata? shard, CancellationToken cancellationToken)
+    {
+        if (shard is null)
+        {
+            return null;
+        }
+
+        await IsOursAsync(shard.Properties, cancellationToken); // Brings the membership up to date.
+        return Without(shard, Version);
+    }
+
+    /// <summary>Adds this cluster to properties that name a new owner.</summary>
+    public async Task<IReadOnlyDictionary<string, string>?> SignAsync(
+        IReadOnlyDictionary<string, string>? properties, CancellationToken cancellationToken)
+    {
+        if (properties?.ContainsKey(Owner) != true)
+        {
+            return properties;
+        }
+
+        await others.Pulse.AnnounceAsync(cancellationToken);
+        return new Dictionary<string, string>(properties) { [Cluster] = clusterId };
+    }
+
+    private static bool IsShard(JournalId id) => !id.IsDefault && id.Value.StartsWith(Prefix, StringComparison.Ordinal);
+
+    private static JournalMetadata Without(IJournalMetadata shard, params string[] names) =>
+        new(shard.FormatKey, shard.ETag, shard.Properties.ExceptBy(names, static pair => pair.Key).ToDictionary());
+
+    private static SiloAddress? OwnerOf(IReadOnlyDictionary<string, string> shard) =>
+        shard.GetValueOrDefault(Owner) is { Length: > 0 } owner ? SiloAddress.FromParsableString(owner) : null;
+
+    private async Task<bool> IsOursAsync(IReadOnlyDictionary<string, string> shard, CancellationToken cancellationToken)
+    {
+        var (cluster, owner) = (shard.GetValueOrDefault(Cluster), OwnerOf(shard));
+        long.TryParse(shard.GetValueOrDefault(Version), CultureInfo.InvariantCulture, out var version);
+
+        // The owner may have just joined. The first refresh may be one that had begun before the shard was read.
+        for (var refreshes = 0; refreshes < 2 && (cluster ?? clusterId) == clusterId && MayBeNew(); refreshes++)
+        {
+            await membership.Value.Refresh(default, cancellationToken);
+        }
+
+        return cluster == clusterId || IsMember();
+
+        bool IsMember() => owner is not null && membership.Value.CurrentSnapshot.Members.ContainsKey(owner);
+
+        bool MayBeNew() => owner is not null && !IsMember() && version > membership.Value.CurrentSnapshot.Version.Value;
+    }
+
+    private async Task<bool> IsInUseAsync(
+        IReadOnlyDictionary<string, string> shard,
+        Dictionary<string, bool> running,
+        CancellationToken cancellationToken)
+    {
+        if (shard.GetValueOrDefault(Cluster) is not { } cluster)
+        {
+            return OwnerOf(shard) is { } owner && await others.RunsAsync(owner, cancellationToken);
+        }
+
+        return running.TryGetValue(cluster, out var runs)
+            ? runs
+            : running[cluster] = await others.Pulse.RunsAsync(cluster, cancellationToken);
+    }
+}

@@ -1,0 +1,128 @@
+using CasPaxos.Orleans.Direct;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.DurableJobs;
+
+namespace CasPaxos.Orleans.Jobs;
+
+/// <summary>
+/// Watches the other clusters of this service while the silo runs jobs, and makes Orleans take their shards when they
+/// have ended.
+/// </summary>
+internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider services, ILogger logger) : IDisposable
+{
+    private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
+    private readonly Lazy<OlderOwners?> _older = new(
+        () => services.GetService<IServiceMembership>() is { } membership ? new(membership) : null);
+
+    private Task? _running;
+    private int _isSearchDue;
+
+    public ClusterPulse Pulse => pulse;
+
+    /// <summary>False also if there is no way to know: fencing then keeps the jobs, but some may run twice.</summary>
+    public async Task<bool> RunsAsync(SiloAddress olderOwner, CancellationToken cancellationToken) =>
+        _older.Value is { } older && await older.RunsAsync(olderOwner, cancellationToken);
+
+    /// <summary>Makes Orleans search for shards again within a period.</summary>
+    public void SearchAgain() => Volatile.Write(ref _isSearchDue, 1);
+
+    /// <summary>Orleans runs jobs at a later stage, and has released its shards when this one stops.</summary>
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(OtherClusters), ServiceLifecycleStage.GrainDeactivation, StartAsync, StopAsync);
+
+    public void Dispose() => _end.Cancel();
+
+    private Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (services.GetService<ILocalDurableJobManager>() is { } jobs)
+        {
+            var search = ShardSearch.Of(jobs);
+            if (search is null)
+            {
+                LogCannotSearch();
+            }
+
+            _running = Task.Run(() => RunAsync(search), CancellationToken.None);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _end.CancelAsync();
+        if (_running is not null)
+        {
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(FarewellMax);
+            await LeaveAsync(_running, limit.Token).WaitAsync(limit.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // After a failure, the silence has to do.
+        }
+    }
+
+    private async Task LeaveAsync(Task running, CancellationToken cancellationToken)
+    {
+        await running;
+        var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        var silos = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values;
+        if (!silos.Any(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(self)))
+        {
+            await pulse.EndAsync(cancellationToken);
+        }
+    }
+
+    private async Task RunAsync(ShardSearch? search)
+    {
+        while (!_end.IsCancellationRequested)
+        {
+            try
+            {
+                await LookAsync();
+                if (Interlocked.Exchange(ref _isSearchDue, 0) == 1)
+                {
+                    search?.Request();
+                }
+            }
+#pragma warning disable CA1031 // The calls of the jobs report failures that have the same cause.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                _older.Value?.Restart();
+                LogFailed(failure.Message);
+            }
+
+            await Task.Delay(ClusterPulse.Period, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task LookAsync()
+    {
+        foreach (var cluster in await pulse.LookAsync(_end.Token))
+        {
+            LogEnded(cluster);
+            SearchAgain();
+        }
+
+        if (_older.Value is { } older && await older.LookAsync(_end.Token))
+        {
+            SearchAgain();
+        }
+    }
+
+    [LoggerMessage(
+        4875, LogLevel.Information, "The cluster '{ClusterId}' has stopped or is silent. This one takes its jobs.")]
+    private partial void LogEnded(string clusterId);
+
+    [LoggerMessage(4876, LogLevel.Debug, "The other clusters of this service could not be watched: {Reason}")]
+    private partial void LogFailed(string reason);
+
+    [LoggerMessage(
+        4877,
+        LogLevel.Warning,
+        "This version of Orleans cannot be asked to search for jobs. The jobs of a cluster that has ended may wait " +
+        "for DurableJobsOptions.ShardCheckInterval. Lower this setting.")]
+    private partial void LogCannotSearch();
+}
