@@ -42,16 +42,20 @@ public sealed class GatewayClient : IDisposable
     /// The answer of the first node that knows gateways; empty if no node that answers knows any.
     /// </returns>
     /// <exception cref="AcceptorUnavailableException">No node has answered. The message has the reasons.</exception>
-    public async Task<IReadOnlyList<Uri>> ListAsync(CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<Uri>> ListAsync(CancellationToken cancellationToken = default) =>
+        (await FindAsync(OrleansIds.OfNodes, cancellationToken)).Uris;
+
+    /// <summary>Does the same as <see cref="ListAsync"/> for any Orleans cluster that uses these nodes.</summary>
+    internal async Task<FoundGateways> FindAsync(OrleansIds cluster, CancellationToken cancellationToken)
     {
         var failures = new List<string>();
-        IReadOnlyList<Uri>? none = null;
-        await foreach (var asked in Task.WhenEach(_peers.Select(peer => AskAsync(peer, cancellationToken))))
+        FoundGateways? none = null;
+        await foreach (var asked in Task.WhenEach(_peers.Select(peer => AskAsync(peer, cluster, cancellationToken))))
         {
             try
             {
                 var found = await asked;
-                if (found.Count > 0)
+                if (found.Uris.Count > 0 || found.ExplainOther(cluster) is not null) // An older node would mislead.
                 {
                     return found;
                 }
@@ -87,15 +91,18 @@ public sealed class GatewayClient : IDisposable
         }
     }
 
-    private async Task<IReadOnlyList<Uri>> AskAsync(Peer peer, CancellationToken cancellationToken)
+    private async Task<FoundGateways> AskAsync(Peer peer, OrleansIds cluster, CancellationToken cancellationToken)
     {
-        var request = new Request { ListGateways = new ListGateways() };
+        var request = new Request
+        {
+            ListGateways = new ListGateways { ServiceId = cluster.ServiceId, ClusterId = cluster.ClusterId },
+        };
         var replies = await peer.AskAsync(request, _options.AnswerTimeout, cancellationToken);
         var list = replies[0].Gateways ?? new GatewayList();
 
         // The given nodes stay, because this client may reach them only by these addresses.
         var members = list.Nodes.Where(node => _options.FindProblem(node) is null).Select(node => new Uri(node));
         Use(_given.Concat(members), list.Epoch);
-        return [.. list.Uris.Select(uri => new Uri(uri))];
+        return new([.. list.Uris.Select(uri => new Uri(uri))], list.OwnClusterId);
     }
 }

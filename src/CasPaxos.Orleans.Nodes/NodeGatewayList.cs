@@ -9,6 +9,7 @@ namespace CasPaxos.Orleans;
 /// <summary>The gateways of a cluster. A client gets them from the nodes.</summary>
 internal sealed partial class NodeGatewayList(
     IOptionsMonitor<CasPaxosClientClusterOptions> options,
+    IOptions<ClusterOptions> ids,
     IOptions<GatewayOptions> gateways,
     ILogger<NodeGatewayList> logger,
     ILoggerFactory loggers)
@@ -28,6 +29,8 @@ internal sealed partial class NodeGatewayList(
             cluster.ToPeerOptions(() => [.. options.CurrentValue.ClientSecrets]));
     });
 
+    private OrleansIds Ids => new(ids.Value.ServiceId, ids.Value.ClusterId);
+
     /// <summary>Waits until a node knows a gateway. The client cannot start without one.</summary>
     /// <exception cref="RegisterGrainUnavailableException">
     /// No node knew one within <see cref="CasPaxosClientClusterOptions.StartTimeout"/>.
@@ -40,12 +43,13 @@ internal sealed partial class NodeGatewayList(
             string reason;
             try
             {
-                if ((await FindAsync(cancellationToken)).Count > 0)
+                var found = await AskAsync(cancellationToken);
+                if (found.Uris.Count > 0)
                 {
                     return;
                 }
 
-                reason = "The nodes know no silo that accepts clients.";
+                reason = found.ExplainOther(Ids) ?? "The nodes know no silo that accepts clients.";
             }
             catch (RegisterGrainUnavailableException failure)
             {
@@ -70,11 +74,14 @@ internal sealed partial class NodeGatewayList(
         }
     }
 
-    protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken)
+    protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken) =>
+        (await AskAsync(cancellationToken)).Uris;
+
+    private async Task<FoundGateways> AskAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await _nodes.Value.ListAsync(cancellationToken);
+            return await _nodes.Value.FindAsync(Ids, cancellationToken);
         }
         catch (AcceptorUnavailableException failure)
         {

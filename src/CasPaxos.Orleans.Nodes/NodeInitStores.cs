@@ -15,9 +15,12 @@ namespace CasPaxos.Orleans;
 /// would be locked out.
 /// </summary>
 internal sealed partial class NodeInitStores(
-    SiloNode node, IOptions<CasPaxosClusterOptions> options, ILogger<NodeInitStores> logger) : IInitStores
+    SiloNode node, IOptions<CasPaxosClusterOptions> options, IServiceProvider services, ILogger<NodeInitStores> logger)
+    : IInitStores
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    public void Validate() => EarlySettings.ThrowIfInvalid(services);
 
     public async Task<ISlotStore> ChooseAsync(ISlotStore store, int slot, CancellationToken cancellationToken)
     {

@@ -41,6 +41,7 @@ internal sealed partial class SiloNode
         IOptionsMonitor<CasPaxosClusterOptions> options, IServiceProvider services, ILoggerFactory loggers)
     {
         _cluster = options.CurrentValue;
+        EarlySettings.ThrowIfNodeIsEmpty(_cluster);
         _services = services;
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
@@ -82,6 +83,12 @@ internal sealed partial class SiloNode
     /// <inheritdoc/>
     public ISlotStore Find(string address, int slot)
     {
+        if (_cluster.Node is not null && (string.IsNullOrWhiteSpace(_cluster.DataDirectory)
+            || !Uri.TryCreate(_cluster.Node, UriKind.Absolute, out _)))
+        {
+            EarlySettings.ThrowIfInvalid(_services); // Orleans asks for the slots before it checks the settings.
+        }
+
         var node = NodeAddress.Of(new Uri(address));
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
             ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services), slot, node)
@@ -138,6 +145,10 @@ internal sealed partial class SiloNode
             _server = new AcceptorServer(_hosted, ServerOptions(), _loggers);
             await _server.StartAsync(cancellationToken);
             LogServes(node, ListenAddress.Describe(_cluster.EndPoint), _cluster.Store.Path);
+            if (!_cluster.AllowAnyFileSystem && PodFolder.FindProblem(_cluster.DataDirectory!) is { } problem)
+            {
+                LogUnsafeFolder(problem);
+            }
         }
 
         await (_membership ?? Service).StartAsync(cancellationToken);
@@ -186,14 +197,12 @@ internal sealed partial class SiloNode
         Security = _peers.Value.Security,
         FrameBytesMax = _peers.Value.FrameBytesMax,
         ConnectionsMax = 10_000, // Each client has a connection. Many clients must not keep silos out.
-        Gateways = _cluster.ClientSecrets.Count == 0 && _cluster.Tls is null ? null : FindGatewaysAsync,
+        GreetingMax = TimeSpan.FromSeconds(30), // A tool on a starved machine is slow.
+        Gateways = _cluster.ClientSecrets.Count == 0 && _cluster.Tls is null
+            ? null
+            : new NodeGateways(this, _services).FindAsync,
         ClientSecrets = _cluster.ClientSecrets.Count == 0 ? null : _clientSecrets,
     };
-
-    private Task<IReadOnlyList<Uri>> FindGatewaysAsync(CancellationToken cancellationToken) =>
-        _services.GetRequiredService<IMembershipTable>() is CasPaxosMembershipTable own
-            ? own.ReadGatewaysAsync(cancellationToken)
-            : Task.FromResult<IReadOnlyList<Uri>>([]); // Clients ask the provider that has the membership.
 
     /// <summary>
     /// Finds the stores of all slots. The others store the marks of this one, which asks for them before it serves
@@ -212,4 +221,7 @@ internal sealed partial class SiloNode
 
     [LoggerMessage(2030, LogLevel.Information, "Node {Node} serves its slot at {EndPoint}, from {Store}.")]
     private partial void LogServes(string node, string endPoint, string store);
+
+    [LoggerMessage(2024, LogLevel.Warning, "The store of this node is not safe. {Problem}")]
+    private partial void LogUnsafeFolder(string problem);
 }

@@ -52,6 +52,7 @@ public static partial class CasPaxosStorageInit
         CasPaxosStorageInitOptions options,
         CancellationToken cancellationToken)
     {
+        services.GetService<IInitStores>()?.Validate();
         var limits = Limits(options.Timeout) with { ConfigureDataSource = silo.ConfigureDataSource };
         var stores = SlotStoreFactory.Find(services, silo, limits, options.Timeout);
         var init = new ClusterInit(
@@ -123,6 +124,10 @@ public static partial class CasPaxosStorageInit
 /// <summary>Chooses how an init reaches the slots. It is a service only on silos that use a cluster of nodes.</summary>
 internal interface IInitStores
 {
+    /// <summary>Checks the settings of the cluster. The start of the silo does so too, but only later.</summary>
+    /// <exception cref="OrleansConfigurationException">Some are missing or invalid. The message names each.</exception>
+    void Validate();
+
     /// <summary>Returns the store itself, or another way to its slot, which the caller then closes.</summary>
     Task<ISlotStore> ChooseAsync(ISlotStore store, int slot, CancellationToken cancellationToken);
 }

@@ -45,6 +45,7 @@ internal sealed class AcceptorServer : IAsyncDisposable
         var log = _log = new ServerLog(loggers.CreateLogger<AcceptorServer>(), time);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
+        DescriptorReserve.AddTo(builder.Services, isNodeServer: true);
         builder.Services.AddSingleton<ILoggerFactory>(new WarningLoggers(loggers));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddRoutingCore();
@@ -125,8 +126,8 @@ internal sealed class AcceptorServer : IAsyncDisposable
     {
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxConcurrentConnections = _options.ConnectionsMax;
-        kestrel.Limits.RequestHeadersTimeout = SessionServer.GreetingMax;
-        kestrel.Limits.KeepAliveTimeout = SessionServer.GreetingMax; // Applies to connections without a session.
+        kestrel.Limits.RequestHeadersTimeout = _options.GreetingMax;
+        kestrel.Limits.KeepAliveTimeout = _options.GreetingMax; // Applies to connections without a session.
         kestrel.Limits.MaxRequestHeadersTotalSize = 8 * 1024;
         kestrel.Limits.Http2.MaxStreamsPerConnection = 1; // Each session has its own connection.
         kestrel.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
@@ -152,7 +153,7 @@ internal sealed class AcceptorServer : IAsyncDisposable
         {
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                HandshakeTimeout = SessionServer.GreetingMax,
+                HandshakeTimeout = _options.GreetingMax,
                 OnConnection = context => ValueTask.FromResult(Handshake(tls, context.Connection.RemoteEndPoint)),
             });
         }
@@ -202,7 +203,7 @@ internal sealed class AcceptorService(SessionServer sessions, Func<IRequests> ne
 
 /// <summary>Serves the sessions of clients that look for gateways. These clients can request nothing else.</summary>
 internal sealed class GatewayService(
-    SessionServer sessions, HostedSlot slot, Func<CancellationToken, Task<IReadOnlyList<Uri>>>? gateways)
+    SessionServer sessions, HostedSlot slot, Func<OrleansIds, CancellationToken, Task<FoundGateways>>? gateways)
     : Gateways.GatewaysBase, IRequests
 {
     public override Task Talk(
@@ -218,8 +219,13 @@ internal sealed class GatewayService(
             throw new MalformedException($"Clients may request only the gateways, not {request.KindCase}.");
         }
 
-        var found = await gateways!(cancellationToken);
-        var list = new GatewayList { Uris = { found.Select(uri => uri.AbsoluteUri) } };
+        var found = await gateways!(
+            new(request.ListGateways.ServiceId, request.ListGateways.ClusterId), cancellationToken);
+        var list = new GatewayList
+        {
+            Uris = { found.Uris.Select(uri => uri.AbsoluteUri) },
+            OwnClusterId = found.NodesClusterId,
+        };
         if ((await slot.Store.ProbeAsync(cancellationToken)).Identity?.Configuration is { } configuration)
         {
             // Clients do not learn where databases are.

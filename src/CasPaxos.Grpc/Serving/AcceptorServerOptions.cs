@@ -20,7 +20,7 @@ internal sealed record AcceptorServerOptions
     /// Returns the addresses of gateways for clients. It may throw if they are unknown at the moment. Null if clients
     /// cannot ask this node for gateways.
     /// </summary>
-    public Func<CancellationToken, Task<IReadOnlyList<Uri>>>? Gateways { get; init; }
+    public Func<OrleansIds, CancellationToken, Task<FoundGateways>>? Gateways { get; init; }
 
     /// <summary>
     /// Returns the secrets of clients that ask for gateways; see <see cref="NodeSecurity.Secrets"/>. Null if these
@@ -39,6 +39,9 @@ internal sealed record AcceptorServerOptions
     /// to 1 day.
     /// </summary>
     public TimeSpan SessionMax { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The longest time for the authentication of a client. Default 5 s.</summary>
+    public TimeSpan GreetingMax { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The most connections at a time. The server immediately closes further ones. Default 1,000; 1 or more.

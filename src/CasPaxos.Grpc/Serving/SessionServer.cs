@@ -33,9 +33,6 @@ internal sealed class SessionServer(
     ServerLog log,
     CancellationToken stopping)
 {
-    /// <summary>The longest time for the authentication of a client.</summary>
-    public static readonly TimeSpan GreetingMax = TimeSpan.FromSeconds(5);
-
     private const int NonceBytes = 32;
 
     /// <summary>
@@ -57,10 +54,10 @@ internal sealed class SessionServer(
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         var http = context.GetHttpContext();
-        var step = $"The client did not authenticate itself within {GreetingMax.TotalSeconds} s.";
+        var step = $"The client did not authenticate itself within {options.GreetingMax.TotalSeconds} s.";
         try
         {
-            end.CancelAfter(GreetingMax);
+            end.CancelAfter(options.GreetingMax);
             var (hello, welcome) = await GreetAsync(input, output, http, end.Token);
             var (theirs, ours) = secrets is null
                 ? default

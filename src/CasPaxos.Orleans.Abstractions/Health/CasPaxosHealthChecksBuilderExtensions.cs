@@ -47,6 +47,7 @@ public static class CasPaxosHealthChecksBuilderExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         string[] shared = [.. tags ?? []];
         AddLooks(builder.Services);
+        new RoutineCheck($"{name}-ready", IsAlwaysRoutine: false).AddTo(builder.Services);
         return builder
             .Add(new HealthCheckRegistration(
                 $"{name}-live", static _ => new LivenessCheck(), failureStatus, [.. shared, LiveTag]))
@@ -72,6 +73,7 @@ public static class CasPaxosHealthChecksBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         AddLooks(builder.Services);
+        new RoutineCheck(name, IsAlwaysRoutine: true).AddTo(builder.Services);
         return builder.Add(new HealthCheckRegistration(
             name,
             static services => new MayStopCheck(services.GetRequiredService<ReadinessCheck>()),

@@ -1,3 +1,4 @@
+using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
@@ -96,9 +97,15 @@ public static class CasPaxosClusterExtensions
             return builder;
         }
 
+        services.PostConfigure<CasPaxosClusterOptions>(EarlySettings.ReplaceNulls);
         services.AddSingleton<SiloNode>();
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
+        DescriptorReserve.AddTo(services);
+        services.AddSingleton<EarlyCalls>();
+        services.AddSingleton<IOutgoingGrainCallFilter>(provider => provider.GetRequiredService<EarlyCalls>());
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            provider => provider.GetRequiredService<EarlyCalls>());
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
@@ -148,9 +155,10 @@ public static class CasPaxosClusterExtensions
     }
 
     /// <summary>
-    /// Connects a client to such a cluster. The client asks the nodes for the gateways. This method also adds an
-    /// <see cref="CasPaxos.Registers.IRegisterClient"/>. The sections <c>CasPaxos:Cluster</c> and
-    /// <c>CasPaxos:Client</c> of the host's configuration apply, and options from code override them.
+    /// Connects a client to such a cluster. The client asks the nodes for the gateways of the Orleans cluster with its
+    /// cluster id. This method also adds an <see cref="CasPaxos.Registers.IRegisterClient"/>. The sections
+    /// <c>CasPaxos:Cluster</c> and <c>CasPaxos:Client</c> of the host's configuration apply, and options from code
+    /// override them.
     /// </summary>
     /// <param name="builder">The client.</param>
     /// <param name="configure">Sets the options. A node and a secret for clients are required.</param>

@@ -17,7 +17,7 @@ public sealed class GatewayTests : IAsyncLifetime
 
     public async Task InitializeAsync() => _nodes = await TestCluster.StartAsync(2, options => options with
     {
-        Gateways = _ => Task.FromResult<IReadOnlyList<Uri>>(_gateways),
+        Gateways = (_, _) => Task.FromResult(new FoundGateways(_gateways, "")),
         ClientSecrets = () => [ClientSecret],
     });
 

@@ -67,6 +67,6 @@ public sealed class TlsTests : IDisposable
         await Assert.ThrowsAsync<ArgumentException>(() => GrpcCluster.OpenAsync(
             [TestCluster.AddressOf(1, "https")], TestCluster.Patient));
         await Assert.ThrowsAsync<ArgumentException>(() => TestCluster.StartAsync(
-            1, options => options with { Gateways = _ => Task.FromResult<IReadOnlyList<Uri>>([]) }));
+            1, options => options with { Gateways = (_, _) => Task.FromResult(new FoundGateways([], "")) }));
     }
 }

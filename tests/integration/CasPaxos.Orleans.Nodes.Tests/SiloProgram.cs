@@ -26,6 +26,12 @@ internal static class SiloProgram
 
     public static async Task Main(string[] arguments)
     {
+        if (arguments is [Deployments.JobHandOverTests.Argument, var node, var serviceId, var isOlder])
+        {
+            await Deployments.JobHandOverTests.RunBlueAsync(node, serviceId, bool.Parse(isOlder));
+            return;
+        }
+
         var builder = Host.CreateApplicationBuilder(arguments);
         builder.Logging.AddSimpleConsole(console =>
         {

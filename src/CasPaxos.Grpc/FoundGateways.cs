@@ -1,0 +1,20 @@
+namespace CasPaxos.Grpc;
+
+/// <summary>Names an Orleans cluster. An empty cluster id means the cluster of the node that is asked.</summary>
+internal sealed record OrleansIds(string ServiceId, string ClusterId)
+{
+    public static readonly OrleansIds OfNodes = new("", "");
+}
+
+/// <summary>A node's answer to the question for gateways.</summary>
+/// <param name="Uris">The gateways of the cluster that was asked for.</param>
+/// <param name="NodesClusterId">The Orleans cluster of the node itself; empty if its release does not say.</param>
+internal sealed record FoundGateways(IReadOnlyList<Uri> Uris, string NodesClusterId)
+{
+    /// <summary>Says what to check if there are no gateways; null if the nodes' own cluster was asked for.</summary>
+    public string? ExplainOther(OrleansIds asked) =>
+        asked.ClusterId.Length == 0 || NodesClusterId.Length == 0 || asked.ClusterId == NodesClusterId
+            ? null
+            : $"No silo with the cluster id '{asked.ClusterId}' and the service id '{asked.ServiceId}' accepts " +
+                $"clients. The nodes have the cluster id '{NodesClusterId}'. Correct the ids, or start that cluster.";
+}
