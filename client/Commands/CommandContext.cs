@@ -53,7 +53,7 @@ internal sealed class CommandContext(
             ConnectionSettings.Direct direct => direct,
             { Origin: ConnectionOrigin.Context { Cluster.Slots: var (stores, secret) } } => new(
                 stores,
-                secret is null ? null : NodeAccess.Read(stores, secret, tls: null, Settings.Timeout),
+                secret is null ? null : NodeAccess.Read(stores, secret, tls: null, Settings.Patience),
                 AllowSharedServer: true,
                 Settings.Origin,
                 Settings.Timeout),

@@ -9,6 +9,9 @@ namespace CasPaxos.Client;
 /// <param name="Timeout">Longest wait for an answer.</param>
 internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Timeout)
 {
+    /// <summary>The waits while a connection is made.</summary>
+    public ConnectPatience Patience { get; init; } = ConnectPatience.Of(Timeout);
+
     /// <summary>A direct connection to the acceptors: databases or nodes.</summary>
     /// <param name="Slots">
     /// The address of the node or the connection string of the database of each slot, in any order.
@@ -82,7 +85,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         bool Flag(Option<bool> option, string variable) =>
             parsed.GetValue(option) || environment(variable)?.Trim().ToUpperInvariant() is "1" or "TRUE";
 
-        var timeout = ReadTimeout(parsed, environment);
+        var patience = ConnectPatience.Of(ReadTimeout(parsed, environment));
         var clusterId = Exact(GlobalOptions.ClusterId, "CASPAXOS_CLUSTER_ID");
         var serviceId = Exact(GlobalOptions.ServiceId, "CASPAXOS_SERVICE_ID");
         var (kind, values, origin) = gateway is not null
@@ -104,12 +107,13 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             : [];
         var nodes = addresses.Length > 0
             ? NodeAccess.Read(
-                addresses, ReadSecret(parsed, GlobalOptions.SecretFile, environment, "SECRET"), tls, timeout)
+                addresses, ReadSecret(parsed, GlobalOptions.SecretFile, environment, "SECRET"), tls, patience)
             : null;
         var shared = Flag(GlobalOptions.SharedServer, "CASPAXOS_ALLOW_SHARED_SERVER");
         return kind == "--direct"
-            ? new Direct(values, nodes, shared, origin, timeout)
+            ? new Direct(values, nodes, shared, origin, patience.Answer)
             {
+                Patience = patience,
                 ClusterId = parsed.GetValue(GlobalOptions.ExpectCluster),
             }
             : gateway is null && parsed.GetValue(GlobalOptions.ExpectCluster) is not null
@@ -126,8 +130,9 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
                 tls,
                 parsed.GetValue(GlobalOptions.Verbose),
                 origin,
-                timeout)
+                patience.Answer)
             {
+                Patience = patience,
                 HasClusterId = (clusterId ?? context?.ClusterId) is not null,
             };
     }
@@ -232,7 +237,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         }
     }
 
-    private static TimeSpan ReadTimeout(ParseResult parsed, Func<string, string?> environment)
+    private static TimeSpan? ReadTimeout(ParseResult parsed, Func<string, string?> environment)
     {
         var seconds = parsed.GetValue(GlobalOptions.Timeout);
         if (seconds is null && environment("CASPAXOS_TIMEOUT") is { Length: > 0 } text)
@@ -244,7 +249,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
 
         return seconds switch
         {
-            null => TimeSpan.FromSeconds(5),
+            null => null,
             >= 0.001 and <= 600 => TimeSpan.FromSeconds(seconds.Value),
             _ => throw CommandFailedException.Usage("The timeout must be above 0 and at most 600 seconds."),
         };

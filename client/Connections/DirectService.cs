@@ -62,7 +62,8 @@ internal sealed class DirectService : IRegisterService
                     : PostgresSlotStore.Find(given, address, slot),
                 settings.AllowSharedServer,
                 cancellationToken,
-                settings.ClusterId);
+                settings.ClusterId,
+                ConnectPatience.Stragglers);
             return new DirectService(cluster, settings, catalog);
         }
         catch (ClusterException failure)
@@ -75,12 +76,11 @@ internal sealed class DirectService : IRegisterService
     public Task<Outcome.Unavailable?> LearnPositionAsync(RegisterKey key, CancellationToken cancellationToken) =>
         Task.FromResult<Outcome.Unavailable?>(null);
 
-    /// <summary>The stores have time limits of their own.</summary>
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken)
     {
         var configuration = _registers.Configuration;
         return SlotLooks.AskAsync(
-            configuration, _cluster.Open(configuration), Timeout.InfiniteTimeSpan, cancellationToken);
+            configuration, _cluster.Open(configuration), _settings.Patience.Dial, cancellationToken);
     }
 
     public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
@@ -89,7 +89,8 @@ internal sealed class DirectService : IRegisterService
     public async ValueTask DisposeAsync()
     {
         var acceptors = _cluster.Open(_registers.Configuration).Select(slot => slot?.Acceptor);
-        await Task.WhenAll(acceptors.OfType<PostgresAcceptor>().Select(acceptor => acceptor.SettleAsync()));
+        await Task.WhenAll(acceptors.OfType<PostgresAcceptor>().Select(acceptor => acceptor.SettleAsync()))
+            .WaitAsync(ConnectPatience.Stragglers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _cluster.Dispose();
     }
 
@@ -115,7 +116,8 @@ internal sealed class DirectService : IRegisterService
             : new PostgresSlotStore(new SlotDatabase(text), slot, new PostgresAcceptorOptions
             {
                 AllowSharedServer = shared,
-                ConnectTimeout = NodeAccess.Longer(new PostgresAcceptorOptions().ConnectTimeout, settings.Timeout / 4),
+                ConnectTimeout = NodeAccess.Longer(new PostgresAcceptorOptions().ConnectTimeout, settings.Timeout),
+                StatementTimeout = NodeAccess.Longer(new PostgresAcceptorOptions().StatementTimeout, settings.Timeout),
             });
     }
 
@@ -127,7 +129,7 @@ internal sealed class DirectService : IRegisterService
     {
         IReadOnlyList<Uri> nodes = settings.Nodes?.Addresses ?? [];
         var reached = await CountReachableAsync(settings.Databases, cancellationToken)
-            + await GatewayProbe.CountAsync(nodes, cancellationToken);
+            + await GatewayProbe.CountAsync(nodes, ConnectPatience.Stragglers, cancellationToken);
         var kind = nodes.Count == 0 ? "database" : nodes.Count == settings.Slots.Count ? "node" : "slot";
         return reached == 0
             ? new CommandFailedException(ExitCodes.Failed, $"Cannot connect to any {kind}. {failure.Message}")

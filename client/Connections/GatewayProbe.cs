@@ -14,9 +14,6 @@ internal sealed record Gateway(string Host, IPEndPoint EndPoint);
 /// </summary>
 internal static class GatewayProbe
 {
-    /// <summary>How long a gateway may take to accept a connection.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
-
     /// <summary>
     /// How long to wait for further gateways after the first. They are only needed if that one fails.
     /// </summary>
@@ -25,11 +22,11 @@ internal static class GatewayProbe
     /// <summary>Returns the gateways that listen, at least one.</summary>
     /// <exception cref="CommandFailedException">An address is malformed, or no gateway listens.</exception>
     public static async Task<IReadOnlyList<Gateway>> FindAsync(
-        IReadOnlyList<string> addresses, ConnectionOrigin origin, CancellationToken cancellationToken)
+        IReadOnlyList<string> addresses, ConnectionSettings settings, CancellationToken cancellationToken)
     {
         var parsed = addresses.Select(Parse).ToList(); // Checks all addresses before it connects to any.
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        end.CancelAfter(Patience);
+        end.CancelAfter(settings.Patience.Dial);
         var found = new List<Gateway>();
         var failures = new List<string>();
         var tries = parsed.Select(address => TryAsync(address.Host, address.Port, end.Token)).ToList();
@@ -50,14 +47,15 @@ internal static class GatewayProbe
             ? found
             : throw new CommandFailedException(
                 ExitCodes.Failed,
-                $"Cannot connect to any gateway: {string.Join("; ", failures)}.\n{origin.Advice}");
+                $"Cannot connect to any gateway: {string.Join("; ", failures)}.\n{settings.Origin.Advice}");
     }
 
     /// <summary>Counts the addresses that accept a connection.</summary>
-    public static async Task<int> CountAsync(IEnumerable<Uri> places, CancellationToken cancellationToken)
+    public static async Task<int> CountAsync(
+        IEnumerable<Uri> places, TimeSpan patience, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        end.CancelAfter(Patience);
+        end.CancelAfter(patience);
         var tries = await Task.WhenAll(places.Select(place => TryAsync(place.IdnHost, place.Port, end.Token)));
         return tries.Count(found => found.Gateways.Count > 0);
     }

@@ -141,7 +141,7 @@ internal static class GlobalOptions
     public static readonly Option<double?> Timeout = new("--timeout")
     {
         Description = "Longest wait for an answer, and for a connection (at least 4); above 0, at most 600. " +
-            "CASPAXOS_TIMEOUT. Default 5.",
+            "CASPAXOS_TIMEOUT. Default 5, and 20 for a node or a gateway that accepts the connection but is slow.",
         HelpName = "SECONDS",
         Recursive = true,
     };

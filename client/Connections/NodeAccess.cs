@@ -20,10 +20,10 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
     /// <param name="addresses">The addresses as the user gave them.</param>
     /// <param name="secret">The secret that the nodes require; null to use only a certificate.</param>
     /// <param name="tls">The same TLS settings as for gateways; null for none.</param>
-    /// <param name="timeout">Longest wait for an answer, for all nodes together.</param>
+    /// <param name="patience">The longest waits.</param>
     /// <exception cref="CommandFailedException">An address is malformed, or there are no credentials.</exception>
     public static NodeAccess Read(
-        IReadOnlyList<string> addresses, string? secret, TlsSettings? tls, TimeSpan timeout)
+        IReadOnlyList<string> addresses, string? secret, TlsSettings? tls, ConnectPatience patience)
     {
         var nodes = addresses.Select((text, index) => ReadAddress(text, index + 1, addresses.Count)).ToList();
         var encrypted = nodes.Exists(node => node.Scheme == Uri.UriSchemeHttps);
@@ -60,16 +60,19 @@ internal sealed record NodeAccess(IReadOnlyList<Uri> Addresses, PeerOptions Opti
         var usual = new PeerOptions { Security = security };
         return new NodeAccess(nodes, usual with
         {
-            // One node that hangs must not use up the whole timeout. A user who sets a long one may have slow nodes.
-            ConnectTimeout = Longer(usual.ConnectTimeout, timeout / 2),
-            AnswerTimeout = Longer(usual.AnswerTimeout, timeout / 4),
-            BatchTimeout = Longer(usual.PageTimeout, timeout / 4), // A batch may carry many large values.
+            // A node that hangs does not cost these times, because the nodes are asked at once and a quorum is enough.
+            DialTimeout = patience.Dial,
+            ConnectTimeout = patience.Session,
+            KeepAlive = patience.Session,
+            AnswerTimeout = patience.Session,
+            PageTimeout = patience.AtLeast(usual.PageTimeout),
+            BatchTimeout = patience.AtLeast(usual.PageTimeout), // A batch may carry many large values.
             FrameBytesMax = FrameBytesMax,
         });
     }
 
     public static TimeSpan Longer(TimeSpan usual, TimeSpan wanted) =>
-        TimeSpan.FromSeconds(Math.Clamp(wanted.TotalSeconds, usual.TotalSeconds, 60)); // Stores allow at most 60 s.
+        TimeSpan.FromSeconds(Math.Min(Math.Max(wanted.TotalSeconds, usual.TotalSeconds), 60)); // A database's limit.
 
     /// <summary>
     /// Reads an address. The error does not quote the text, which may be a connection string with a password.

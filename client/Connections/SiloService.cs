@@ -17,12 +17,6 @@ namespace CasPaxos.Client;
 /// <summary>Uses the registers through silos.</summary>
 internal sealed class SiloService : IRegisterService
 {
-    /// <summary>
-    /// Shortest time limit for Orleans to connect to gateways that listen. A longer timeout for answers applies here
-    /// too.
-    /// </summary>
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(4);
-
     private readonly IHost _host;
     private readonly GrainRegisterClient _registers;
     private readonly TimeSpan _timeout;
@@ -45,10 +39,10 @@ internal sealed class SiloService : IRegisterService
         ConnectionSettings.Silos settings, CancellationToken cancellationToken)
     {
         var known = settings.Nodes is { } nodes
-            ? await AskNodesAsync(nodes, cancellationToken)
+            ? await AskNodesAsync(nodes, settings, cancellationToken)
             : settings.Gateways;
         var gateways = known.Count > 0
-            ? await GatewayProbe.FindAsync(known, settings.Origin, cancellationToken)
+            ? await GatewayProbe.FindAsync(known, settings, cancellationToken)
             : [];
         return await ConnectAsync(settings, gateways, settings.ClusterIds, cancellationToken);
     }
@@ -63,7 +57,7 @@ internal sealed class SiloService : IRegisterService
         var failures = new ConnectFailures(patient: gateways.Count == 0);
         var host = Build(settings with { ClusterId = clusterIds[0] }, gateways, failures);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(settings.Timeout > ConnectPatience ? settings.Timeout : ConnectPatience);
+        deadline.CancelAfter(gateways.Count > 0 ? settings.Patience.Session : settings.Patience.Dial);
         try
         {
             // Orleans does not check the token everywhere while it connects.
@@ -137,16 +131,29 @@ internal sealed class SiloService : IRegisterService
 
     /// <summary>Asks all nodes at the same time for the gateways. One answer is enough.</summary>
     private static async Task<IReadOnlyList<string>> AskNodesAsync(
-        NodeAccess nodes, CancellationToken cancellationToken)
+        NodeAccess nodes, ConnectionSettings.Silos settings, CancellationToken cancellationToken)
     {
         try
         {
             using var client = new GatewayClient(nodes.Addresses, nodes.Options);
-            var found = await client.ListAsync(cancellationToken);
-            return found.Count > 0
-                ? [.. found.Select(gateway => $"{gateway.Host}:{gateway.Port}")]
-                : throw new CommandFailedException(
-                    ExitCodes.Failed, "The nodes know no gateway. No silo runs, or none has a port for clients.");
+            string? problem = null;
+            foreach (var clusterId in settings.HasClusterId ? settings.ClusterIds : [""])
+            {
+                var cluster = new OrleansIds(settings.ServiceId, clusterId);
+                var found = await client.FindAsync(cluster, cancellationToken);
+                if (found.Uris.Count > 0)
+                {
+                    return [.. found.Uris.Select(gateway => $"{gateway.Host}:{gateway.Port}")];
+                }
+
+                problem = found.ExplainOther(cluster) is { } other
+                    ? $"{other} The options are --cluster-id and --service-id."
+                    : null;
+            }
+
+            throw new CommandFailedException(
+                ExitCodes.Failed,
+                problem ?? "The nodes know no gateway. No silo runs, or none has a port for clients.");
         }
         catch (AcceptorUnavailableException failure)
         {
@@ -182,7 +189,7 @@ internal sealed class SiloService : IRegisterService
             });
             client.Configure<ConnectionOptions>(connection =>
             {
-                connection.OpenConnectionTimeout = TimeSpan.FromSeconds(2);
+                connection.OpenConnectionTimeout = settings.Patience.Session;
                 connection.ConnectionRetryDelay = TimeSpan.FromMilliseconds(200);
             });
             client.UseConnectionRetryFilter(failures);
@@ -224,7 +231,7 @@ internal sealed class SiloService : IRegisterService
         }
 
         var membership = Parse(connectionString);
-        membership.Timeout = 3;
+        membership.Timeout = (int)settings.Patience.Dial.TotalSeconds;
         client.UseAdoNetClustering(options =>
         {
             options.Invariant = "Npgsql";

@@ -10,24 +10,24 @@ public sealed record PeerOptions
 
     /// <summary>
     /// The longest time to open a session, which includes the connection, TLS and authentication. Default 3 s; 10 ms to
-    /// 60 s.
+    /// 10 min.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The longest wait for an answer over an open session. Default 1.25 s; 10 ms to 60 s. A call of an acceptor ends
+    /// The longest wait for an answer over an open session. Default 1.25 s; 10 ms to 10 min. A call of an acceptor ends
     /// within the sum of this time and <see cref="ConnectTimeout"/>.
     /// </summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(1.25);
 
     /// <summary>
-    /// The longest wait for a page of a scan, and for a step of the initialisation. Default 10 s; 10 ms to 60 s.
+    /// The longest wait for a page of a scan, and for a step of the initialisation. Default 10 s; 10 ms to 10 min.
     /// </summary>
     public TimeSpan PageTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The time without traffic after which a connection is tested with an HTTP/2 ping. If the node does not answer the
-    /// ping within the same time, the connection is closed. Default 2 s; 1 s to 60 s.
+    /// ping within the same time, the connection is closed. Default 2 s; 1 s to 10 min.
     /// </summary>
     public TimeSpan KeepAlive { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -49,13 +49,19 @@ public sealed record PeerOptions
     /// </summary>
     internal TimeSpan? BatchTimeout { get; init; }
 
+    /// <summary>
+    /// The longest wait for an address to accept the connection; null for <see cref="ConnectTimeout"/>. The kernel
+    /// accepts at once even if the node is slow, so this can be shorter.
+    /// </summary>
+    internal TimeSpan? DialTimeout { get; init; }
+
     /// <summary>Checks all settings.</summary>
     /// <exception cref="ArgumentException">A setting is outside its range. The message names the first one.</exception>
     internal void Validate()
     {
         Security.Validate(nameof(Security));
         var least = TimeSpan.FromMilliseconds(10);
-        var most = TimeSpan.FromSeconds(60);
+        var most = TimeSpan.FromMinutes(10);
         CheckRange(ConnectTimeout, least, most, nameof(ConnectTimeout));
         CheckRange(AnswerTimeout, least, most, nameof(AnswerTimeout));
         CheckRange(PageTimeout, least, most, nameof(PageTimeout));

@@ -58,13 +58,7 @@ internal sealed class PeerConnection(PeerOptions options)
 
         if (cause is OperationCanceledException or TimeoutException)
         {
-            return $"no session within {options.ConnectTimeout.TotalSeconds} s: " + _step switch
-            {
-                Step.Resolving => "its name was not resolved",
-                Step.Connecting => "nothing answers at its address; the machine may be down, or behind a firewall",
-                Step.Handshaking => "it accepts the connection, but does not finish the TLS handshake",
-                _ => "it accepts the connection, but does not answer",
-            };
+            return DescribeLate(options.ConnectTimeout);
         }
 
         if (cause is not (HttpRequestException or IOException or AuthenticationException))
@@ -93,16 +87,31 @@ internal sealed class PeerConnection(PeerOptions options)
             ? cause.GetBaseException().Message
             : $"{answer.Status.Detail} ({answer.StatusCode})";
 
+    private string DescribeLate(TimeSpan limit) => $"no session within {limit.TotalSeconds} s: " + _step switch
+    {
+        Step.Resolving => "its name was not resolved",
+        Step.Connecting => "nothing answers at its address; the machine may be down, or behind a firewall",
+        Step.Handshaking => "it accepts the connection, but does not finish the TLS handshake",
+        _ => "it accepts the connection, but does not answer",
+    };
+
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken stop)
     {
         var (host, port) = (context.DnsEndPoint.Host, context.DnsEndPoint.Port);
+        using var dial = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
         {
             var addresses = IPAddress.TryParse(host, out var ip) ? [ip] : await Dns.GetHostAddressesAsync(host, stop);
             _step = Step.Connecting;
-            var socket = await Dialer.ConnectAsync(addresses, port, stop);
+            dial.CancelAfter(options.DialTimeout ?? Timeout.InfiniteTimeSpan);
+            var socket = await Dialer.ConnectAsync(addresses, port, dial.Token);
             _step = options.Security.Tls is null ? Step.Greeting : Step.Handshaking;
             return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            _problem = DescribeLate(options.DialTimeout!.Value);
+            throw new IOException(_problem);
         }
         catch (Exception failure) when (failure is SocketException or IOException)
         {

@@ -57,6 +57,7 @@ internal static class ClusterSlots
     /// <param name="allowSharedServer">Slots on one server are a warning.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <param name="clusterId">The cluster that is meant; null for that of most stores.</param>
+    /// <param name="stragglersMax">See <see cref="FoundStores.StragglersMax"/>.</param>
     /// <exception cref="ClusterException">
     /// See <see cref="ClusterDecisions"/>: no store knows a configuration, too few members can be used, or two slots
     /// share a server.
@@ -66,9 +67,10 @@ internal static class ClusterSlots
         FindSlotStore find,
         bool allowSharedServer,
         CancellationToken cancellationToken,
-        Guid? clusterId = null)
+        Guid? clusterId = null,
+        TimeSpan? stragglersMax = null)
     {
-        var found = new FoundStores(stores, find);
+        var found = new FoundStores(stores, find) { StragglersMax = stragglersMax };
         try
         {
             return await FindAsync(found, allowSharedServer, clusterId, cancellationToken);

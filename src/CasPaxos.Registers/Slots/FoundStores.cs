@@ -26,6 +26,9 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     /// <summary>The addresses in the options.</summary>
     public IReadOnlyList<string> Listed { get; } = [.. given.Select(store => store.Address)];
 
+    /// <summary>The wait for stores that a quorum does not need; null for their own time limits.</summary>
+    public TimeSpan? StragglersMax { get; init; }
+
     /// <summary>True if stores were found that were not probed yet.</summary>
     public bool HasNew => _stores.Count > _facts.Count;
 
@@ -39,8 +42,9 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
     }
 
     /// <summary>Probes the stores that were not probed yet.</summary>
-    public async Task ProbeAsync(CancellationToken cancellationToken) =>
-        _facts.AddRange(await ClusterSlots.ProbeAsync(_stores.Skip(_facts.Count), cancellationToken));
+    public async Task ProbeAsync(CancellationToken cancellationToken) => _facts.AddRange(StragglersMax is { } least
+        ? await QuorumProbe.RunAsync([.. _stores.Skip(_facts.Count)], _facts, least, cancellationToken)
+        : await ClusterSlots.ProbeAsync(_stores.Skip(_facts.Count), cancellationToken));
 
     /// <summary>
     /// Returns what is known about the members of a configuration, by slot. Looks for those that are not known yet.
