@@ -18,12 +18,6 @@ if (args is [MovingSilo.Command, .. var settings])
     return 0;
 }
 
-if (args is [EventSilo.Command])
-{
-    await EventSilo.RunAsync();
-    return 0;
-}
-
 var minutes = new Option<double>("--minutes")
 {
     Description = "The duration of the load.",
@@ -100,7 +94,7 @@ root.Add(members);
 
 var upgrade = new Command(
     "upgrade",
-    "Upgrades a cluster of the baseline commit to this version and back, silo by silo, under load. Then checks that " +
+    "Upgrades clusters of the baseline commits to this version and back, silo by silo, under load. Then checks that " +
     "this version refuses the data of an older, unreleased commit. It does both for nodes and for PostgreSQL.")
 {
     seed,
@@ -108,12 +102,14 @@ var upgrade = new Command(
 upgrade.SetAction(async parsed =>
 {
     var (compatible, refused) = (await Baseline.BuildAsync("compatible"), await Baseline.BuildAsync("refused"));
+    var latest = await Baseline.BuildAsync(Baseline.Latest);
     foreach (var kind in new[] { StoreKind.Embedded, StoreKind.Postgres })
     {
         Console.WriteLine($"== {kind}, seed {parsed.GetValue(seed)}");
-        await using (var rolling = new UpgradeRun(kind, "CasPaxos.Orleans.Chaos.dll", parsed.GetValue(seed)))
+        foreach (var older in new[] { latest, compatible })
         {
-            await rolling.RollAsync(compatible);
+            await using var rolling = new UpgradeRun(kind, "CasPaxos.Orleans.Chaos.dll", parsed.GetValue(seed));
+            await rolling.RollAsync(older, migratesFiles: older != latest);
         }
 
         await using var refusing = new UpgradeRun(kind, "caspaxos-silo.dll", parsed.GetValue(seed));
@@ -147,7 +143,7 @@ var moveIn = new Command(
 };
 moveIn.SetAction(async parsed => await MoveRun.RunAsync(parsed.GetValue(source), parsed.GetValue(seed)) ? 0 : 1);
 root.Add(moveIn);
-root.Add(EventRun.CreateCommand(seed));
+root.Add(EventCommand.Create(seed));
 return await root.Parse(args).InvokeAsync();
 
 bool IsSkipped(ParseResult parsed)

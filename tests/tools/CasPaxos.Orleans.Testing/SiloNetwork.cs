@@ -70,6 +70,10 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
     public Task JoinAsync(int silo) => RunAsync(string.Join('\n', Pairs(silo).Select(pair =>
         $"ip -n {Namespace(pair.From)} neigh del {AddressOf(pair.To)} dev eth0")));
 
+    /// <summary>Undoes all cuts, also those that overlap.</summary>
+    public Task JoinAllAsync() => RunAsync(string.Join('\n', Enumerable.Range(0, _silos).Select(silo =>
+        $"ip -n {Namespace(silo)} neigh flush dev eth0 nud permanent")));
+
     /// <summary>Removes the network.</summary>
     public ValueTask DisposeAsync()
     {

@@ -39,7 +39,7 @@ public sealed class TcpProxy : IAsyncDisposable
     private int _cuts;
 
     /// <summary>Starts to listen on a free port.</summary>
-    /// <param name="targetPort">The port of the server on 127.0.0.1.</param>
+    /// <param name="targetPort">The port of the server.</param>
     /// <param name="address">The address on which the proxy listens; null for 127.0.0.1.</param>
     public TcpProxy(int targetPort, IPAddress? address = null)
     {
@@ -49,6 +49,9 @@ public sealed class TcpProxy : IAsyncDisposable
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
         _accepting = AcceptAsync();
     }
+
+    /// <summary>The address of the server, if it is not 127.0.0.1.</summary>
+    public IPAddress Target { get; init; } = IPAddress.Loopback;
 
     /// <summary>The port on which the proxy listens.</summary>
     public int Port { get; }
@@ -125,7 +128,7 @@ public sealed class TcpProxy : IAsyncDisposable
             {
                 if (Mode != ProxyMode.Refuse)
                 {
-                    await server.ConnectAsync(IPAddress.Loopback, _target);
+                    await server.ConnectAsync(Target, _target);
                     client.NoDelay = server.NoDelay = true;
                     await Task.WhenAny(
                         PumpAsync(client.GetStream(), server.GetStream(), toServer: true, link),

@@ -1,7 +1,6 @@
+using System.Collections.Concurrent;
 using System.Net;
-using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -10,170 +9,156 @@ namespace CasPaxos.Orleans.Chaos;
 /// <param name="application">The settings of the application.</param>
 internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, string> application) : IAsyncDisposable
 {
-    /// <summary>Three at first, one as a replacement, and three for the restore.</summary>
-    public const int Places = 7;
+    /// <summary>Three nodes, and the silo of a second cluster.</summary>
+    public const int Places = 4;
 
-    private readonly List<SiloProcess> _owned = [];
-    private int _places;
+    private readonly ConcurrentQueue<SiloProcess> _processes = [];
+    private readonly ConcurrentQueue<int> _faked = [];
+    private readonly int[] _cuts = new int[Places];
+    private readonly SemaphoreSlim _cutting = new(1);
+    private readonly PeriodicTimer _supervision = new(TimeSpan.FromMilliseconds(500));
+    private int _deployments;
 
     public DirectoryInfo Folder { get; } = Directory.CreateTempSubdirectory("caspaxos-events-");
 
-    /// <summary>The current nodes. The list is replaced, never changed, so workloads may read it at any time.</summary>
-    public IReadOnlyList<NodeStore> Nodes { get; private set; } = [];
+    /// <summary>How long the campaign waits for something that makes no progress.</summary>
+    public required TimeSpan Patience { get; set; }
 
-    private string Backup => Path.Combine(Folder.FullName, "backup.jsonl");
+    public IReadOnlyList<Machine> Nodes { get; private set; } = [];
 
-    public async Task StartAsync()
+    /// <summary>The silo of a second cluster, if there is one. It is not restarted, since it may be refused.</summary>
+    public Machine? Guest { get; set; }
+
+    /// <summary>The disk of each node, if they are to fill up or hang.</summary>
+    public List<NodeDisk> Disks { get; } = [];
+
+    /// <summary>The clock of the first node, if it is to jump.</summary>
+    public FakeClock? Clock { get; private set; }
+
+    public SiloNetwork? Network => network;
+
+    /// <param name="programs">The folder with the application.</param>
+    public async Task StartAsync(string programs, bool hasDisks, bool hasClock)
     {
-        await StartNewNodesAsync(withApplication: true);
-        await WaitUntilReadyAsync();
-    }
-
-    /// <summary>Waits for all silos. One that is declared dead ends itself, and is started again.</summary>
-    public Task WaitUntilReadyAsync() => Task.WhenAll(Nodes.Select(async node =>
-    {
-        for (var starts = 0; ; starts++)
+        while (hasDisks && Disks.Count < Places - 1)
         {
-            try
-            {
-                await node.WaitUntilReadyAsync();
-                return;
-            }
-            catch (InvalidOperationException) when (node.Silo.Id is null && starts < 3)
-            {
-                node.Silo.Start();
-            }
-        }
-    }));
-
-    /// <summary>Kills a node for good, and replaces it as the runbook says.</summary>
-    public async Task ReplaceAsync(NodeStore lost)
-    {
-        var slot = JsonNode.Parse(await RunAsync("cluster show --json"))!["members"]!.AsArray()
-            .Single(member => (string)member!["address"]! == lost.Address)!["slot"];
-        await lost.HurtAsync(Harm.Killed);
-        var joins = NewNode();
-        List<NodeStore> nodes = [.. Nodes.Except([lost]), joins];
-        await StartAsync(joins, nodes, withApplication: true);
-        await RunAsync($"cluster replace --slot {slot} --with {joins.Address}");
-        Nodes = nodes;
-        await WaitUntilReadyAsync();
-        await RunAsync("verify --repair", exitCodes: [0, 9]);
-    }
-
-    public Task BackUpAsync() => RunAsync($"backup {Backup}");
-
-    /// <summary>Kills all silos, and restores the backup into new nodes.</summary>
-    public async Task RestoreAsync(Action killed)
-    {
-        await Task.WhenAll(Nodes.Select(static node => node.HurtAsync(Harm.Killed)));
-        killed();
-        await StartNewNodesAsync(withApplication: false);
-        await WaitUntilReadyAsync();
-        await RunAsync($"restore {Backup}");
-        await Task.WhenAll(Nodes.Select(static node => node.StopAsync()));
-        await Task.WhenAll(Nodes.Select(node => StartAsync(node, Nodes, withApplication: true)));
-        await WaitUntilReadyAsync();
-    }
-
-    public async ValueTask DisposeAsync() =>
-        await Task.WhenAll(_owned.Select(static process => process.DisposeAsync().AsTask()));
-
-    private async Task StartNewNodesAsync(bool withApplication)
-    {
-        List<NodeStore> nodes = [NewNode(), NewNode(), NewNode()];
-        await Task.WhenAll(nodes.Select(node => StartAsync(node, nodes, withApplication)));
-        await TestNodes.InitializeAsync([.. nodes.Select(static node => new Uri(node.Address))]);
-        Nodes = nodes;
-    }
-
-    private NodeStore NewNode()
-    {
-        var place = _places++;
-        var node = new Uri($"http://{network?.AddressOf(place) ?? IPAddress.Loopback}:{FreePorts.Next()}");
-        return new NodeStore(node, Path.Combine(Folder.FullName, $"node-{place}"), network, place);
-    }
-
-    private Task StartAsync(NodeStore node, IReadOnlyList<NodeStore> nodes, bool withApplication)
-    {
-        var settings = SiloProcessCluster.CommonSettings(node.Place);
-        Uri[] addresses = [.. nodes.Select(static one => new Uri(one.Address))];
-        foreach (var (name, value) in application.Concat(network?.SettingsOf(node.Place) ?? [])
-            .Concat(TestNodes.SettingsOf(addresses, nodes.ToList().IndexOf(node), node.DataDirectory)))
-        {
-            settings[name] = value;
+            Disks.Add(await NodeDisk.CreateAsync());
         }
 
-        _owned.Add(node.Silo = SiloProcess.Start(
-            settings,
-            Path.Combine(Folder.FullName, $"silo-{node.Place}.log"),
-            withApplication ? EventSilo.Command : "run",
-            network?.LauncherOf(node.Place),
-            withApplication ? typeof(EventSilo).Assembly.Location : null));
-        return node.WaitUntilListeningAsync();
+        Clock = hasClock ? new FakeClock(Path.Combine(Folder.FullName, "clock")) : null;
+        Clock?.Set(hours: 0);
+        Nodes = [.. Enumerable.Range(0, Places - 1).Select(place => CreateMachine(place, programs))];
+        _ = SuperviseAsync();
+        await TestNodes.InitializeAsync([.. Nodes.Select(static node => node.Node)]);
+        await WaitUntilReadyAsync(Nodes);
     }
 
-    private async Task<string> RunAsync(string command, int[]? exitCodes = null)
+    public Machine CreateMachine(int place, string programs) => new(
+        place,
+        network?.AddressOf(place) ?? IPAddress.Loopback,
+        Path.Combine(Disks.ElementAtOrDefault(place)?.Directory ?? Folder.FullName, $"node-{place}"),
+        Start)
     {
-        var process = SiloProcess.Start(
-            new Dictionary<string, string>
-            {
-                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
-                ["CASPAXOS_DIRECT"] = string.Join('|', Nodes.Select(static node => node.Address)),
-            },
-            Path.Combine(Folder.FullName, $"command-{_owned.Count}.log"),
-            $"{command} --allow-shared-server --timeout 30",
-            [],
-            Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
-        _owned.Add(process);
-        var exitCode = await process.WaitForExitAsync();
-        Expect.That(
-            (exitCodes ?? [0]).Contains(exitCode), $"caspaxos {command} ended with {exitCode}: {process.ReadLog()}");
-        return process.ReadLog();
-    }
-}
+        Programs = programs,
+    };
 
-/// <summary>The silos, as one workload calls them.</summary>
-internal sealed class Silos(EventCluster cluster, HttpClient http, string workload)
-{
-    private string _problem = "";
+    /// <summary>Gives the silos that start from now on another Orleans cluster id.</summary>
+    public void ChangeClusterId() => _deployments++;
 
-    /// <summary>Asks a random silo. Returns null if it fails or is silent, so that the outcome is unknown.</summary>
-    public async Task<string?> AskAsync(string request)
+    /// <summary>True if a silo has started.</summary>
+    public static async Task<bool> IsReadyAsync(Machine machine)
     {
-        var nodes = cluster.Nodes;
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.Timeout = TimeSpan.FromSeconds(5);
         try
         {
-            using var content = new StringContent(request);
-            using var answer = await http.PostAsync(
-                new Uri(nodes[Random.Shared.Next(nodes.Count)].Silo.HttpUrl!, workload), content);
-            var text = await answer.Content.ReadAsStringAsync();
-            if (answer.IsSuccessStatusCode)
-            {
-                return text;
-            }
-
-            _problem = text;
+            return await http.GetStringAsync(new Uri(machine.HttpUrl, "health/ready")) == "ready";
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {
-            _problem = failure.Message;
+            return false;
         }
-
-        await Task.Delay(100);
-        return null;
     }
 
-    /// <summary>Repeats a request until a silo answers it.</summary>
-    public async Task<string> InsistAsync(string request)
+    public Task WaitUntilReadyAsync(IEnumerable<Machine> machines) => Task.WhenAll(machines.Select(async machine =>
     {
+        // A silo may have to wait for the end of another event, and to start twice.
+        using var limit = new CancellationTokenSource(2 * (Patience + Application.Timeouts.Outage));
+        while (!await IsReadyAsync(machine))
+        {
+            Expect.That(!limit.IsCancellationRequested, $"Silo {machine.Place} does not start.");
+            await Task.Delay(200);
+        }
+    }));
+
+    /// <summary>Cuts silos off from all others, or ends this. Cuts may overlap.</summary>
+    public async Task CutAsync(IEnumerable<Machine> machines, bool isCut)
+    {
+        await _cutting.WaitAsync();
         try
         {
-            return (await Eventually.ReachedAsync(() => AskAsync(request), static answer => answer is not null))!;
+            foreach (var machine in machines)
+            {
+                _cuts[machine.Place] += isCut ? 1 : -1;
+            }
+
+            await (isCut ? Task.CompletedTask : network!.JoinAllAsync());
+            await Task.WhenAll(Enumerable.Range(0, Places).Where(place => _cuts[place] > 0)
+                .Select(place => network!.CutAsync(place)));
         }
-        catch (TimeoutException)
+        finally
         {
-            throw new TimeoutException($"No silo has answered '{request}' for minutes. The last problem: {_problem}");
+            _cutting.Release();
         }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _supervision.Dispose();
+        await Task.WhenAll(Nodes.Select(static node => node.HoldDownAsync()));
+        await Task.WhenAll(_processes.Select(static process => process.DisposeAsync().AsTask()));
+        await Task.WhenAll(Disks.Select(static disk => disk.DisposeAsync().AsTask()));
+        await (network?.JoinAllAsync() ?? Task.CompletedTask);
+        _faked.ToList().ForEach(FakeClock.CleanUpAfter);
+        _cutting.Dispose();
+    }
+
+    private async Task SuperviseAsync()
+    {
+        do
+        {
+            Nodes.ToList().ForEach(static node => node.Supervise());
+        }
+        while (await _supervision.WaitForNextTickAsync());
+    }
+
+    private SiloProcess Start(Machine machine)
+    {
+        var isNode = machine.Place < Nodes.Count;
+        var ofNodes = TestNodes.SettingsOf(
+            [.. Nodes.Select(static node => node.Node)], isNode ? machine.Place : null, machine.DataDirectory);
+        var settings = new Dictionary<string, string>(application.Concat(ofNodes))
+        {
+            ["Silo:AdvertisedIPAddress"] = machine.HttpUrl.Host,
+            ["Silo:SiloPort"] = $"{machine.SiloPort}",
+            ["Silo:HttpUrl"] = machine.HttpUrl.GetLeftPart(UriPartial.Authority),
+            ["Silo:ClusterId"] = isNode ? $"deployment-{_deployments}" : $"second-{machine.SiloPort}",
+        };
+        var log = Path.Combine(Folder.FullName, $"silo-{machine.Place}.log");
+        var clock = machine.Place == 0 ? Clock : null;
+        File.AppendAllText(log, $"{DateTime.Now:HH:mm:ss} The campaign starts {machine.Programs}\n");
+        var silo = SiloProcess.Start(
+            settings,
+            log,
+            command: "",
+            [.. network?.LauncherOf(machine.Place) ?? [], .. clock?.Launcher ?? []],
+            Path.Combine(machine.Programs, "CasPaxos.Orleans.Chaos.Application.dll"));
+        _processes.Enqueue(silo);
+        if (clock is not null && silo.Id is { } id)
+        {
+            _faked.Enqueue(id);
+        }
+
+        return silo;
     }
 }

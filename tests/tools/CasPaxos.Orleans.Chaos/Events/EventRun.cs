@@ -1,4 +1,4 @@
-using System.CommandLine;
+using System.Diagnostics;
 using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
@@ -10,162 +10,124 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>Runs workloads on logs through faults, the replacement of a node, and a restore.</summary>
-internal sealed class EventRun(EventCluster cluster, IReadOnlyList<IWorkload> workloads, int faults, int seed)
-    : IDisposable
+/// <summary>One cluster with the workloads, which lives through one round after the other.</summary>
+internal sealed class EventRun : IAsyncDisposable
 {
-    private readonly Random _random = new(seed);
     private readonly HttpClient _http =
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(20) };
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(8) };
 
-    private enum Fault
+    private readonly Timeline _timeline = new();
+    private readonly string _witnessUrl;
+    private readonly WebApplication _witness;
+    private readonly EventOperator _commands;
+    private readonly List<Workload> _workloads;
+
+    public EventRun(SiloNetwork? network, string[] workloads, TimeSpan patience)
     {
-        Kill = Harm.Killed,
-        Pause = Harm.Paused,
-        Cut = Harm.Cut,
-        Stop,
-        KillAll,
+        _witnessUrl = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
+        Cluster = new(network, new() { ["Witness"] = _witnessUrl, ["Workloads"] = string.Join(' ', workloads) })
+        {
+            Patience = patience,
+        };
+        _commands = new(Cluster, _timeline);
+        _workloads = [.. workloads.Select(name => Workload.Create(new Silos(Cluster, _http, name), _timeline))];
+        _witness = CreateWitness();
     }
 
-    public static Command CreateCommand(Option<int> seed)
+    public EventCluster Cluster { get; }
+
+    public static void Report(string text) => Console.WriteLine($"{DateTime.Now:HH:mm:ss}  {text}");
+
+    /// <param name="rounds">All rounds that may follow. Only the first can be an upgrade.</param>
+    public async Task StartAsync(IReadOnlyList<Round> rounds)
     {
-        var all = EventSilo.CreateWorkloads();
-        var faults = new Option<int>("--faults")
-        {
-            Description = "The number of faults. Each five of them have one of each kind.",
-            DefaultValueFactory = _ => 15,
-        };
-        var names = new Option<string[]>("--workloads")
-        {
-            Description = "What the application does.",
-            DefaultValueFactory = _ => [.. all.Select(static workload => workload.Name)],
-            AllowMultipleArgumentsPerToken = true,
-        }.AcceptOnlyFromAmong([.. all.Select(static workload => workload.Name)]);
-        var command = new Command(
-            "events",
-            "Numbers every event of an application on logs, while silos are killed, paused, cut off and stopped, a " +
-            "node is replaced, and a backup is restored. The exit status is 1 if an acknowledged event is lost or " +
-            "reordered.")
-        {
-            faults, names, seed,
-        };
-        command.SetAction(async parsed => await RunAsync(
-            [.. all.Where(workload => parsed.GetValue(names)!.Contains(workload.Name))],
-            parsed.GetValue(faults),
-            parsed.GetValue(seed)) ? 0 : 1);
-        return command;
+        await _witness.StartAsync();
+        await Cluster.StartAsync(
+            rounds[0].Has(Incident.Upgrade) ? await Baseline.BuildApplicationAsync() : AppContext.BaseDirectory,
+            hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
+                && await NodeDisk.SkipReasonAsync() is null,
+            hasClock: rounds.Any(static round => round.Has(Incident.Clock)));
     }
 
-    public void Dispose() => _http.Dispose();
-
-    private static async Task<bool> RunAsync(IReadOnlyList<IWorkload> workloads, int faults, int seed)
+    /// <param name="isControl">True to keep a restore from the judge.</param>
+    /// <returns>The problems, each after the name of its workload.</returns>
+    public async Task<List<string>> RunAsync(Round round, int seed, bool isControl)
     {
-        var reason = await SiloNetwork.SkipReasonAsync();
-        Report($"Seed {seed}." + (reason is null ? "" : $" Silos are paused instead of cut off. {reason}"));
-        await using var network = reason is null ? await SiloNetwork.CreateAsync(EventCluster.Places) : null;
-        var address = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
-        await using var witness = await StartWitnessAsync(address, workloads);
-        var cluster = new EventCluster(network, new()
-        {
-            ["Witness"] = address,
-            ["Workloads"] = string.Join(' ', workloads.Select(static workload => workload.Name)),
-        });
+        var began = Stopwatch.GetTimestamp();
+        Report($"{round}");
+        await Task.WhenAll(_workloads.Select(static workload => workload.PrepareAsync()));
+        using var stop = new CancellationTokenSource();
+        var load = Task.WhenAll(_workloads.Select(workload => workload.RunAsync(stop.Token)));
         try
         {
-            using var run = new EventRun(cluster, workloads, faults, seed);
-            await run.RunAsync();
-        }
-        catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
-        {
-            Report($"PROBLEM {failure.Message}\nThe logs are in {cluster.Folder}.");
-            return false;
+            await WaitForProgressAsync(each: 3);
+            if (round.Has(Incident.Undo, Incident.Restore))
+            {
+                await _commands.BackUpAsync();
+                await WaitForProgressAsync(each: 3);
+            }
+
+            var streams = _workloads.OfType<StreamWorkload>().SingleOrDefault();
+            var incidents = new Incidents(round, round.CreateRandom(seed), Cluster, _commands, _timeline, streams)
+            {
+                IsControl = isControl,
+            };
+            await incidents.CauseAsync();
+            await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
+            Report("  The events have ended.");
+            await WaitForProgressAsync(each: 3);
         }
         finally
         {
-            await cluster.DisposeAsync();
+            await stop.CancelAsync();
+            await load;
         }
 
-        cluster.Folder.Delete(recursive: true);
-        return true;
+        // The control waits for work that will never be done.
+        Cluster.Patience = isControl ? TimeSpan.FromSeconds(12) : Cluster.Patience;
+        var counts = await Task.WhenAll(_workloads.Select(CheckAsync));
+        Report($"  {Stopwatch.GetElapsedTime(began).TotalSeconds:N0} s. Numbers checked: {string.Join(", ", counts)}.");
+        return [.. _workloads.SelectMany(static one => one.Problems.Take(8).Select(text => $"{one.Name}: {text}"))];
     }
 
-    private static async Task<WebApplication> StartWitnessAsync(string address, IReadOnlyList<IWorkload> workloads)
+    public async ValueTask DisposeAsync()
+    {
+        await _commands.DisposeAsync();
+        await Cluster.DisposeAsync();
+        await _witness.DisposeAsync();
+        _http.Dispose();
+    }
+
+    private static async Task<string> CheckAsync(Workload workload)
+    {
+        try
+        {
+            workload.CheckOutages();
+            return $"{workload.Name} {await workload.CheckAsync()}";
+        }
+        catch (TimeoutException silence)
+        {
+            workload.Problems.Enqueue(silence.Message);
+            return $"{workload.Name} none";
+        }
+    }
+
+    private Task WaitForProgressAsync(int each) =>
+        Task.WhenAll(_workloads.Select(workload => workload.WaitForProgressAsync(each)));
+
+    private WebApplication CreateWitness()
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         var app = builder.Build();
-        app.Urls.Add(address);
+        app.Urls.Add(_witnessUrl);
         app.MapPost("/{name}", async (string name, HttpRequest request) =>
         {
             using var body = new StreamReader(request.Body);
-            workloads.Single(workload => workload.Name == name).Observe(await body.ReadToEndAsync());
+            return _workloads.Single(workload => workload.Name == name).Observe(await body.ReadToEndAsync());
         });
-        await app.StartAsync();
         return app;
-    }
-
-    private static void Report(string text) => Console.WriteLine($"{DateTime.Now:HH:mm:ss}  {text}");
-
-    private async Task RunAsync()
-    {
-        await cluster.StartAsync();
-        await UnderLoadAsync(async () =>
-        {
-            var kinds = Enum.GetValues<Fault>();
-            for (var fault = 0; fault < faults; fault++)
-            {
-                _random.Shuffle(fault % kinds.Length == 0 ? kinds : []);
-                await CauseAsync(kinds[fault % kinds.Length], cluster.Nodes[_random.Next(cluster.Nodes.Count)]);
-            }
-
-            Report("A node is lost and replaced.");
-            await cluster.ReplaceAsync(cluster.Nodes[_random.Next(cluster.Nodes.Count)]);
-            Report("A backup is made.");
-            workloads.ToList().ForEach(static workload => workload.OnBackup());
-            await cluster.BackUpAsync();
-        });
-        Report("The backup is restored.");
-        await cluster.RestoreAsync(() => workloads.ToList().ForEach(static workload => workload.OnRestored()));
-        await UnderLoadAsync(static () => Task.CompletedTask);
-    }
-
-    private async Task UnderLoadAsync(Func<Task> disturb)
-    {
-        using var stop = new CancellationTokenSource();
-        var load = Task.WhenAll(workloads.Select(workload => workload.RunAsync(SilosOf(workload), stop.Token)));
-        try
-        {
-            await Task.Delay(TimeSpan.FromSeconds(3));
-            await disturb();
-            await Task.Delay(TimeSpan.FromSeconds(3));
-        }
-        finally
-        {
-            await stop.CancelAsync();
-        }
-
-        await load;
-        foreach (var workload in workloads)
-        {
-            Report($"{workload.Name}: {await workload.CheckAsync(SilosOf(workload))}");
-        }
-    }
-
-    private Silos SilosOf(IWorkload workload) => new(cluster, _http, workload.Name);
-
-    private async Task CauseAsync(Fault fault, NodeStore node)
-    {
-        // Sometimes too short, and sometimes long enough, for the others to declare a silo dead.
-        var duration = TimeSpan.FromSeconds(1 + _random.Next(14));
-        var harm = fault is Fault.Stop or Fault.KillAll ? Harm.Killed : (Harm)fault;
-        var victims = fault == Fault.KillAll ? cluster.Nodes : [node];
-        Report($"{fault}{(fault == Fault.KillAll ? "" : $" silo {node.Place}")} for {duration.TotalSeconds} s.");
-        await Task.WhenAll(victims.Select(one => fault == Fault.Stop ? one.StopAsync() : one.HurtAsync(harm)));
-        await Task.Delay(duration);
-        await Task.WhenAll(victims.Select(one => one.HealAsync(harm)));
-        await cluster.WaitUntilReadyAsync();
-        await Task.Delay(TimeSpan.FromSeconds(3));
     }
 
     /// <summary>The usual lifetime would take Ctrl+C and SIGTERM for itself, and the campaign would go on.</summary>

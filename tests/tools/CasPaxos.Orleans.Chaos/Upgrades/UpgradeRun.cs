@@ -26,11 +26,12 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     private bool _verifies; // Silos of both versions then verify each other's records. Refused commits cannot.
 
     /// <summary>
-    /// Upgrades one silo after the other, and then takes each upgrade back. A node cannot go back: the older program
-    /// must refuse its migrated store, and do it no harm.
+    /// Upgrades one silo after the other, and then takes each upgrade back. A node that has migrated its file cannot
+    /// go back: the older program must refuse the file, and do it no harm.
     /// </summary>
     /// <param name="older">The folder with the programs of the older commit.</param>
-    public async Task RollAsync(string older)
+    /// <param name="migratesFiles">True if the files of that commit's nodes have an older format.</param>
+    public async Task RollAsync(string older, bool migratesFiles)
     {
         _verifies = true;
         await StartAsync(older);
@@ -49,7 +50,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             for (var slot = 0; slot < Slots; slot++)
             {
                 Expect.That(await _silos[slot].StopAsync() == 0, $"a silo did not stop well: {_silos[slot].ReadLog()}");
-                var isRefused = programs == older && store == StoreKind.Embedded;
+                var isRefused = programs == older && migratesFiles && store == StoreKind.Embedded;
                 await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
                 await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);

@@ -1,0 +1,151 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json.Nodes;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Orleans.Chaos;
+
+/// <summary>Follows the runbooks. If another event makes a command fail, it repeats the command.</summary>
+internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : IAsyncDisposable
+{
+    private const int Problems = 9;
+
+    private static readonly TimeSpan Distance = TimeSpan.FromMilliseconds(50);
+
+    private readonly ConcurrentQueue<SiloProcess> _commands = [];
+    private (long Began, long Ended) _backup;
+    private Task _restoring = Task.CompletedTask;
+    private int _restores;
+    private volatile bool _isDisposed;
+
+    private string Backup => Path.Combine(cluster.Folder.FullName, $"backup-{_backup.Began}.jsonl");
+
+    public async Task BackUpAsync()
+    {
+        _backup.Began = Timeline.Now;
+        await InsistAsync(() => RunAsync($"backup {Backup} --one-moment"));
+        _backup.Ended = Timeline.Now;
+    }
+
+    /// <param name="isFar">True to delay the import's messages, so that grains write between its steps.</param>
+    public async Task UndoAsync(bool isFar)
+    {
+        var began = Timeline.Now;
+        var (exitCode, output) = await InsistAsync(
+            () => RunLaterAsync($"import {Backup} --overwrite", isFar), Problems);
+        string[] conflicts = [.. output.Split('\n').SelectMany(static line => line.Split('\t').Skip(1))];
+        timeline.Rollbacks.Enqueue(new(_backup, (began, Timeline.Now), IsRestore: false, conflicts));
+        EventRun.Report($"  The import has ended with {exitCode}. {output.Trim().Split('\n')[^1]}");
+    }
+
+    /// <summary>Ends all processes of the cluster, and restores the backup into empty nodes.</summary>
+    /// <param name="isSecret">True to keep it from the judge, who must then report a loss.</param>
+    public Task RestoreAsync(bool isSecret) => _restoring = RestoreNowAsync(isSecret);
+
+    /// <summary>Returns the slot of a node.</summary>
+    public async Task<string> FindSlotAsync(Machine node) =>
+        SlotOf(node.Node, (await InsistAsync(() => RunAsync("cluster show --json"))).Output)!;
+
+    /// <summary>Loses a node for good, and replaces it by an empty one with another address.</summary>
+    public async Task ReplaceAsync(Machine node, string slot)
+    {
+        await _restoring;
+        var (restores, lost) = (_restores, node.Node);
+        await node.HoldDownAsync();
+        node.Wipe(takesNewAddress: true);
+        node.Release();
+        await InsistAsync(async () =>
+        {
+            // A restore makes a new cluster of the present nodes, so nothing is left to replace.
+            var replace = $"cluster replace --slot {slot} --with {node.Node.GetLeftPart(UriPartial.Authority)}";
+            var result = restores == _restores ? await RunAsync(replace) : (ExitCode: 0, Output: "");
+            return result.ExitCode != 0 && restores == _restores && (await RunAsync("cluster resume")).ExitCode == 0
+                && await RunAsync("cluster show --json") is (0, var members) && SlotOf(lost, members) is null
+                ? (0, "")
+                : result;
+        });
+        await InsistAsync(() => RunLaterAsync("verify --repair"), Problems);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _isDisposed = true;
+        await Task.WhenAll(_commands.Select(static command => command.DisposeAsync().AsTask()));
+    }
+
+    /// <summary>Warnings may precede the line of JSON.</summary>
+    private static string? SlotOf(Uri node, string shown) =>
+        JsonNode.Parse(shown[shown.IndexOf('{', StringComparison.Ordinal)..(shown.LastIndexOf('}') + 1)])!["members"]!
+            .AsArray().FirstOrDefault(member => new Uri((string)member!["address"]!) == node)?["slot"]?.ToString();
+
+    private async Task RestoreNowAsync(bool isSecret)
+    {
+        _restores++;
+        var began = Timeline.Now;
+        List<Machine> machines = [.. cluster.Nodes, .. cluster.Guest is { } guest ? [guest] : Array.Empty<Machine>()];
+        await Task.WhenAll(machines.Select(static machine => machine.HoldDownAsync())
+            .Concat(_commands.Select(static command => command.KillAsync())));
+        if (!isSecret)
+        {
+            timeline.Rollbacks.Enqueue(new(_backup, (began, Timeline.Now), IsRestore: true, Conflicts: []));
+        }
+
+        machines.ForEach(static machine => machine.Wipe(takesNewAddress: false));
+        machines.ForEach(static machine => machine.Release());
+        await InsistAsync(() => RunAsync($"restore {Backup} --init"));
+    }
+
+    private async Task<(int ExitCode, string Output)> InsistAsync(
+        Func<Task<(int ExitCode, string Output)>> attempt, int tolerated = 0)
+    {
+        using var limit = new CancellationTokenSource(2 * (cluster.Patience + Application.Timeouts.Outage));
+        for (; ; await Task.Delay(TimeSpan.FromSeconds(2)))
+        {
+            var result = await attempt();
+            if (result.ExitCode == 0 || result.ExitCode == tolerated)
+            {
+                return result;
+            }
+
+            Expect.That(!limit.IsCancellationRequested, $"A command ends with {result.ExitCode}: {result.Output}");
+        }
+    }
+
+    /// <summary>Nobody works on a cluster before its restore is complete.</summary>
+    private async Task<(int ExitCode, string Output)> RunLaterAsync(string command, bool isFar = false)
+    {
+        await _restoring;
+        return await RunAsync(command, isFar);
+    }
+
+    private async Task<(int ExitCode, string Output)> RunAsync(string command, bool isFar = false)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        var log = Path.Combine(cluster.Folder.FullName, $"{DateTime.Now:HHmmss.ffff}-{command.Split(' ')[0]}.log");
+        var cables = cluster.Nodes.Where(_ => isFar).Select(static node =>
+            new TcpProxy(node.Node.Port) { Target = IPAddress.Parse(node.Node.Host), Delay = Distance }).ToList();
+        var addresses = isFar
+            ? cables.Select(static cable => $"http://127.0.0.1:{cable.Port}")
+            : cluster.Nodes.Select(static node => node.Node.GetLeftPart(UriPartial.Authority));
+        var process = SiloProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
+                ["CASPAXOS_DIRECT"] = string.Join('|', addresses),
+            },
+            log,
+            $"{command} --allow-shared-server --timeout 10",
+            [],
+            Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
+        _commands.Enqueue(process);
+        try
+        {
+            return (await process.WaitForExitAsync(), process.ReadLog());
+        }
+        finally
+        {
+            await Task.WhenAll(cables.Select(static cable => cable.DisposeAsync().AsTask()));
+        }
+    }
+}

@@ -1,0 +1,226 @@
+using System.Diagnostics;
+using CasPaxos.Orleans.Chaos.Application;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Orleans.Chaos;
+
+/// <summary>
+/// Causes the events of one round. The second begins while the first lasts, and then both take their course. So the
+/// beginning of an event never waits for a healthy cluster; what needs one is prepared before.
+/// </summary>
+internal sealed class Incidents(
+    Round round, Random random, EventCluster cluster, EventOperator commands, Timeline timeline,
+    StreamWorkload? streams)
+{
+    private static readonly string Present = AppContext.BaseDirectory;
+
+    /// <summary>Each event takes the first, so that two events hit different nodes.</summary>
+    private readonly Queue<Machine> _victims = new(cluster.Nodes.OrderBy(_ => random.Next()));
+    private string _slot = "";
+    private Machine? _stopped;
+
+    /// <summary>True to keep a restore from the judge.</summary>
+    public bool IsControl { get; init; }
+
+    public async Task CauseAsync()
+    {
+        var victims = round.Incidents.ToDictionary(static incident => incident, _ => _victims.Dequeue());
+        await (round.Has(Incident.Upgrade) ? PrepareUpgradeAsync() : Task.CompletedTask);
+        await (round.Has(Incident.SecondCluster) ? StartSecondClusterAsync() : Task.CompletedTask);
+        _slot = victims.TryGetValue(Incident.Replace, out var lost) ? await commands.FindSlotAsync(lost) : "";
+        var ends = new List<Func<Task>>();
+        foreach (var incident in round.Incidents)
+        {
+            await Task.Delay(ends.Count * random.Next(1500));
+            ends.Add(await BeginAsync(incident, victims[incident]));
+        }
+
+        await Task.WhenAll(ends.Select(static end => end()));
+    }
+
+    private static Func<Task> Until(Task task) => () => task;
+
+    private static Func<Task> After(TimeSpan duration, Func<Task> end) => async () =>
+    {
+        await Task.Delay(duration);
+        await end();
+    };
+
+    private static Func<Task> After(TimeSpan duration, Action end) => After(duration, () => Task.Run(end));
+
+    private static async Task<Func<Task>> HoldDownAsync(Machine[] machines, TimeSpan duration, bool isOrderly = false)
+    {
+        await Task.WhenAll(machines.Select(machine => machine.HoldDownAsync(isOrderly)));
+        return After(duration, () => Array.ForEach(machines, static machine => machine.Release()));
+    }
+
+    private static Func<Task> Pause(Machine[] machines, TimeSpan duration)
+    {
+        Array.ForEach(machines, static machine => machine.Pause(true));
+        return After(duration, () => Array.ForEach(machines, static machine => machine.Pause(false)));
+    }
+
+    private static async Task UpgradeAsync(Machine machine)
+    {
+        await machine.HoldDownAsync(isOrderly: true);
+        machine.Programs = Present;
+        machine.Release();
+    }
+
+    /// <returns>Waits for the end of the event.</returns>
+    private async Task<Func<Task>> BeginAsync(Incident incident, Machine victim)
+    {
+        // Sometimes too short, and sometimes long enough, for the others to declare a silo dead.
+        var (fault, state) = (TimeSpan.FromSeconds(random.Next(2, 13)), TimeSpan.FromSeconds(random.Next(11, 15)));
+        Machine[] two = [victim, _victims.Peek()];
+        var variant = random.Next(6);
+        EventRun.Report($"  {Round.NameOf(incident)}" + incident switch
+        {
+            <= Incident.Stop => $": silo {victim.Place} for {fault.TotalSeconds} s",
+            Incident.FullDisk => $": nodes {two[0].Place} and {two[1].Place}",
+            Incident.Undo when variant < 3 => ": the operator is far away",
+            Incident.Replace => $": node {victim.Place}",
+            Incident.NewClusterId => variant % 2 == 0 ? ": after a stop" : ": after a kill",
+            Incident.Clock => $": silo 0 is three hours {(variant % 2 == 0 ? "ahead" : "behind")}",
+            _ => "",
+        });
+        return incident switch
+        {
+            Incident.Kill => await HoldDownAsync([victim], fault),
+            Incident.Stop => await HoldDownAsync([victim], fault, isOrderly: true),
+            Incident.KillAll => await HoldDownAsync([.. cluster.Nodes], fault / 3),
+            Incident.Cut when cluster.Network is not null => await CutAsync([victim], fault),
+            Incident.Pause or Incident.Cut => Pause([victim], fault),
+            Incident.Outage => await LoseQuorumAsync(two, variant),
+            Incident.FullDisk => await FillAsync(two, state),
+            Incident.Undo => Until(commands.UndoAsync(isFar: variant < 3)),
+            Incident.Restore => Until(commands.RestoreAsync(IsControl)),
+            Incident.Replace => Until(commands.ReplaceAsync(victim, _slot)),
+            Incident.Upgrade => After(state / 3, FinishUpgradeAsync),
+            Incident.NewClusterId => Until(DeployAsync(isOrderly: variant % 2 == 0)),
+
+            // Longer than a second cluster waits for a sign of life from the first.
+            Incident.SecondCluster => After(2 * state, () => StopSecondClusterAsync(isOrderly: variant % 2 == 0)),
+            Incident.Clock => await JumpAsync(hours: variant % 2 == 0 ? 3 : -3, state),
+            Incident.ThrowingConsumer => Break(isBroken => streams?.Throws = isBroken, state),
+            Incident.InactiveConsumer => Break(isBroken => streams?.CannotActivate = isBroken, state),
+            _ => throw new UnreachableException(),
+        };
+    }
+
+    private static Func<Task> Break(Action<bool> set, TimeSpan duration)
+    {
+        set(true);
+        return After(duration, () => set(false));
+    }
+
+    private async Task<Func<Task>> LoseQuorumAsync(Machine[] two, int variant)
+    {
+        // Only if disks hang do all silos live through it, with whatever they have given up meanwhile.
+        var (harm, end) = variant switch
+        {
+            < 3 when cluster.Disks.Count > 0 => ("hang on their disks", await FreezeAsync(two)),
+            3 when cluster.Network is not null => ("are cut off", await CutAsync(two, Timeouts.Outage)),
+            0 or 2 or 4 => ("are paused", Pause(two, Timeouts.Outage)),
+            _ => ("are killed", await HoldDownAsync(two, Timeouts.Outage)),
+        };
+        timeline.AddOutage(Timeouts.Outage);
+        EventRun.Report($"    Silos {two[0].Place} and {two[1].Place} {harm}.");
+        return end;
+    }
+
+    private async Task<Func<Task>> FreezeAsync(Machine[] machines)
+    {
+        var disks = machines.Select(machine => cluster.Disks[machine.Place]).ToList();
+        await Task.WhenAll(disks.Select(static disk => disk.FreezeAsync()));
+
+        // The time runs at once, since the other event cannot kill a process that hangs on its disk.
+        return Until(After(Timeouts.Outage, () => Task.WhenAll(disks.Select(static disk => disk.ThawAsync())))());
+    }
+
+    private async Task<Func<Task>> CutAsync(Machine[] machines, TimeSpan duration)
+    {
+        await cluster.CutAsync(machines, isCut: true);
+        return After(duration, () => cluster.CutAsync(machines, isCut: false));
+    }
+
+    private async Task<Func<Task>> FillAsync(Machine[] machines, TimeSpan duration)
+    {
+        var disks = machines.Select(machine => cluster.Disks[machine.Place]).ToList();
+        await Task.WhenAll(disks.Select(static disk => disk.FillAsync()));
+        return After(duration, () => Task.WhenAll(disks.Select(static disk => disk.EmptyAsync())));
+    }
+
+    private async Task<Func<Task>> JumpAsync(int hours, TimeSpan duration)
+    {
+        cluster.Clock!.Set(hours);
+        await Task.Delay(TimeSpan.FromSeconds(1));
+        return After(duration, async () =>
+        {
+            cluster.Clock.Set(hours: 0);
+            await Task.Delay(TimeSpan.FromSeconds(3));
+
+            // Orleans cannot activate grains after its clock went back. It orders the silos of a port by their clocks.
+            var machine = cluster.Nodes[0];
+            await machine.HoldDownAsync(isOrderly: true);
+            machine.SiloPort = FreePorts.Next();
+            machine.Release();
+        });
+    }
+
+    private async Task DeployAsync(bool isOrderly)
+    {
+        await Task.WhenAll(cluster.Nodes.Select(node => node.HoldDownAsync(isOrderly)));
+        cluster.ChangeClusterId();
+        cluster.Nodes.ToList().ForEach(static node => node.Release());
+    }
+
+    /// <summary>The silo may be refused, or may wait for the first cluster to end. Both are right.</summary>
+    private async Task StartSecondClusterAsync()
+    {
+        var guest = cluster.Guest = cluster.CreateMachine(EventCluster.Places - 1, Present);
+        guest.Supervise();
+        using var limit = new CancellationTokenSource(cluster.Patience);
+        while (!limit.IsCancellationRequested && !await EventCluster.IsReadyAsync(guest))
+        {
+            await Task.Delay(200);
+        }
+
+        EventRun.Report($"  The second cluster {(limit.IsCancellationRequested ? "has not started" : "runs")}.");
+    }
+
+    private async Task StopSecondClusterAsync(bool isOrderly)
+    {
+        await cluster.Guest!.HoldDownAsync(isOrderly);
+        cluster.Guest = null;
+    }
+
+    /// <summary>
+    /// Most events meet old and new silos side by side. But silos of the latest release lose data in some, so these
+    /// happen while the last old silo is down for its upgrade.
+    /// </summary>
+    private async Task PrepareUpgradeAsync()
+    {
+        var isLate = round.Has(
+            Incident.Outage, Incident.FullDisk, Incident.Undo, Incident.NewClusterId, Incident.SecondCluster);
+        foreach (var node in cluster.Nodes.Take(isLate ? 2 : 1))
+        {
+            await UpgradeAsync(node);
+            await cluster.WaitUntilReadyAsync([node]);
+        }
+
+        _stopped = isLate ? cluster.Nodes[2] : null;
+        await (_stopped?.HoldDownAsync(isOrderly: true) ?? Task.CompletedTask);
+        _stopped?.Programs = Present;
+    }
+
+    private async Task FinishUpgradeAsync()
+    {
+        _stopped?.Release();
+        foreach (var node in cluster.Nodes.Where(static node => node.Programs != Present))
+        {
+            await cluster.WaitUntilReadyAsync(cluster.Nodes);
+            await UpgradeAsync(node);
+        }
+    }
+}
