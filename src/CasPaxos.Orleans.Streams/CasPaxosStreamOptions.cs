@@ -22,8 +22,17 @@ public sealed class CasPaxosStreamOptions
     /// <summary>The most bytes of delivered events that are kept. Default 128 MiB; 0 or more.</summary>
     public long RetentionBytes { get; set; } = 128 * MiB;
 
-    /// <summary>The backlog at which producers are refused. Default 256 MiB; 1 KiB or more.</summary>
+    /// <summary>
+    /// The backlog at which producers are refused. A stream that is behind counts only against its own producers.
+    /// Default 256 MiB; 1 KiB or more.
+    /// </summary>
     public long BacklogBytesMax { get; set; } = 256 * MiB;
+
+    /// <summary>
+    /// The bytes from the oldest undelivered event on at which all producers are refused, if that is more than
+    /// <see cref="BacklogBytesMax"/>. They stay on disk, delivered or not. Default 4 GiB; 1 KiB or more.
+    /// </summary>
+    public long HeldBytesMax { get; set; } = 4096L * MiB;
 
     /// <summary>The largest serialized event or batch. Default 16 MiB; 1 KiB to 64 MiB.</summary>
     public int EventBytesMax { get; set; } = 16 * MiB;
@@ -49,6 +58,7 @@ public sealed class CasPaxosStreamOptions
             errors.NotBelowZero(options.RetentionAge, nameof(RetentionAge));
             errors.Within(options.RetentionBytes, 0, long.MaxValue, nameof(RetentionBytes));
             errors.Within(options.BacklogBytesMax, 1024, long.MaxValue, nameof(BacklogBytesMax));
+            errors.Within(options.HeldBytesMax, 1024, long.MaxValue, nameof(HeldBytesMax));
             errors.Within(options.EventBytesMax, 1024, 64 * MiB, nameof(EventBytesMax));
             errors.Within(options.CacheBytes, 1024, long.MaxValue, nameof(CacheBytes));
             errors.Within(

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using Orleans.Streams;
+using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans.Streaming;
 
@@ -7,110 +9,84 @@ namespace CasPaxos.Orleans.Streaming;
 internal sealed class AgentCaches : ConcurrentDictionary<GrainId, QueueCache>;
 
 /// <summary>
-/// Watches the calls of pulling agents to consumers. Orleans tells a provider neither that a delivery has succeeded,
-/// nor why it has failed, nor that a new subscriber is about to get a cursor.
+/// Passes the calls of pulling agents through <see cref="AgentCalls"/>. Orleans tells a provider neither that a
+/// delivery has succeeded, nor why it has failed, nor whose cursor it is asking for.
 /// </summary>
 internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFilter
 {
-    private static readonly GrainType Agent = GrainType.Create("sys.svc.stream.agent");
-
-    /// <summary>The agent creates the cursor in one of its next turns.</summary>
-    private static readonly TimeSpan AfterHandshake = TimeSpan.FromSeconds(1);
-
-    /// <summary>By default, the agent tries again within 30 s.</summary>
-    private static readonly TimeSpan AfterFailedHandshake = TimeSpan.FromSeconds(35);
+    /// <summary>Set for the handshakes that really go to a consumer.</summary>
+    private static readonly AsyncLocal<bool> IsAsking = new();
 
     public Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (context.SourceId is not { } source || source.Type != Agent || !caches.TryGetValue(source, out var cache))
+        if (context.SourceId is not { } source || source.Type != StreamAgent
+            || !caches.TryGetValue(source, out var cache))
         {
             return context.Invoke();
         }
 
+        var request = context.Request;
         return context.MethodName switch
         {
-            "GetSequenceToken" => ShakeHandsAsync(context, cache),
-            "DeliverBatch" => context.Request.GetArgument(2) switch
+            Consumer.Handshake when !IsAsking.Value => Greet(context, cache),
+            Consumer.Deliver => request.GetArgument(Consumer.BatchArgument) switch
             {
                 EventBatch batch => DeliverAsync(context, [batch]),
                 IBatchContainerBatch many => DeliverAsync(context, [.. many.BatchContainers.Cast<EventBatch>()]),
                 _ => context.Invoke(),
             },
+            Subscriptions.LookUp when request.GetArgument(0) is QualifiedStreamId stream =>
+                AgentCalls.LookUpAsync(cache, stream.StreamId, context.Invoke),
+            Subscriptions.Unsubscribe when request.GetArgument(0) is GuidId subscription =>
+                AgentCalls.UnsubscribeAsync(cache, subscription.Guid, context.Invoke),
             _ => context.Invoke(),
         };
     }
 
-    /// <summary>A busy consumer answers late. Until then, no cursor keeps the checkpoint below its events.</summary>
-    private static async Task ShakeHandsAsync(IOutgoingGrainCallContext context, QueueCache cache)
+    private static Task Greet(IOutgoingGrainCallContext context, QueueCache cache)
     {
-        var (hold, delay) = (cache.Hold(), AfterHandshake);
-        try
+        var (consumer, method) = (context.Grain, context.InterfaceMethod);
+        var subscription = (GuidId)context.Request.GetArgument(Consumer.SubscriptionArgument)!;
+        var isExplicit = !Consumer.IsImplicit(subscription.Guid);
+        context.Result = Wrap(method, cache.Greet(subscription.Guid, isExplicit, AskAsync));
+        return Task.CompletedTask;
+
+        async Task<Answer?> AskAsync()
         {
-            await InvokeAsync(context, cache);
-        }
-        catch (ClientNotAvailableException)
-        {
-            // The agent would end the subscription at once. If the client returns, a delivery learns its token.
-            context.Result = null;
-        }
-        catch (Exception)
-        {
-            delay = AfterFailedHandshake;
-            throw;
-        }
-        finally
-        {
-            hold.EndAfter(delay);
+            IsAsking.Value = true;
+            var call = (Task)method.Invoke(consumer, [subscription, CancellationToken.None])!;
+            await call;
+            return Read(subscription, method.ReturnType.GetProperty(nameof(Task<>.Result))!.GetValue(call));
         }
     }
 
     private static async Task DeliverAsync(IOutgoingGrainCallContext context, EventBatch[] batches)
     {
-        var cursor = batches[0].Delivery.Cursor;
-        try
+        // The call clears its arguments.
+        var subscription = (GuidId)context.Request.GetArgument(Consumer.SubscriptionArgument)!;
+        var redirection = await AgentCalls.DeliverAsync(batches, context.TargetId, async handshake =>
         {
-            await InvokeAsync(context, cursor.Cache);
+            if (handshake is not null)
+            {
+                context.Request.SetArgument(Consumer.HandshakeArgument, handshake.Answer?.Original!);
+            }
 
-            // With a result, the consumer has refused the batch, and asks for another position.
-            Array.ForEach(batches, batch => batch.Delivery.HasSucceeded = context.Result is null);
-            cursor.AbsentSince = null;
-        }
-        catch (ClientNotAvailableException absent) when (MayReturn(cursor))
+            await context.Invoke();
+            return Read(subscription, context.Result);
+        });
+        if (redirection is not null)
         {
-            // A client needs time to reconnect after a restart of the silos. The agent retries other exceptions.
-            throw Record(new OrleansException($"The client is not connected. {absent.Message}"));
-        }
-        catch (Exception failure)
-        {
-            Record(failure);
-            throw;
-        }
-
-        Exception Record(Exception failure)
-        {
-            Array.ForEach(batches, batch => batch.Delivery.Failure = (context.TargetId, failure));
-            return failure;
+            context.Result = Wrap(context.InterfaceMethod, redirection);
         }
     }
 
-    /// <summary>
-    /// An implicit subscriber resumes after its token, and an explicit one with it. The agent asks for the same cursor,
-    /// and skips the event only if that has it at once. Orleans marks implicit subscriptions in the last bit.
-    /// </summary>
-    private static async Task InvokeAsync(IOutgoingGrainCallContext context, QueueCache cache)
-    {
-        var subscription = context.Request.GetArgument(0) as GuidId; // The call clears its arguments.
-        await context.Invoke();
-        if (context.Result is { } answer && subscription?.Guid.ToByteArray()[^1] >= 0x80
-            && answer.GetType().GetProperty("Token")?.GetValue(answer) is StreamSequenceToken token and not QueueToken)
-        {
-            cache.BeginAfter(token);
-        }
-    }
+    private static object Wrap(MethodInfo method, QueueToken token) =>
+        Consumer.AnswerAfter(method.ReturnType.GenericTypeArguments[0], token);
 
-    private static bool MayReturn(StreamCursor cursor)
-    {
-        var time = cursor.Cache.Time;
-        return time.GetElapsedTime(cursor.AbsentSince ??= time.GetTimestamp()) < cursor.Cache.ClientPatience;
-    }
+    /// <summary>An implicit subscriber resumes after its token, and an explicit one with it.</summary>
+    private static Answer? Read(GuidId subscription, object? answer) => answer is null ? null : new Answer(
+        answer,
+        Consumer.TokenOf(answer) as StreamSequenceToken,
+        Consumer.IsImplicit(subscription.Guid),
+        Consumer.StartPositionOf(answer) is StreamSubscriptionStartPosition.EarliestAvailable);
 }

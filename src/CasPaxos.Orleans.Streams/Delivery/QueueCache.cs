@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using CasPaxos.Coordination;
-using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 using Orleans.Streams;
 
@@ -10,41 +8,53 @@ namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>An entry that is to become a dead letter, with the cursor that waits for this.</summary>
 internal sealed record Burial(
-    long Index, byte[] Record, (GrainId Consumer, Exception Error)? Failure, StreamId Stream, StreamCursor? Cursor);
+    long Index,
+    long Number,
+    byte[] Record,
+    (GrainId Consumer, Exception Error)? Failure,
+    StreamId Stream,
+    StreamCursor? Cursor);
 
 /// <summary>
 /// The undelivered entries of a queue, by stream. It derives the checkpoint from the cursors of the consumers. Used
-/// only on the scheduler of the pulling agent, except for <see cref="Hold"/> and <see cref="BeginAfter"/>.
+/// only on the scheduler of the pulling agent, except for <see cref="Greet"/> and the concurrent collections.
 /// </summary>
-internal sealed partial class QueueCache(
-    StreamHost host, QueueName name, IQueueGrain queue, Serializer serializer, ILogger logger) : IQueueCache
+internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain queue, Serializer serializer)
+    : IQueueCache
 {
     private const int FloorsMax = 100_000;
     private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>The agent makes no cursor for a handshake that another one has overtaken.</summary>
+    private static readonly TimeSpan HandshakeTime = TimeSpan.FromMinutes(1);
+
     private readonly Dictionary<StreamId, StreamBuffer> _streams = [];
     private readonly HashSet<StreamBuffer> _busy = [];
     private readonly HashSet<StreamId> _woken = [];
-    private readonly ConcurrentDictionary<CheckpointHold, bool> _holds = [];
-    private readonly ConditionalWeakTable<StreamSequenceToken, object?> _handled = [];
+    private readonly ConcurrentDictionary<Handshake, bool> _handshakes = [];
 
     /// <summary>The floors of streams without cursors. A replay need not search the log above them.</summary>
     private readonly Dictionary<StreamId, long> _floors = [];
-    private Replay[] _resumed = [];
+    private Checkpoint _checkpoint = new(new QueueProgress(0, []));
     private long _otherFloor;
     private long _next;
     private long _end;
+    private long _readBytes;
     private long _fullSince;
-    private (StreamBuffer Stream, Position Start)? _continuation;
+    private StreamCursor? _thrown;
 
     public required bool CombinesBatches { get; init; }
 
     /// <summary>How long a client may be disconnected before its subscription ends.</summary>
     public required TimeSpan ClientPatience { get; init; }
 
+    public StreamHost Host => host;
+
+    public QueueName Name => name;
+
     public IQueueGrain Queue => queue;
 
-    public SharedPages Pages { get; } = new(queue);
+    public SharedPages Pages { get; private set; } = new(queue);
 
     public Serializer Serializer => serializer;
 
@@ -56,23 +66,63 @@ internal sealed partial class QueueCache(
     /// <summary>The index of the next entry to read.</summary>
     public long Next => _next;
 
-    /// <summary>All entries below this index are delivered, or are dead letters.</summary>
-    public long Delivered { get; private set; }
+    /// <summary>The log is known to reach this index.</summary>
+    public long End => Math.Max(_end, _next);
 
-    /// <summary>Streams with a consumer below <see cref="Delivered"/>.</summary>
-    public Replay[] Replays { get; private set; } = [];
+    public QueueProgress Progress => _checkpoint.Progress;
+
+    public Numbering Numbering { get; private set; } = new("");
 
     public List<Burial> Burials { get; } = [];
 
+    /// <summary>The streams whose subscribers the agent has looked up without success so far.</summary>
+    public ConcurrentDictionary<StreamId, bool> Lookups { get; } = [];
+
+    /// <summary>The cursors of absent clients, by the subscription that the agent is ending.</summary>
+    public ConcurrentDictionary<Guid, StreamCursor> Leaving { get; } = [];
+
+    /// <summary>False while no position in it can be trusted. Cursors and checkpoint then stand still.</summary>
+    public bool IsOpen { get; private set; }
+
     public bool IsFull { get; private set; }
 
-    public bool IsIdle => _busy.Count == 0 && Delivered == _next;
+    public bool IsIdle => !IsOpen || (_busy.Count == 0 && Progress.Delivered == _next);
 
-    public void Open(QueueProgress progress)
+    /// <summary>Forgets all entries, and puts every cursor at the stored checkpoint of its stream.</summary>
+    public void Open(QueueProgress stored)
     {
-        Delivered = _otherFloor = _next = _end = progress.Delivered;
-        _resumed = Replays = progress.Replays;
+        // The agent cannot be shown such a stream. Its entries are read again, and become dead letters.
+        var canSkip = stored.Behind?.All(lag => host.Implicit?.FindProblem(lag.Stream) is null) ?? false;
+        var replaying = _streams.Values.SelectMany(static stream => stream.Cursors)
+            .Where(cursor => cursor.Pending < Progress.Delivered).ToHashSet();
+        _checkpoint = new Checkpoint(canSkip ? stored : stored with { Passed = 0, Behind = null });
+        _otherFloor = _next = _end = Progress.Passed;
+        (Numbering, Pages) = (new Numbering(stored.Numbering ?? Numbering.Text), new SharedPages(queue));
+        (IsOpen, IsFull) = (true, false);
+        _floors.Clear();
+        foreach (var stream in _streams.Values)
+        {
+            Touch(stream).Clear(_next);
+        }
+
+        foreach (var lag in stored.Replays.Select(static one => new StreamLag(one.Stream, one.Index, 0))
+            .Concat(Progress.Behind!).Where(lag => host.Implicit?.FindProblem(lag.Stream) is null))
+        {
+            Touch(Find(lag.Stream)).Resume(lag);
+        }
+
+        foreach (var stream in _streams.Values)
+        {
+            var start = Math.Min(_next, stream.DebtOf(null));
+            stream.Cursors.ForEach(cursor => cursor.Restart(start, replaying.Contains(cursor)));
+            _woken.Add(stream.Id);
+        }
     }
+
+    public void Close() => IsOpen = false;
+
+    /// <summary>False if a page is from a log that has replaced the one of this cache.</summary>
+    public bool Fits(QueuePage page) => (page.Numbering ?? Numbering.Text) == Numbering.Text;
 
     /// <summary>Adds a page, and lists its entries for the agent.</summary>
     public void Add(QueuePage page, List<IBatchContainer> arrivals)
@@ -90,7 +140,8 @@ internal sealed partial class QueueCache(
             var problem = read is null ? "The entry is no event." : host.Implicit?.FindProblem(read.Value.Stream);
             if (problem is not null)
             {
-                Bury(new Burial(_next, record, (default, new InvalidDataException(problem)), default, null));
+                var failure = (default(GrainId), new InvalidDataException(problem));
+                Bury(new Burial(_next, Numbering.NumberOf(_next), record, failure, default, null));
             }
             else
             {
@@ -98,6 +149,7 @@ internal sealed partial class QueueCache(
                 arrivals.Add(new Arrival(read.Value.Stream, _next));
             }
 
+            _readBytes += record.Length;
             _next++;
         }
 
@@ -108,11 +160,12 @@ internal sealed partial class QueueCache(
     /// <summary>Lists the streams that the agent must look at without a new entry. Call it after adding.</summary>
     public void TakeWoken(List<IBatchContainer> arrivals)
     {
-        // Subscribers without a token begin at the index of the arrival. So a replay survives the loss of its grain.
-        arrivals.AddRange(_resumed.Concat(_woken.Select(stream => new Replay(stream, _next)))
-            .Where(wake => host.Implicit?.FindProblem(wake.Stream) is null)
-            .Select(static wake => new Arrival(wake.Stream, wake.Index)));
-        _resumed = [];
+        foreach (var stream in _woken.Where(stream => host.Implicit?.FindProblem(stream) is null))
+        {
+            arrivals.Add(new Arrival(stream, _next));
+            _streams.GetValueOrDefault(stream)?.WasShown = true;
+        }
+
         _woken.Clear();
     }
 
@@ -135,60 +188,76 @@ internal sealed partial class QueueCache(
         return stream;
     }
 
-    /// <summary>Keeps the checkpoint below all entries that are not read yet.</summary>
-    public CheckpointHold Hold()
+    /// <summary>Returns the token for a subscriber's cursor. The checkpoint waits until that exists.</summary>
+    public QueueToken Greet(Guid subscription, bool mayBeNew, Func<Task<Answer?>> ask)
     {
-        var hold = new CheckpointHold(Volatile.Read(ref _next), Time);
-        _holds[hold] = true;
-        return hold;
+        var handshake = new Handshake(subscription)
+        {
+            Ask = ask,
+            MayBeNew = mayBeNew,
+            Began = (Volatile.Read(ref _next), Time.GetTimestamp()),
+        };
+        _handshakes[handshake] = true;
+        return handshake.ToToken();
     }
 
-    /// <summary>Makes cursors for this very object begin after its event.</summary>
-    public void BeginAfter(StreamSequenceToken token) => _handled.TryAdd(token, null);
+    /// <summary>After a cursor has thrown, the agent asks for another at once. That one continues it.</summary>
+    public void Continue(StreamCursor thrown) => _thrown = thrown;
 
-    /// <summary>After a cursor has thrown, the agent asks for another at once. That one gets this start.</summary>
-    public void ContinueAt(StreamBuffer stream, Position start) => _continuation = (stream, start);
-
-    /// <summary>Raises <see cref="Delivered"/>, and frees memory.</summary>
+    /// <summary>Raises the checkpoint, and frees memory.</summary>
     /// <param name="isComplete">
-    /// True if the agent has made its cursors for all entries. Only then has a stream without cursors no subscribers.
+    /// True if the agent has made its cursors for all streams that it was shown, and is not stopping.
     /// </param>
     public void Sweep(bool isComplete)
     {
-        var (oldest, bytes, now) = (FindHeld(), 0L, Time.GetTimestamp());
-        var replays = new List<Replay>(_resumed);
+        var (bytes, now) = (0L, Time.GetTimestamp());
+        var waiting = new List<(StreamLag Lag, bool IsLate)>(_busy.Count);
         foreach (var stream in _busy)
         {
-            var pending = stream.Cursors.Count == 0 && !isComplete
-                ? stream.Oldest?.Index
-                : stream.Cursors.Min(static cursor => cursor.Pending);
-            stream.Drop(pending ?? long.MaxValue);
-            if (pending is not { } index)
+            if (stream.Sweep(isComplete) is not { } index)
             {
                 Retire(stream);
                 continue;
             }
 
-            stream.Waiting = stream.Waiting.Index == index ? stream.Waiting : (index, now);
-            if (IsFull && IsSlow(stream, now))
+            if (stream.HasDebts)
             {
-                stream.Drop(long.MaxValue); // A slow consumer must not stop the other streams of its queue.
+                _woken.Add(stream.Id);
             }
 
-            (oldest, bytes) = (Math.Min(oldest, index), bytes + stream.Bytes);
-            if (index < Delivered)
+            stream.Waiting = stream.Waiting.Index == index ? stream.Waiting : (index, now, _readBytes);
+            var isStalled = Time.GetElapsedTime(stream.Waiting.Since, now) > StallTime;
+            if (IsFull && (isStalled || IsLarge(stream, now)))
             {
-                replays.Add(new Replay(stream.Id, index));
+                stream.Spill(); // A slow consumer must not stop the other streams of its queue.
             }
+
+            var isOvertaken = _readBytes - stream.Waiting.ReadBytes > host.Options.BacklogBytesMax / 8;
+            waiting.Add((new StreamLag(stream.Id, index, stream.Backlog), isStalled || isOvertaken));
+            bytes += stream.Bytes;
         }
 
+        _checkpoint.Advance(FindHeld(), waiting);
         _fullSince = IsFull ? _fullSince : now;
-        (Delivered, IsFull) = (Math.Max(Delivered, oldest), bytes >= host.Options.CacheBytes);
-        Replays = isComplete ? [.. replays] : [.. replays.UnionBy(Replays, static replay => replay.Stream)];
+        IsFull = bytes >= host.Options.CacheBytes;
         if (_busy.Count == 0)
         {
             Pages.Release();
         }
+    }
+
+    /// <summary>Returns where a consumer continues that has named a token.</summary>
+    public Position StartOf(StreamId stream, StreamSequenceToken token, bool isAfter)
+    {
+        var (number, isLost) = (token.SequenceNumber, Numbering.IsLost(token.SequenceNumber));
+        return token switch
+        {
+            QueueToken { Kind: TokenKind.Live } when isLost => new(_checkpoint.SettledOf(stream), 0),
+            QueueToken { Kind: TokenKind.Live } =>
+                new(Math.Max(_checkpoint.SettledOf(stream), Numbering.IndexOf(number + 1)), 0),
+            QueueToken => new(Numbering.IndexOf(number + 1), 0),
+            _ => new(Numbering.IndexOf(number), isLost ? 0 : token.EventIndex + (isAfter ? 1 : 0)),
+        };
     }
 
     public QueueCacheCursorResult<IQueueCacheCursor> TryGetCacheCursor(StreamId streamId, StreamSequenceToken? token) =>
@@ -197,19 +266,35 @@ internal sealed partial class QueueCache(
     public QueueCacheCursorResult<IQueueCacheCursor> TryGetCacheCursorAtPosition(
         StreamId streamId, StreamSubscriptionStartPosition startPosition)
     {
+        var cursor = (StreamCursor)GetCacheCursor(streamId, null);
         var isEarliest = startPosition == StreamSubscriptionStartPosition.EarliestAvailable;
-        var cursor = CreateCursor(Find(streamId), new Position(isEarliest ? 0 : _next, 0));
-        cursor.TakesOldest = isEarliest;
+        cursor.Follow(new Answer(null, null, IsAfter: false, isEarliest));
         return QueueCacheCursorResult<IQueueCacheCursor>.FromCursor(cursor);
     }
 
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token)
     {
-        var stream = Find(streamId);
-        var start = StartOf(stream, token);
-        var isBeyond = start.Index > Math.Max(_end, _next);
-        var cursor = CreateCursor(stream, isBeyond ? new Position(stream.Oldest?.Index ?? _next, 0) : start);
-        cursor.Unchecked = isBeyond && !cursor.Pauses ? start : null;
+        var (stream, thrown) = (Touch(Find(streamId)), _thrown);
+        _thrown = null;
+        if (thrown?.Stream == stream)
+        {
+            return new StreamCursor(this, stream, thrown.Place, thrown.Handshake) { Pauses = true };
+        }
+
+        if (token is QueueToken { Handshake: { } handshake })
+        {
+            return CreateCursor(stream, handshake);
+        }
+
+        // The agent keeps an unused cursor while it looks for subscribers. Others come here if its handshake fails.
+        var arrived = token is QueueToken { Kind: TokenKind.Arrived } ? token.SequenceNumber : (long?)null;
+        var start = Math.Min(arrived ?? _next, stream.Cursors.Count == 0 ? _next : stream.DebtOf(null));
+        var cursor = new StreamCursor(this, stream, new Position(start, 0), null) { IsPin = arrived is not null };
+        if (token is not null && arrived is null)
+        {
+            cursor.Follow(new Answer(null, token, IsAfter: false, IsEarliest: false));
+        }
+
         return cursor;
     }
 
@@ -233,48 +318,29 @@ internal sealed partial class QueueCache(
 
     public int GetMaxAddCount() => int.MaxValue;
 
-    public void ReportFailure(Exception failure, int failuresInRow)
-    {
-        // A single failure is usual while a queue moves.
-        LogFailed(failuresInRow % 10 == 0 ? LogLevel.Warning : LogLevel.Debug, name, failuresInRow, failure.Message);
-    }
-
     /// <summary>
     /// Each stream that is dropped reads the whole queue again. So small ones stay while they move, even if they are
     /// many.
     /// </summary>
-    private bool IsSlow(StreamBuffer stream, long now) =>
-        stream.Bytes > host.Options.CacheBytes / (Time.GetElapsedTime(_fullSince, now) > StallTime ? 64 : 4)
-        || Time.GetElapsedTime(stream.Waiting.Since, now) > StallTime;
+    private bool IsLarge(StreamBuffer stream, long now) =>
+        stream.Bytes > host.Options.CacheBytes / (Time.GetElapsedTime(_fullSince, now) > StallTime ? 64 : 4);
 
-    private Position StartOf(StreamBuffer stream, StreamSequenceToken? token)
+    private StreamCursor CreateCursor(StreamBuffer stream, Handshake handshake)
     {
-        if (token is not QueueToken { Kind: not TokenKind.Arrived } delivered)
+        if (handshake.Refused is { } refused)
         {
-            return token is null
-                ? new Position(_next, 0)
-                : new Position(token.SequenceNumber, token.EventIndex + (_handled.TryGetValue(token, out _) ? 1 : 0));
+            handshake.Refused = null;
+            var successor = new StreamCursor(this, stream, refused.Place, handshake);
+            successor.Follow(handshake.Answer);
+            return successor;
         }
 
-        if (stream.Cursors.Select(cursor => cursor.FindStart(token)).FirstOrDefault(static start => start is not null)
-            is { } undelivered)
-        {
-            return undelivered;
-        }
-
-        var isPassed = delivered.Kind == TokenKind.Live && delivered.SequenceNumber < Delivered;
-        return new Position(isPassed ? Delivered : delivered.SequenceNumber + 1, 0);
-    }
-
-    private StreamCursor CreateCursor(StreamBuffer stream, Position start)
-    {
-        var continues = _continuation?.Stream == stream;
-        var cursor = new StreamCursor(this, stream, continues ? _continuation!.Value.Start : start)
-        {
-            Pauses = continues,
-        };
-        _continuation = null;
-        Touch(stream).Cursors.Add(cursor);
+        // Without a token, a consumer begins with what it is owed, or with the entry that made the agent look for it.
+        var start = Math.Min(Math.Min(handshake.Began.Index, _next), stream.DebtOf(handshake.Subscription));
+        start = Math.Min(start, stream.Cursors.Find(static cursor => cursor.IsPin)?.Place.Index ?? start);
+        var cursor = new StreamCursor(this, stream, new Position(start, 0), handshake) { IsPlaced = false };
+        _handshakes.TryRemove(handshake, out _);
+        _ = handshake.PlaceAsync(cursor);
         return cursor;
     }
 
@@ -290,16 +356,13 @@ internal sealed partial class QueueCache(
 
     private long FindHeld()
     {
-        var oldest = Burials.Count == 0 ? _next : Math.Min(_next, Burials.Min(static burial => burial.Index));
-        foreach (var (hold, _) in _holds)
+        var oldest = Math.Min(_next, Burials.Min(static burial => (long?)burial.Index) ?? _next);
+        foreach (var (handshake, _) in _handshakes)
         {
-            if (hold.HasEnded)
+            oldest = Math.Min(oldest, handshake.Began.Index);
+            if (Time.GetElapsedTime(handshake.Began.Timestamp) > HandshakeTime)
             {
-                _holds.TryRemove(hold, out _);
-            }
-            else
-            {
-                oldest = Math.Min(oldest, hold.Index);
+                _handshakes.TryRemove(handshake, out _);
             }
         }
 
@@ -321,21 +384,4 @@ internal sealed partial class QueueCache(
             _floors[stream.Id] = stream.Floor;
         }
     }
-
-    [LoggerMessage(EventId = 4843,
-        Message = "Delivery from {Queue} waits, because {Count} calls in a row have failed. {Problem}")]
-    private partial void LogFailed(LogLevel level, QueueName queue, int count, string problem);
-}
-
-/// <summary>Keeps the checkpoint of a queue at or below an index. Safe for concurrent use.</summary>
-internal sealed class CheckpointHold(long index, TimeProvider time)
-{
-    private long _end = long.MaxValue;
-
-    public long Index => index;
-
-    public bool HasEnded => time.GetTimestamp() >= Volatile.Read(ref _end);
-
-    public void EndAfter(TimeSpan delay) =>
-        Volatile.Write(ref _end, time.GetTimestamp() + (long)(delay.TotalSeconds * time.TimestampFrequency));
 }

@@ -16,6 +16,8 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan FullInterval = TimeSpan.FromMilliseconds(10);
 
+    private readonly ClusterTurn _turn = new(cache.Host, cache.Name);
+    private Task _looking = Task.CompletedTask;
     private Task _polling = Task.CompletedTask;
     private Task _reporting = Task.CompletedTask;
     private Task _burying = Task.CompletedTask;
@@ -23,9 +25,9 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
     private QueueProgress? _reported;
     private long _reportedAt;
     private int _failures;
+    private int _failedLooks;
 
-    private bool IsReported => _reported is null
-        || (_reported.Delivered == cache.Delivered && _reported.Replays.AsSpan().SequenceEqual(cache.Replays));
+    private bool IsReported => !cache.IsOpen || cache.Progress.Matches(_reported);
 
     public Task Initialize(TimeSpan timeout) => Task.CompletedTask;
 
@@ -38,21 +40,23 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
         while (!cancellationToken.IsCancellationRequested && cache.Time.GetElapsedTime(began) < WaitMax)
         {
             var seen = cache.Changed.Count;
-            cache.Sweep(isComplete: true);
-            if (_page is { } page && !cache.IsFull)
+            if (!_turn.IsOurs)
             {
-                _page = null;
-                cache.Add(page, arrivals);
+                cache.Close();
             }
 
-            cache.TakeWoken(arrivals);
+            if (cache.IsOpen)
+            {
+                Read(arrivals);
+            }
+
             StartCalls();
             if (arrivals.Count > 0)
             {
                 break;
             }
 
-            var pause = cache.IsFull ? FullInterval : cache.IsIdle && IsReported ? WaitMax : ReportInterval;
+            var pause = cache.IsIdle && IsReported ? WaitMax : cache.IsFull ? FullInterval : ReportInterval;
             await cache.Changed.WaitAsync(seen, pause, cancellationToken);
         }
 
@@ -63,10 +67,11 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
 
     public async Task Shutdown(TimeSpan timeout)
     {
+        _turn.Stop();
         stopped();
-        if (_reported is not null)
+        if (cache.IsOpen)
         {
-            var report = cache.Queue.ReportAsync(new QueueProgress(cache.Delivered, cache.Replays), isLast: true);
+            var report = cache.Queue.ReportAsync(cache.Progress, isLast: true);
             report.Ignore();
 
             // Without it, the next agent only repeats more events.
@@ -75,11 +80,28 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
         }
     }
 
+    private void Read(List<IBatchContainer> arrivals)
+    {
+        cache.Sweep(isComplete: true);
+        if (_page is { } page && !cache.IsFull)
+        {
+            _page = null;
+            cache.Add(page, arrivals);
+        }
+
+        cache.TakeWoken(arrivals);
+    }
+
     private void StartCalls()
     {
-        if (_polling.IsCompleted && _page is null)
+        if (_looking.IsCompleted)
         {
-            _polling = CallAsync(PollAsync);
+            _looking = LookAsync();
+        }
+
+        if (_polling.IsCompleted && _turn.IsOurs && (_page is null || !cache.IsOpen))
+        {
+            _polling = CallAsync(cache.IsOpen ? PollAsync : OpenAsync);
         }
 
         if (_burying.IsCompleted && cache.Burials.Count > 0)
@@ -102,32 +124,51 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
         }
         catch (Exception failure)
         {
-            cache.ReportFailure(failure, ++_failures);
+            cache.Host.Reports.Failed(cache.Name, failure, ++_failures);
             await Task.Delay(Detached.Pause(_failures), cache.Time);
         }
 
         cache.Changed.Raise();
     }
 
-    private async Task PollAsync()
+    private async Task LookAsync()
     {
-        if (_reported is null)
+        try
         {
-            cache.Open(_reported = await cache.Queue.GetProgressAsync());
-            return;
+            await _turn.LookAsync();
+            _failedLooks = 0;
+        }
+        catch (Exception failure)
+        {
+            cache.Host.Reports.Failed(cache.Name, failure, ++_failedLooks);
         }
 
-        _page = await cache.Queue.PollAsync(cache.Next);
-        if (_page.Delivered < _reported.Delivered)
+        cache.Changed.Raise();
+    }
+
+    private async Task OpenAsync()
+    {
+        _page = null;
+        cache.Open(_reported = await cache.Queue.GetProgressAsync());
+    }
+
+    private async Task PollAsync()
+    {
+        var page = _page = await cache.Queue.PollAsync(cache.Next);
+        if (!cache.Fits(page) || page.End < cache.Next)
+        {
+            cache.Close();
+        }
+        else if (page.Delivered < _reported?.Delivered || page.Passed < _reported?.Passed)
         {
             // A new activation of the queue may know only an older checkpoint.
-            _reported = _reported with { Delivered = _page.Delivered };
+            _reported = null;
         }
     }
 
     private async Task ReportAsync()
     {
-        var progress = new QueueProgress(cache.Delivered, cache.Replays);
+        var progress = cache.Progress;
         _reportedAt = cache.Time.GetTimestamp();
         await cache.Queue.ReportAsync(progress, isLast: false);
         _reported = progress;
@@ -136,14 +177,14 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
     private async Task BuryAsync(Burial burial)
     {
         await cache.Queue.BuryAsync(
-            burial.Index,
+            burial.Number,
             burial.Record,
             burial.Failure?.Consumer is { IsDefault: false } consumer ? consumer.ToString() : "",
             burial.Failure?.Error is { } error ? $"{error.GetType().Name}: {error.Message}" : "It could not be sent.");
         cache.Burials.Remove(burial);
         if (burial.Cursor is { } cursor)
         {
-            cursor.Unburied--;
+            cursor.Unburied.Remove(burial.Index);
             cache.Wake(burial.Stream);
         }
     }

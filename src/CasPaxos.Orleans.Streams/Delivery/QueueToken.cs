@@ -7,10 +7,14 @@ namespace CasPaxos.Orleans.Streaming;
 /// the kind of the token tells them apart.
 /// </summary>
 [GenerateSerializer, Alias("caspaxos.QueueToken")]
-internal sealed class QueueToken(long index, int place, TokenKind kind) : EventSequenceTokenV2(index, place)
+internal sealed class QueueToken(long number, int place, TokenKind kind) : EventSequenceTokenV2(number, place)
 {
     [Id(0)]
     public TokenKind Kind { get; } = kind;
+
+    /// <summary>Set only in the tokens that never leave their agent.</summary>
+    [field: NonSerialized]
+    public Handshake? Handshake { get; init; }
 
     protected override Type SequenceTokenCompatibilityDomain => typeof(EventSequenceToken);
 }
@@ -19,7 +23,7 @@ internal sealed class QueueToken(long index, int place, TokenKind kind) : EventS
 [GenerateSerializer, Alias("caspaxos.TokenKind")]
 internal enum TokenKind
 {
-    /// <summary>The entry has just been read. A cursor begins with it.</summary>
+    /// <summary>The entry has just been read. A cursor begins with it. Its number is its index.</summary>
     Arrived,
 
     /// <summary>

@@ -9,7 +9,18 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     /// </summary>
     private const int LastBytesMax = 4096;
 
+    private const int SpillBytes = 64 * 1024;
+
     private readonly List<QueueEntry> _entries = [];
+
+    /// <summary>
+    /// The oldest index that each subscription without a cursor still needs. The empty id stands for all of them.
+    /// </summary>
+    private readonly Dictionary<Guid, long> _debts = [];
+
+    /// <summary>The sizes of undelivered entries that are not in memory, each with the index after them.</summary>
+    private readonly List<(long End, long Bytes)> _spilled = [];
+    private long _spilledBytes;
     private bool _keepsLast;
 
     public StreamId Id => id;
@@ -22,11 +33,75 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     /// <summary>The size of the entries in memory, without the last delivered one.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The oldest entry that a consumer still needs, and since when it has been the oldest.</summary>
-    public (long Index, long Since) Waiting { get; set; } = (-1, 0);
+    /// <summary>The size of the undelivered entries that were read. It may be too high by one cache.</summary>
+    public long Backlog => Bytes + _spilledBytes;
 
-    /// <summary>The oldest entry that no sweep has found delivered yet; null if there is none.</summary>
-    public QueueEntry? Oldest => _entries.ElementAtOrDefault(_keepsLast ? 1 : 0);
+    /// <summary>The oldest entry that a consumer needs, and the time and the queue's bytes when it became so.</summary>
+    public (long Index, long Since, long ReadBytes) Waiting { get; set; } = (-1, 0, 0);
+
+    public bool HasDebts => _debts.Count > 0;
+
+    /// <summary>True if the agent was shown this stream after the last debt arose.</summary>
+    public bool WasShown { get; set; }
+
+    /// <summary>Keeps the entries from an index on, until the agent has looked for the subscribers again.</summary>
+    public void Owe(Guid subscription, long index)
+    {
+        _debts[subscription] = Math.Min(index, _debts.GetValueOrDefault(subscription, index));
+        WasShown = false;
+    }
+
+    /// <summary>Returns the oldest index that is owed to a subscription, or with null to any.</summary>
+    public long DebtOf(Guid? subscription) => _debts
+        .Where(debt => subscription is null || debt.Key == subscription || debt.Key == Guid.Empty)
+        .Min(static debt => (long?)debt.Value) ?? long.MaxValue;
+
+    /// <summary>Takes over what an earlier agent has left undelivered.</summary>
+    public void Resume(StreamLag lag)
+    {
+        Owe(Guid.Empty, lag.Index);
+        CountSpilled(Floor, lag.Bytes);
+    }
+
+    /// <summary>Forgets everything but the cursors.</summary>
+    public void Clear(long next)
+    {
+        _entries.Clear();
+        _debts.Clear();
+        _spilled.Clear();
+        (Floor, Bytes, _spilledBytes, _keepsLast) = (next, 0, 0, false);
+    }
+
+    /// <summary>Drops the delivered entries. Returns the oldest index that is still needed; null if none is.</summary>
+    /// <param name="isComplete">See <see cref="QueueCache.Sweep"/>.</param>
+    public long? Sweep(bool isComplete)
+    {
+        // The agent drops either single cursors, whose subscriptions have ended or have new ones, or the whole stream.
+        if (isComplete && (WasShown || Cursors.Count > 0))
+        {
+            _debts.Clear();
+        }
+
+        var pending = Cursors.Count == 0 && !isComplete
+            ? _entries.ElementAtOrDefault(_keepsLast ? 1 : 0)?.Index
+            : Cursors.Min(static cursor => cursor.Pending);
+        var before = Math.Min(pending ?? long.MaxValue, HasDebts ? DebtOf(null) : long.MaxValue);
+        for (; _spilled is [var (end, bytes), ..] && end <= before; _spilled.RemoveAt(0))
+        {
+            _spilledBytes -= bytes;
+        }
+
+        Drop(before);
+        return before == long.MaxValue ? null : before;
+    }
+
+    /// <summary>Drops all entries, although they are undelivered.</summary>
+    public void Spill()
+    {
+        var bytes = Bytes;
+        Drop(long.MaxValue);
+        CountSpilled(_entries.Count > 0 ? _entries[^1].Index + 1 : Floor, bytes);
+    }
 
     public void Add(QueueEntry entry)
     {
@@ -38,10 +113,10 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     public QueueEntry? Find(long from) => PlaceOf(from) is var place && place < _entries.Count ? _entries[place] : null;
 
     /// <summary>Drops the entries below an index. Cursors that need them later read them from the log.</summary>
-    public void Drop(long before)
+    private void Drop(long before)
     {
         var (count, counted) = (PlaceOf(before), _keepsLast ? 1 : 0);
-        if (count <= counted && Cursors.Count > 0)
+        if (count < counted || (count == counted && Cursors.Count > 0))
         {
             return;
         }
@@ -57,6 +132,19 @@ internal sealed class StreamBuffer(StreamId id, long floor)
         {
             Floor = _entries[count - 1].Index + 1;
             _entries.RemoveRange(0, count);
+        }
+    }
+
+    private void CountSpilled(long end, long bytes)
+    {
+        _spilledBytes += bytes;
+        if (bytes > 0 && _spilled is [.., { Bytes: < SpillBytes } last])
+        {
+            _spilled[^1] = (end, last.Bytes + bytes);
+        }
+        else if (bytes > 0)
+        {
+            _spilled.Add((end, bytes));
         }
     }
 

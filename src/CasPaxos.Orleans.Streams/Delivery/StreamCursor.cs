@@ -6,39 +6,68 @@ namespace CasPaxos.Orleans.Streaming;
 /// The place of one consumer in its stream. Cursors are synchronous. So one that needs entries from the log reports no
 /// data, loads them, and has the agent woken. Used only on the scheduler of the pulling agent.
 /// </summary>
-internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Position start) : IQueueCacheCursor
+internal sealed class StreamCursor : IQueueCacheCursor
 {
     private const int LoadedBytesMax = 128 * 1024;
 
     private readonly List<EventBatch> _handedOut = [];
     private readonly List<QueueEntry> _loaded = [];
-    private Position _next = start;
+    private Position _next;
     private long _scanned;
     private Exception? _error;
-    private bool _isLoading;
-    private bool _wasEmpty;
-    private bool _isAbandoned;
-    private bool _isDisposed;
 
     /// <summary>
     /// The position that the consumer has asked for, while it is not known whether the log reaches it. Until then, the
     /// cursor stays where it would begin without a token.
     /// </summary>
-    public Position? Unchecked { get; set; }
+    private Position? _unchecked;
 
-    /// <summary>True to begin with the oldest retained event, without an error.</summary>
-    public bool TakesOldest { get; set; }
+    /// <summary>Rises with each jump, so that a page from before it is not used.</summary>
+    private int _jumps;
+    private bool _takesOldest;
+    private bool _hasHandedOut;
+    private bool _isLoading;
+    private bool _wasEmpty;
+    private bool _isDisposed;
+
+    public StreamCursor(QueueCache cache, StreamBuffer stream, Position start, Handshake? handshake)
+    {
+        (Cache, Stream, _next, Handshake) = (cache, stream, start, handshake);
+        stream.Cursors.Add(this);
+    }
+
+    public QueueCache Cache { get; }
+
+    public StreamBuffer Stream { get; }
+
+    /// <summary>Null if the subscription is not known.</summary>
+    public Handshake? Handshake { get; }
+
+    /// <summary>True if it has no consumer, and only keeps entries while the agent looks for subscribers.</summary>
+    public bool IsPin { get; set; }
+
+    /// <summary>False while its consumer is being asked where it continues.</summary>
+    public bool IsPlaced { get; set; } = true;
 
     /// <summary>True to report no data once. Orleans would otherwise skip events up to its last token.</summary>
     public bool Pauses { get; set; }
 
     /// <summary>The dead letters that are not stored yet. A later token would let a new cursor skip them.</summary>
-    public int Unburied { get; set; }
+    public List<long> Unburied { get; } = [];
 
     /// <summary>Since when the consumer, a client, has not been connected.</summary>
     public long? AbsentSince { get; set; }
 
-    public QueueCache Cache => cache;
+    /// <summary>True if the last delivery has found its client absent for too long.</summary>
+    public bool IsGone { get; set; }
+
+    /// <summary>True if the agent has ended the subscription. It may never dispose of the cursor.</summary>
+    public bool HasLeft { get; set; }
+
+    public bool IsUnused => !_hasHandedOut && !_isDisposed;
+
+    /// <summary>The first event that the consumer is not known to have.</summary>
+    public Position Place => _handedOut is [var first, ..] ? new Position(first.Index, first.First) : _next;
 
     /// <summary>The oldest index that the consumer may still need; null if it has all that was read.</summary>
     public long? Pending
@@ -47,23 +76,73 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         {
             var delivered = _handedOut.FindLastIndex(static batch => batch.Delivery.HasSucceeded);
             _handedOut.RemoveRange(0, delivered + 1);
-            return _isAbandoned ? null
+            return HasLeft ? null
+                : Unburied.Count > 0 ? Unburied[0]
                 : _handedOut.Count > 0 ? _handedOut[0].Index
                 : _loaded.Count > 0 ? _loaded[0].Index
                 : _isLoading || _error is not null || MustLoad ? _next.Index
-                : stream.Find(_next.Index)?.Index;
+                : Stream.Find(_next.Index)?.Index;
         }
     }
 
+    private Guid Subscription => Handshake?.Subscription ?? Guid.Empty;
+
     /// <summary>One entry is loaded ahead, so that the last replayed one is known as such.</summary>
     private bool MustLoad =>
-        Unchecked is not null || (_loaded.Count <= 1 && Math.Max(_next.Index, _scanned) < stream.Floor);
+        _unchecked is not null || (_loaded.Count <= 1 && Math.Max(_next.Index, _scanned) < Stream.Floor);
 
-    /// <summary>Returns where the batch with this very token begins, if it is being delivered.</summary>
-    public Position? FindStart(StreamSequenceToken token) =>
-        _handedOut.Find(batch => ReferenceEquals(batch.SequenceToken, token)) is { Delivery.HasSucceeded: false } found
-            ? new Position(found.Index, found.First)
-            : null;
+    /// <summary>Goes to the place that the consumer has named, if any, and lets delivery begin.</summary>
+    public void Follow(Answer? answer)
+    {
+        if (answer is { IsEarliest: true })
+        {
+            Jump(default);
+            _takesOldest = true;
+        }
+        else if (answer?.Token is { } token)
+        {
+            var start = Cache.StartOf(Stream.Id, token, answer.IsAfter);
+            Jump(start.Index > Cache.End ? _next : start);
+            _unchecked = start.Index > Cache.End ? start : null;
+        }
+
+        IsPlaced = true;
+        Handshake?.Answer = answer;
+        if (!_isDisposed)
+        {
+            Cache.Wake(Cache.Touch(Stream).Id);
+        }
+    }
+
+    /// <summary>Begins again at a stored checkpoint. Only a replay from below it keeps its place.</summary>
+    public void Restart(long start, bool isReplay)
+    {
+        var takesOldest = _takesOldest;
+        Jump(isReplay && Place.Index < start ? Place : new Position(start, 0));
+        _takesOldest = takesOldest;
+    }
+
+    /// <summary>Returns the token for the cursor that follows a consumer's refusal of this one's batch.</summary>
+    public QueueToken Redirect(Answer answer) =>
+        new Handshake(Subscription) { Refused = this, Answer = answer, IsNew = Handshake is { IsNew: true } }.ToToken();
+
+    /// <summary>Repeats a call until it succeeds, or until the agent has dropped the cursor.</summary>
+    public async Task RetryAsync(Func<Task> call)
+    {
+        for (var failures = 1; !_isDisposed; failures++)
+        {
+            try
+            {
+                await call();
+                return;
+            }
+            catch (Exception failure)
+            {
+                Cache.Host.Reports.Failed(Cache.Name, failure, failures);
+                await Task.Delay(Detached.Pause(failures), Cache.Time);
+            }
+        }
+    }
 
     public IBatchContainer? GetCurrent(out Exception? exception)
     {
@@ -76,30 +155,25 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     /// <remarks>A gap is thrown, not returned: Orleans tells the consumer only of exceptions.</remarks>
     public QueueCacheCursorMoveResult MoveNextWithResult()
     {
-        if (_isAbandoned)
-        {
-            _isAbandoned = false;
-            cache.Touch(stream);
-        }
-
+        IsPin = false;
         if (_handedOut.Exists(static batch => batch.Delivery is { Failure: not null, HasSucceeded: false }))
         {
             RecordDeliveryFailure(); // The agent omits this if the consumer has subscribed again meanwhile.
         }
-        else if (!cache.CombinesBatches || _wasEmpty)
+        else if (!Cache.CombinesBatches || _wasEmpty)
         {
             // These are delivered. An agent that combines batches moves on earlier, until its limit or no data.
             _handedOut.Clear();
         }
 
-        if (_error is { } error && _loaded.Count + _handedOut.Count + Unburied == 0)
+        if (_error is { } error && _loaded.Count + _handedOut.Count + Unburied.Count == 0)
         {
             _error = null;
-            cache.ContinueAt(stream, _next);
+            Cache.Continue(this);
             throw error;
         }
 
-        var entry = FindNext();
+        var entry = Cache.IsOpen && IsPlaced ? FindNext() : null;
         _wasEmpty = entry is null;
         if (entry is null)
         {
@@ -118,29 +192,72 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     {
         // Combined batches may include some that a stream filter has left out. Those have no failure.
         var wasObserved = _handedOut.Exists(static batch => batch.Delivery.Failure is not null);
-        foreach (var batch in _handedOut.Where(batch => !batch.Delivery.HasSucceeded
-            && (!wasObserved || batch.Delivery.Failure is not null)))
+        var failed = _handedOut.FindAll(batch =>
+            !batch.Delivery.HasSucceeded && (!wasObserved || batch.Delivery.Failure is not null));
+        if (IsGone)
         {
-            // Orleans ends the subscription of a client that is gone, so nobody waits for the event. If that fails, it
-            // neither runs this cursor nor disposes of it.
-            _isAbandoned = batch.Delivery.Failure?.Error is ClientNotAvailableException;
-            if (!_isAbandoned)
-            {
-                Unburied++;
-                cache.Bury(new(batch.Index, batch.Record, batch.Delivery.Failure, stream.Id, this));
-            }
+            IsGone = false;
+            Jump(failed is [var first, ..] ? new Position(first.Index, first.First) : _next);
+            _ = LeaveAsync();
+            return;
         }
 
+        foreach (var batch in failed)
+        {
+            Unburied.Add(batch.Index);
+            var number = batch.SequenceToken.SequenceNumber;
+            Cache.Bury(new Burial(batch.Index, number, batch.Record, batch.Delivery.Failure, Stream.Id, this));
+        }
+
+        GiveUp();
+    }
+
+    /// <remarks>The agent also drops the cursors of a stream that it takes for inactive.</remarks>
+    public void Dispose()
+    {
+        if (IsPin && Cache.Lookups.TryRemove(Stream.Id, out _))
+        {
+            Stream.Owe(Guid.Empty, _next.Index);
+        }
+        else if (!IsPin && !_isDisposed && Pending is { } pending)
+        {
+            Stream.Owe(Subscription, pending);
+        }
+
+        GiveUp();
+        _isDisposed = true;
+        Stream.Cursors.Remove(this);
+        Cache.Touch(Stream);
+    }
+
+    private void GiveUp()
+    {
         _handedOut.ForEach(static batch => batch.Delivery.IsOver = true);
         _handedOut.Clear();
     }
 
-    public void Dispose()
+    private void Jump(Position place)
     {
-        _handedOut.ForEach(static batch => batch.Delivery.IsOver = true);
-        _isDisposed = true;
-        stream.Cursors.Remove(this);
-        cache.Touch(stream);
+        GiveUp();
+        _loaded.Clear();
+        (_next, _scanned, _error, _unchecked, _takesOldest) = (place, 0, null, null, false);
+        _jumps++;
+    }
+
+    /// <summary>Orleans now ends the subscription of an absent client. If that fails, it needs another run.</summary>
+    private async Task LeaveAsync()
+    {
+        if (Cache.Leaving.GetValueOrDefault(Subscription) != this)
+        {
+            Cache.Leaving[Subscription] = this;
+            while (!_isDisposed && !HasLeft && AbsentSince is not null)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), Cache.Time);
+                Cache.Wake(Stream.Id);
+            }
+
+            Cache.Leaving.TryRemove(KeyValuePair.Create(Subscription, this));
+        }
     }
 
     private QueueEntry? FindNext()
@@ -148,8 +265,15 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         if (Pauses)
         {
             Pauses = false;
-            cache.Wake(stream.Id);
+            Cache.Wake(Stream.Id);
             return null;
+        }
+
+        // The checkpoint now waits for all that this consumer still needs.
+        if (Handshake is { IsNew: true } && !(Pending < Cache.Progress.Passed))
+        {
+            Handshake.IsNew = false;
+            _ = RetryAsync(() => Cache.Host.NewSubscriptions!.RemoveAsync(Subscription));
         }
 
         if (!_isLoading && _error is null && MustLoad)
@@ -157,15 +281,17 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
             _ = LoadAsync();
         }
 
-        return _isLoading || Unburied > 0 || (_error is not null && _loaded.Count == 0) ? null
+        return _isLoading || Unburied.Count > 0 || (_error is not null && _loaded.Count == 0) ? null
             : _loaded.Count > 0 ? _loaded[0]
-            : stream.Find(_next.Index);
+            : Stream.Find(_next.Index) is { } had && had.Index == _next.Index && _next.Event >= had.Count
+            ? Stream.Find((_next = new Position(had.Index + 1, 0)).Index)
+            : Stream.Find(_next.Index);
     }
 
     private void HandOut(QueueEntry entry)
     {
         var first = entry.Index == _next.Index ? Math.Clamp(_next.Event, 0, entry.Count) : 0;
-        (TakesOldest, _next) = (false, new Position(entry.Index + 1, 0));
+        (_takesOldest, _hasHandedOut, _next) = (false, true, new Position(entry.Index + 1, 0));
         if (_loaded.Count > 0)
         {
             _loaded.RemoveAt(0);
@@ -173,51 +299,56 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
         }
 
         var following = _loaded.Count > 0 ? _loaded[0].Index
-            : _error is not null || _next.Index < stream.Floor ? _next.Index
-            : stream.Find(_next.Index)?.Index ?? long.MaxValue;
-        var kind = following >= cache.Delivered && _error is null ? TokenKind.Live : TokenKind.Replayed;
-        var token = new QueueToken(entry.Index, entry.Count - 1, kind);
-        _handedOut.Add(new EventBatch(stream.Id, entry.Record, first, token, cache.Serializer, this));
+            : _error is not null || _next.Index < Stream.Floor ? _next.Index
+            : Stream.Find(_next.Index)?.Index ?? long.MaxValue;
+        var kind = following >= Cache.Progress.Passed && _error is null ? TokenKind.Live : TokenKind.Replayed;
+        var token = new QueueToken(Cache.Numbering.NumberOf(entry.Index), entry.Count - 1, kind);
+        _handedOut.Add(new EventBatch(Stream.Id, entry, first, token, Cache.Serializer, this));
     }
 
     private async Task LoadAsync()
     {
         _isLoading = true;
-        for (var failures = 0; !_isDisposed && _error is null && MustLoad;)
+        while (!_isDisposed && Cache.IsOpen && _error is null && MustLoad)
         {
-            try
-            {
-                var from = Unchecked?.Index ?? Math.Max(_next.Index, _scanned);
-                var page = await cache.Pages.ReadAsync(from);
-                if (Unchecked is not { } claimed || Check(claimed, page.End))
-                {
-                    Take(page, from);
-                }
-
-                failures = 0;
-            }
-            catch (Exception failure)
-            {
-                cache.ReportFailure(failure, ++failures);
-                await Task.Delay(Detached.Pause(failures), cache.Time);
-            }
+            await RetryAsync(LoadPageAsync);
         }
 
         _isLoading = false;
         if (!_isDisposed)
         {
-            cache.Wake(stream.Id);
+            Cache.Wake(Stream.Id);
+        }
+    }
+
+    private async Task LoadPageAsync()
+    {
+        var (from, jumps) = (_unchecked?.Index ?? Math.Max(_next.Index, _scanned), _jumps);
+        var page = Cache.IsOpen ? await Cache.Pages.ReadAsync(from) : null;
+        if (page is null || jumps != _jumps)
+        {
+            return;
+        }
+
+        if (!Cache.Fits(page))
+        {
+            Cache.Close();
+        }
+        else if (_unchecked is not { } claimed || Check(claimed, page.End))
+        {
+            Take(page, from);
         }
     }
 
     private bool Check(Position claimed, long end)
     {
-        Unchecked = null;
+        _unchecked = null;
         if (claimed.Index > end)
         {
             _error = new QueueCacheMissException(
-                $"The token {claimed.Index} of stream '{stream.Id}' is beyond the end of its queue, {end}. It is " +
-                "from another stream or provider, or from before a restore. Delivery continues with new events.");
+                $"The token {Cache.Numbering.NumberOf(claimed.Index)} of stream '{Stream.Id}' is beyond the end of " +
+                $"its queue, {Cache.Numbering.NumberOf(end)}. It is from another stream or provider, or from before " +
+                "a restore. Delivery continues with new events.");
             return false;
         }
 
@@ -228,19 +359,20 @@ internal sealed class StreamCursor(QueueCache cache, StreamBuffer stream, Positi
     private void Take(QueuePage page, long from)
     {
         _scanned = Math.Max(page.From, from);
-        if (page.From > from && !TakesOldest)
+        if (page.From > from && !_takesOldest)
         {
             _error = new QueueCacheMissException(
-                $"Events of stream '{stream.Id}' from token {from} on are no longer retained: its queue begins at " +
-                $"{page.From}. Delivery continues from there. To keep events longer, raise " +
-                $"{nameof(CasPaxosStreamOptions.RetentionAge)} or {nameof(CasPaxosStreamOptions.RetentionBytes)}.");
+                $"Events of stream '{Stream.Id}' from token {Cache.Numbering.NumberOf(from)} on are no longer " +
+                $"retained: its queue begins at {Cache.Numbering.NumberOf(page.From)}. Delivery continues from " +
+                $"there. To keep events longer, raise {nameof(CasPaxosStreamOptions.RetentionAge)} or " +
+                $"{nameof(CasPaxosStreamOptions.RetentionBytes)}.");
         }
 
         var end = _error is null ? page.From + page.Records.Length : 0;
         for (var bytes = 0; _scanned < end && bytes < LoadedBytesMax; _scanned++)
         {
             var record = page.Records[_scanned - page.From];
-            if (EventRecord.TryRead(record) is { } read && read.Stream == stream.Id
+            if (EventRecord.TryRead(record) is { } read && read.Stream == Stream.Id
                 && (_scanned > _next.Index || _next.Event < read.Count))
             {
                 _loaded.Add(new QueueEntry(_scanned, read.Count, record));

@@ -122,6 +122,9 @@ public static class CasPaxosStreamExtensions
             provider.GetRequiredService<QueueMap>(),
             provider.GetRequiredService<ILogger<StreamHost>>())
         {
+            Cluster = provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
+            BeginsEarliest = provider.GetRequiredService<IOptionsMonitor<StreamPullingAgentOptions>>().Get(name)
+                .InitialSubscriptionStartPosition == StreamSubscriptionStartPosition.EarliestAvailable,
             Implicit = provider.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(name).PubSubType
                 == StreamPubSubType.ExplicitGrainBasedOnly
                 ? null
@@ -129,6 +132,7 @@ public static class CasPaxosStreamExtensions
         });
         services.AddKeyedSingleton(name, (provider, _) => new StreamAdmin(
             HostOf(provider).Catalog, HostOf(provider).Provider, provider.GetRequiredService<Serializer>()));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new TurnRelease(HostOf(provider)));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new QueueMap.Label(name, () => OptionsOf(provider).Queues));
 

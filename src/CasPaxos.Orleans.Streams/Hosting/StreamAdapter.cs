@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Serialization;
@@ -77,8 +76,7 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
             Host,
             new QueueName(Host.Provider, number),
             QueueMap.GetQueue(_grains, name, number),
-            _serializer,
-            services.GetRequiredService<ILogger<QueueCache>>())
+            _serializer)
         {
             CombinesBatches = agents.BatchContainerBatchSize > 1,
             ClientPatience = agents.MaxEventDeliveryTime / 2,

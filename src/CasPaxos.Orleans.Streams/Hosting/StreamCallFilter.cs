@@ -1,6 +1,8 @@
+using CasPaxos.Logs;
 using CasPaxos.Orleans.Access;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Rendezvous = CasPaxos.Orleans.OrleansInternals.Subscriptions;
 
 namespace CasPaxos.Orleans.Streaming;
 
@@ -15,7 +17,7 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
 
     private static readonly AsyncLocal<(Caller Caller, AuditLog Audit)?> Publisher = new();
 
-    public static GrainType Subscriptions { get; } = GrainType.Create("pubsubrendezvous");
+    public static GrainType Subscriptions { get; } = GrainType.Create(Rendezvous.GrainType);
 
     /// <summary>Checks the caller of the current append; null if it may publish.</summary>
     public static Exception? FindRefusalToPublish(string provider, StreamId stream) =>
@@ -48,6 +50,29 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         return new UnauthorizedAccessException(reason);
     }
 
+    /// <summary>The mark exists before any agent can learn of the subscription.</summary>
+    private static async Task InvokeWithMarkAsync(IIncomingGrainCallContext context, NewSubscriptions? marks)
+    {
+        if (marks is null || context.MethodName is not (Rendezvous.Subscribe or Rendezvous.Unsubscribe))
+        {
+            await context.Invoke();
+            return;
+        }
+
+        var subscription = ((GuidId)context.Request.GetArgument(0)!).Guid;
+        try
+        {
+            await (context.MethodName == Rendezvous.Subscribe ? marks.AddAsync(subscription) : Task.CompletedTask);
+            await context.Invoke();
+            await (context.MethodName == Rendezvous.Subscribe ? Task.CompletedTask : marks.RemoveAsync(subscription));
+        }
+        catch (LogException failure)
+        {
+            // The exceptions of logs cannot cross silos.
+            throw new OrleansException($"The subscription could not be stored: {failure.Message}");
+        }
+    }
+
     private async Task PublishAsync(IIncomingGrainCallContext context)
     {
         if (context.MethodName is not (nameof(IQueueGrain.AppendAsync) or nameof(IQueueGrain.DescribeAsync)))
@@ -68,10 +93,10 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
             AdmitSubscriber(context, stream, isOurs: host is not null);
         }
 
-        await context.Invoke();
-        if (host is not null && context.MethodName == "RegisterConsumer"
-            && context.Request.GetArgument(1) is QualifiedStreamId subscribed
-            && context.Request.GetArgument(2) is GrainId subscriber)
+        await InvokeWithMarkAsync(context, host?.NewSubscriptions);
+        if (host is not null && context.MethodName == Rendezvous.Subscribe
+            && context.Request.GetArgument(Rendezvous.StreamArgument) is QualifiedStreamId subscribed
+            && context.Request.GetArgument(Rendezvous.SubscriberArgument) is GrainId subscriber)
         {
             Detached.Run(() => NotifyAsync(host, subscribed.StreamId, subscriber));
         }
@@ -83,7 +108,7 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         var namesAnother = Enumerable.Range(0, context.Request.GetArgumentCount())
             .Any(place => context.Request.GetArgument(place) is QualifiedStreamId named && $"{named}" != stream
                 && (isOurs || services.GetKeyedService<StreamHost>(named.ProviderName) is not null));
-        if (namesAnother || (isOurs && context.MethodName.EndsWith("Producer", StringComparison.Ordinal)))
+        if (namesAnother || (isOurs && context.MethodName.EndsWith(Rendezvous.AgentSuffix, StringComparison.Ordinal)))
         {
             throw new UnauthorizedAccessException($"Clients may not make this call of {context.MethodName}.");
         }
@@ -109,7 +134,7 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
 
     private async Task NotifyAsync(StreamHost host, StreamId stream, GrainId subscriber)
     {
-        // The agent asks the subscriber for its token, and reads nothing until it has the answer.
+        // The agent asks the subscriber for its token, and gives that up if the subscriber stays busy.
         await WaitForTurnAsync(subscriber).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         for (var attempt = 1; attempt <= NoticeAttempts; attempt++)
         {

@@ -30,9 +30,9 @@ internal interface IQueueGrain : IGrainWithIntegerCompoundKey
     [Alias("Report")]
     Task ReportAsync(QueueProgress progress, bool isLast);
 
-    /// <summary>Stores a dead letter. It may be repeated.</summary>
+    /// <summary>Stores a dead letter under the number in its token. It may be repeated.</summary>
     [Alias("Bury"), ResponseTimeout("00:01:00")]
-    Task BuryAsync(long index, [Immutable] byte[] record, string consumer, string error);
+    Task BuryAsync(long number, [Immutable] byte[] record, string consumer, string error);
 
     /// <summary>Tells the receiver that a stream has a new subscriber, which may want a replay.</summary>
     [Alias("Subscribed")]
@@ -78,7 +78,29 @@ internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id
 /// <param name="Delivered">All entries below this index are delivered, or are dead letters.</param>
 /// <param name="Replays">Streams with a consumer that is still below it.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.QueueProgress")]
-internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] Replay[] Replays);
+internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] Replay[] Replays)
+{
+    /// <summary>The same as the checkpoint, except for the streams that are behind. 0 from a silo of 0.3.</summary>
+    [Id(2)]
+    public long Passed { get; init; }
+
+    /// <summary>The streams with a consumer below <see cref="Passed"/>. Null from a silo of 0.3.</summary>
+    [Id(3)]
+    public StreamLag[]? Behind { get; init; }
+
+    /// <summary>Names the history of the log to which the indexes belong. Null from a silo of 0.3.</summary>
+    [Id(4)]
+    public string? Numbering { get; init; }
+
+    public bool Matches(QueueProgress? other) =>
+        (Delivered, Passed, Numbering) == (other?.Delivered, other?.Passed, other?.Numbering)
+        && Replays.AsSpan().SequenceEqual(other!.Replays) && Behind.AsSpan().SequenceEqual(other.Behind);
+}
+
+/// <summary>A stream, the oldest index that a consumer of it needs, and the size of its entries from there.</summary>
+[GenerateSerializer, Immutable, Alias("caspaxos.StreamLag")]
+internal readonly record struct StreamLag(
+    [property: Id(0)] StreamId Stream, [property: Id(1)] long Index, [property: Id(2)] long Bytes);
 
 /// <summary>A stream, and the oldest index that one of its consumers still needs.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.Replay")]
@@ -99,4 +121,12 @@ internal sealed record QueuePage(
     /// <summary>For the receiver: the checkpoint that the queue knows.</summary>
     [Id(4)]
     public long Delivered { get; init; }
+
+    /// <summary>For the receiver: the second checkpoint that the queue knows. Null from a silo of 0.3.</summary>
+    [Id(5)]
+    public long? Passed { get; init; }
+
+    /// <summary>Names the history of the log. Null from a silo of 0.3.</summary>
+    [Id(6)]
+    public string? Numbering { get; init; }
 }

@@ -44,8 +44,10 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
         try
         {
             var writer = await host.OpenAsync(_name, cancellationToken);
-            _log = new QueueLog(writer, writer.State!, _changed, host.Time);
-            _keeper = new QueueKeeper(host, new StoredQueue(_name, writer.State!), _log);
+            var state = await host.Histories.ConfirmAsync(_name, writer, cancellationToken);
+            _log = new QueueLog(writer, state, _changed, host.Time);
+            _keeper = new QueueKeeper(host, new StoredQueue(_name, state), _log);
+            await _keeper.OpenAsync();
         }
         catch (LogException failure)
         {
@@ -62,7 +64,12 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         _gauges?.Dispose();
-        return _keeper is null || _log.Failure is not null
+        if (_log is not null)
+        {
+            _host.Histories.Remember(_name, _log.State);
+        }
+
+        return _keeper is null || _log?.Failure is not null
             ? Task.CompletedTask
             : TranslateAsync(_keeper.StoreAsync(cancellationToken));
     }
@@ -114,7 +121,8 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
         }
 
         var page = await ReadAsync(from);
-        page = page with { Subscribed = [.. _subscribed], Delivered = _keeper.Progress.Delivered };
+        var progress = _keeper.Progress;
+        page = page with { Subscribed = [.. _subscribed], Delivered = progress.Delivered, Passed = progress.Passed };
         _subscribed.Clear();
         return page;
     }
@@ -129,10 +137,10 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
         }
     }
 
-    public async Task BuryAsync(long index, byte[] record, string consumer, string error)
+    public async Task BuryAsync(long number, byte[] record, string consumer, string error)
     {
-        await TranslateAsync(_keeper.BuryAsync(index, record, consumer, error));
-        LogBuried(_name.Provider.Name, new LetterName(_name, index).Id, consumer, error);
+        await TranslateAsync(_keeper.BuryAsync(number, record, consumer, error));
+        LogBuried(_name.Provider.Name, new LetterName(_name, number).Id, consumer, error);
     }
 
     public Task SubscribedAsync(StreamId stream)
@@ -148,18 +156,18 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     private async Task<AppendReply> AdmitAsync(AppendRequest request)
     {
         var admitted = new List<byte[]>(request.Records.Length);
-        var backlog = _log.FutureOffset - _keeper.DeliveredOffset;
+        var bytes = 0L;
         Exception?[]? refusals = null;
         foreach (var (place, record) in request.Records.Index())
         {
-            if (FindRefusal(record, backlog) is { } refusal)
+            if (FindRefusal(record, bytes) is { } refusal)
             {
                 (refusals ??= new Exception?[request.Records.Length])[place] = refusal;
                 continue;
             }
 
             admitted.Add(record);
-            backlog += record.Length;
+            bytes += record.Length;
         }
 
         var reply = new AppendReply(_session, refusals);
@@ -175,7 +183,7 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
         }
     }
 
-    private Exception? FindRefusal(byte[] record, long backlog)
+    private Exception? FindRefusal(byte[] record, long admitted)
     {
         var options = _host.Options;
         if (EventRecord.TryRead(record)?.Stream is not { } stream
@@ -195,16 +203,14 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
             return new ArgumentException(problem);
         }
 
-        if (backlog == 0 || backlog + record.Length <= options.BacklogBytesMax)
+        if (_keeper.FindShortage(stream, record.Length, admitted) is not { } shortage)
         {
             return null;
         }
 
         StreamTelemetry.CountRefusal(_name);
         return new StreamQueueFullException(
-            $"The event for stream '{stream}' was not stored, because {_name} is full: its backlog is " +
-            $"{backlog:N0} bytes, and the limit is {options.BacklogBytesMax:N0}. Try again when its consumers have " +
-            $"caught up, or raise {nameof(options.BacklogBytesMax)}.");
+            $"The event for stream '{stream}' was not stored, because {_name} is full: {shortage}");
     }
 
     private async Task MaintainAsync(CancellationToken cancellationToken)
@@ -229,6 +235,10 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
                 await _keeper.StoreAsync(cancellationToken);
                 await _keeper.TrimAsync(cancellationToken);
             }
+        }
+        catch (Exception failure) when (failure == _log.Failure)
+        {
+            End(failure.Message);
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {

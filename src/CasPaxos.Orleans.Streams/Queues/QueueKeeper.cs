@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Logs;
 
 namespace CasPaxos.Orleans.Streaming;
@@ -9,60 +8,96 @@ namespace CasPaxos.Orleans.Streaming;
 /// </summary>
 internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog log)
 {
-    /// <summary>Each append rewrites the metadata. This is enough for about a hundred replays.</summary>
-    private const int ReplayBytesMax = 8 * 1024;
-
     /// <summary>Retention waits for an excess of this fraction, since finding the place takes several reads.</summary>
     private const int Slack = 16;
 
     private StoredQueue _stored = opened;
     private string? _handledRequest;
     private bool _hasCounted;
+    private bool _hasAgent;
+    private long _passedOffset = opened.DeliveredOffset;
+    private Dictionary<StreamId, long> _behind = [];
     private int _burials;
     private long _sizeCheckedAt = -1;
     private (long Index, DateTimeOffset Time)? _oldest;
+    private (long Next, long At)? _known;
 
-    public QueueProgress Progress { get; private set; } = new(opened.Delivered, ReadReplays(opened.Log));
+    public QueueProgress Progress { get; private set; } = StoredProgress.Read(opened);
 
     public long DeliveredOffset { get; private set; } = opened.DeliveredOffset;
 
     public int DeadLetters { get; private set; } = opened.DeadLetters;
 
+    /// <summary>The undelivered bytes that count for every stream.</summary>
+    private long SharedBacklog => log.FutureOffset - _passedOffset;
+
+    /// <summary>Call it once, before anything else.</summary>
+    public Task OpenAsync() => TakeAsync(Progress);
+
     public async Task AdvanceAsync(QueueProgress progress)
     {
-        if (progress.Delivered >= Progress.Delivered && progress.Delivered <= log.State.Next)
+        // An agent may still report on a log that was replaced.
+        if ((progress.Numbering ?? log.Numbering.Text) == log.Numbering.Text
+            && progress.Delivered >= Progress.Delivered
+            && Math.Max(progress.Delivered, progress.Passed) <= log.State.Next)
         {
-            var offset = progress.Delivered == Progress.Delivered
-                ? DeliveredOffset
-                : await log.FindOffsetAsync(progress.Delivered);
-            if (progress.Delivered >= Progress.Delivered)
-            {
-                (Progress, DeliveredOffset) = (progress, offset);
-                log.Forget(progress.Delivered, all: false);
-            }
+            await TakeAsync(progress);
+            _hasAgent = true;
         }
     }
 
-    public async Task BuryAsync(long index, byte[] record, string consumer, string error)
+    /// <summary>Says why there is no room for a record; null if there is.</summary>
+    /// <param name="stream">Its stream.</param>
+    /// <param name="bytes">Its size.</param>
+    /// <param name="admitted">The size of the records before it that the log does not know yet.</param>
+    public string? FindShortage(StreamId stream, int bytes, long admitted)
     {
-        var letter = host.Logs.GetLog(new LetterName(_stored.Name, index).Log);
+        var (backlogMax, heldMax) = (host.Options.BacklogBytesMax, host.Options.HeldBytesMax);
+        var backlog = SharedBacklog + admitted + _behind.GetValueOrDefault(stream);
+        var held = log.FutureOffset - DeliveredOffset + admitted;
+        return backlog > 0 && backlog + bytes > backlogMax
+            ? $"its backlog is {backlog:N0} bytes, and the limit is {backlogMax:N0}. Try again when its consumers " +
+                $"have caught up, or raise {nameof(CasPaxosStreamOptions.BacklogBytesMax)}."
+            : held > backlog && held + bytes > Math.Max(heldMax, backlogMax)
+            ? $"a consumer that is behind keeps {held:N0} bytes from being deleted, and the limit is {heldMax:N0}. " +
+                $"Repair or move that consumer, or raise {nameof(CasPaxosStreamOptions.HeldBytesMax)}."
+            : null;
+    }
+
+    public async Task BuryAsync(long number, byte[] record, string consumer, string error)
+    {
+        // A restore can leave a letter under a number that is given out again.
         var stream = EventRecord.TryRead(record)?.Stream.ToString() ?? "";
-        await letter.CreateAsync(StoredLetter.Describe(stream, consumer, error));
-        var result = await letter.AppendAsync(new LogBatch(record), expectedIndex: 0);
-        DeadLetters += result.Applied ? 1 : 0;
-        _burials++;
+        for (var name = new LetterName(_stored.Name, number); ; name = name with { Index = name.Index + 1 })
+        {
+            var letter = host.Logs.GetLog(name.Log);
+            await letter.CreateAsync(StoredLetter.Describe(stream, consumer, error));
+            var result = await letter.AppendAsync(new LogBatch(record), expectedIndex: 0);
+            DeadLetters += result.Applied ? 1 : 0;
+            _burials++;
+            if (result.Applied || (await host.Catalog.ReadAsync(name, default))?.Span.SequenceEqual(record) == true)
+            {
+                return;
+            }
+        }
     }
 
     /// <summary>Reads the log's state, to learn of requests. False if another writer has replaced this one.</summary>
     public async Task<bool> RefreshAsync(CancellationToken cancellationToken)
     {
-        if (await log.Log.GetStateAsync(cancellationToken: cancellationToken) is not { } state
-            || log.IsOvertakenIn(state))
+        var known = log.State;
+        var state = log.Confirm(await log.Log.GetStateAsync(cancellationToken: cancellationToken), known);
+        if (log.IsOvertakenIn(state))
         {
             return false;
         }
 
         _stored = _stored with { Log = state };
+        if (!_hasAgent && StoredProgress.Read(_stored) is var stored && stored.Passed <= log.State.Next)
+        {
+            await TakeAsync(stored); // Another cluster delivers.
+        }
+
         return true;
     }
 
@@ -78,7 +113,7 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         var (count, burials, isFull) = (0, _burials, false);
         await foreach (var letter in host.Catalog.ListLettersAsync(_stored.Name.LetterPrefix, cancellationToken))
         {
-            isFull |= letter.IsToBeResent && log.FutureOffset - DeliveredOffset >= host.Options.BacklogBytesMax;
+            isFull |= letter.IsToBeResent && SharedBacklog >= host.Options.BacklogBytesMax;
             if (!letter.IsToBeResent || isFull)
             {
                 count++;
@@ -100,12 +135,10 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
     {
         for (var applied = false; !applied && Describe() is var metadata && Differs(metadata);)
         {
+            var known = log.State;
             (var state, applied) = await log.Log.SetMetadataAsync(
                 metadata, _stored.Log.MetadataETag, cancellationToken);
-            _stored = _stored with
-            {
-                Log = state?.Id == _stored.Log.Id ? state : throw new InvalidOperationException("Its log was deleted."),
-            };
+            _stored = _stored with { Log = log.Confirm(state, known) };
         }
 
         bool Differs(Dictionary<string, string> metadata) =>
@@ -141,6 +174,13 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
             before = Math.Max(before, young);
         }
 
+        // An entry is at least as old as this keeper has known it, even if a wrong clock has dated it in the future.
+        if (_known is { } known && host.Time.GetElapsedTime(known.At) > options.RetentionAge)
+        {
+            (before, _known) = (Math.Max(before, known.Next), null);
+        }
+
+        _known ??= (delivered, host.Time.GetTimestamp());
         if (before > state.First)
         {
             state = await log.Log.TrimAsync(state, Math.Min(before, delivered), cancellationToken);
@@ -149,6 +189,23 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         }
 
         _sizeCheckedAt = delivered;
+    }
+
+    private async Task TakeAsync(QueueProgress progress)
+    {
+        var passed = Math.Max(progress.Passed, progress.Delivered);
+        var offset = progress.Delivered <= Progress.Delivered
+            ? DeliveredOffset
+            : await log.FindOffsetAsync(progress.Delivered);
+        var passedOffset = passed == progress.Delivered ? offset : await log.FindOffsetAsync(passed);
+        if (progress.Delivered >= Progress.Delivered)
+        {
+            var behind = progress.Behind ?? [];
+            Progress = progress with { Passed = passed, Behind = behind, Numbering = log.Numbering.Text };
+            (DeliveredOffset, _passedOffset) = (offset, passedOffset);
+            _behind = behind.ToDictionary(static lag => lag.Stream, static lag => lag.Bytes);
+            log.Forget(passed, all: false);
+        }
     }
 
     private Dictionary<string, string> Describe()
@@ -160,13 +217,12 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
             metadata[StoredQueue.DeliveredOffsetKey] = StoredQueue.Text(DeliveredOffset);
         }
 
-        var bytes = 0;
-        var replays = Progress.Replays
-            .Select(static replay => $"{Convert.ToBase64String(replay.Stream.Namespace.Span)}:" +
-                $"{Convert.ToBase64String(replay.Stream.Key.Span)}:{StoredQueue.Text(replay.Index)}")
-            .Order(StringComparer.Ordinal)
-            .TakeWhile(text => (bytes += text.Length) <= ReplayBytesMax);
-        Set(StoredQueue.ReplaysKey, string.Join(' ', replays));
+        if (_hasAgent && Progress.Delivered >= _stored.Delivered)
+        {
+            Set(StoredQueue.ReplaysKey, StoredProgress.WriteReplays(Progress));
+            Set(StoredProgress.PassedKey, StoredProgress.WritePassed(Progress));
+        }
+
         Set(StoredQueue.DeadLettersKey, DeadLetters == 0 ? "" : StoredQueue.Text(DeadLetters));
         if (metadata.GetValueOrDefault(StoredQueue.RequestKey) == _handledRequest)
         {
@@ -187,14 +243,4 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
             }
         }
     }
-
-    private static Replay[] ReadReplays(LogState state) =>
-    [
-        .. state.Metadata.GetValueOrDefault(StoredQueue.ReplaysKey, "")
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .Select(static text => text.Split(':'))
-            .Select(static parts => new Replay(
-                EventRecord.StreamOf(Convert.FromBase64String(parts[0]), Convert.FromBase64String(parts[1])),
-                long.Parse(parts[2], CultureInfo.InvariantCulture))),
-    ];
 }

@@ -33,6 +33,8 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
     /// <summary>Why this writer has ended; null while it works.</summary>
     public Exception? Failure { get; private set; }
 
+    public Numbering Numbering { get; } = QueueHistories.NumberingOf(opened);
+
     private long FirstRecent => State.Next - _recent.Count;
 
     public Task AppendAsync(IReadOnlyList<byte[]> records)
@@ -55,7 +57,14 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
     }
 
     /// <summary>True if a state shows that another writer has appended.</summary>
-    public bool IsOvertakenIn(LogState state) => state.Id != State.Id || (!_isAppending && state.Next > State.Next);
+    public bool IsOvertakenIn(LogState state) => !_isAppending && state.Next > State.Next;
+
+    /// <summary>Returns a state that was read. If the log was deleted or replaced, this writer ends instead.</summary>
+    /// <param name="state">What was read.</param>
+    /// <param name="known">The value of <see cref="State"/> from before the read.</param>
+    public LogState Confirm(LogState? state, LogState known) => state?.Continues(known) == true
+        ? state
+        : throw (Failure ??= new InvalidOperationException("Its log was deleted or replaced."));
 
     public async ValueTask<QueuePage> ReadAsync(long from)
     {
@@ -64,10 +73,7 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
         {
             try
             {
-                var page = await Log.ReadPageAsync(from, PageCount, PageBytes);
-                return page.State?.Id != State.Id
-                    ? throw new InvalidOperationException("Its log was deleted.")
-                    : new(from, [.. page.Entries.Select(static entry => entry.Data.ToArray())], State.Next);
+                return PageOf(from, (await ReadEntriesAsync(from, PageCount)).Select(static one => one.Data.ToArray()));
             }
             catch (LogTrimmedException trimmed)
             {
@@ -82,14 +88,14 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
             bytes += records[^1].Length;
         }
 
-        return new QueuePage(from, [.. records], State.Next);
+        return PageOf(from, records);
     }
 
     /// <summary>Returns the bytes of all entries below a retained index.</summary>
     public async ValueTask<long> FindOffsetAsync(long index) =>
         index >= State.Next ? State.NextOffset
         : index >= FirstRecent ? _recent[(int)(index - FirstRecent)].Offset
-        : (await Log.ReadPageAsync(index, maxCount: 1)).Entries[0].Offset;
+        : (await ReadEntriesAsync(index, 1))[0].Offset;
 
     /// <summary>Drops entries below an index from memory: all of them, or those over the limit.</summary>
     public void Forget(long before, bool all)
@@ -100,6 +106,26 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
         {
             var count = _recent.FindIndex(entry => State.NextOffset - entry.Offset <= keep);
             _recent.RemoveRange(0, (int)Math.Clamp(before - FirstRecent, 0, count < 0 ? _recent.Count : count));
+        }
+    }
+
+    private QueuePage PageOf(long from, IEnumerable<byte[]> records) =>
+        new(from, [.. records], State.Next) { Numbering = Numbering.Text };
+
+    private async Task<IReadOnlyList<LogEntry>> ReadEntriesAsync(long from, int countMax)
+    {
+        var known = State;
+        try
+        {
+            var page = await Log.ReadPageAsync(from, countMax, PageBytes);
+            Confirm(page.State, known);
+            return page.Entries;
+        }
+        catch (LogTrimmedException)
+        {
+            // Only a trim of this history shows that the entries were delivered.
+            Confirm(await Log.GetStateAsync(), known);
+            throw;
         }
     }
 

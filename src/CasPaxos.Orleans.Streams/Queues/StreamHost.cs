@@ -18,7 +18,8 @@ internal sealed class StreamHost : IDisposable
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
         Time = registers.Time;
         _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes } };
-        Catalog = new StreamCatalog(Logs);
+        (Catalog, Reports) = (new StreamCatalog(Logs), new StreamReports(logger));
+        Histories = new QueueHistories(Time, Reports);
     }
 
     public ProviderName Provider { get; }
@@ -31,6 +32,19 @@ internal sealed class StreamHost : IDisposable
 
     /// <summary>Null if the provider has only explicit subscriptions.</summary>
     public required ImplicitSubscribers? Implicit { get; init; }
+
+    /// <summary>The id of this silo's cluster.</summary>
+    public required string Cluster { get; init; }
+
+    /// <summary>True if a subscription without a token begins with the oldest retained event.</summary>
+    public bool BeginsEarliest { get; init; }
+
+    /// <summary>Null unless <see cref="BeginsEarliest"/>.</summary>
+    public NewSubscriptions? NewSubscriptions => BeginsEarliest ? new(Logs, Provider) : null;
+
+    public StreamReports Reports { get; }
+
+    public QueueHistories Histories { get; }
 
     public LogClient Logs => _logs.Client;
 

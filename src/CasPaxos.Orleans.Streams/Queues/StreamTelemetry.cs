@@ -16,7 +16,11 @@ internal static class StreamTelemetry
     static StreamTelemetry()
     {
         Gauge("caspaxos.stream.lag", "{event}", "Events from the oldest undelivered one on.", static now => now.Lag);
-        Gauge("caspaxos.stream.backlog", "By", "The size of these events.", static now => now.LagBytes);
+        Gauge(
+            "caspaxos.stream.backlog",
+            "By",
+            "The size of the events from the oldest undelivered one on.",
+            static now => now.LagBytes);
         Gauge("caspaxos.stream.dead_letters", "{event}", "Stored dead letters.", static now => now.DeadLetters);
     }
 

@@ -12,6 +12,11 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
 
     public string LetterPrefix => AllLetters + Path;
 
+    public string NewSubscriptionPrefix => "orleans/streams/new/" + Path;
+
+    /// <summary>The log whose metadata names the cluster that delivers.</summary>
+    public string TurnLog => $"orleans/streams/turns/{Path}cluster";
+
     private string Path => $"{Uri.EscapeDataString(ServiceId)}/{Uri.EscapeDataString(Name)}/";
 
     public static ProviderName FromPath(string serviceId, string name) =>
@@ -35,7 +40,7 @@ internal readonly record struct QueueName(ProviderName Provider, int Number)
     public override string ToString() => $"queue {Number} of the stream provider '{Provider.Name}'";
 }
 
-/// <summary>A dead letter. It is named after the place that its event had in its queue.</summary>
+/// <summary>A dead letter. It is named after the number in the token of its event.</summary>
 internal readonly record struct LetterName(QueueName Queue, long Index)
 {
     public string Log => FormattableString.Invariant($"{Queue.LetterPrefix}{Index:D19}");

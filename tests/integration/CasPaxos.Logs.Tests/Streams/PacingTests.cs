@@ -46,13 +46,15 @@ public sealed class PacingTests
         var options = new CasPaxosStreamOptions { CacheBytes = 100_000 };
         using var host = new StreamHost(new("s", "p"), options, registers, null!, NullLogger.Instance)
         {
+            Cluster = "c",
             Implicit = null,
         };
-        var cache = new QueueCache(host, new QueueName(host.Provider, 0), null!, null!, NullLogger.Instance)
+        var cache = new QueueCache(host, new QueueName(host.Provider, 0), null!, null!)
         {
             CombinesBatches = false,
             ClientPatience = TimeSpan.Zero,
         };
+        cache.Open(new QueueProgress(0, []));
         StreamId[] streams = [.. Enumerable.Range(0, 10).Select(static key => StreamId.Create("slow", key))];
         var cursors = Array.ConvertAll(streams, stream => cache.GetCacheCursor(stream, null));
         var records = Enumerable.Range(0, 200)
@@ -69,7 +71,7 @@ public sealed class PacingTests
         }
 
         Assert.Equal([true, true, true, false], wasFull);
-        Assert.Equal(30, cache.Delivered);
+        Assert.Equal(30, cache.Progress.Delivered);
     }
 
     private Linger LingerAfter(int events, TimeSpan took)

@@ -1,0 +1,60 @@
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>What the outcomes of an agent's calls mean for its cache. These may run on any thread.</summary>
+internal static class AgentCalls
+{
+    /// <summary>Only a lookup that has succeeded shows that a stream has no further subscribers.</summary>
+    public static async Task LookUpAsync(QueueCache cache, StreamId stream, Func<Task> call)
+    {
+        cache.Lookups[stream] = true;
+        await call();
+        cache.Lookups.TryRemove(stream, out _);
+    }
+
+    /// <summary>An absent client is owed its events until its subscription has really ended.</summary>
+    public static async Task UnsubscribeAsync(QueueCache cache, Guid subscription, Func<Task> call)
+    {
+        await call();
+        cache.Leaving.GetValueOrDefault(subscription)?.HasLeft = true;
+    }
+
+    /// <summary>Returns the token for the agent's next cursor; null if the consumer has taken the batches.</summary>
+    /// <param name="batches">The batches of one call.</param>
+    /// <param name="consumer">The receiver of the call.</param>
+    /// <param name="call">Sends them. Given a handshake, it sends that one's answer as the agent's token.</param>
+    public static async Task<QueueToken?> DeliverAsync(
+        EventBatch[] batches, GrainId consumer, Func<Handshake?, Task<Answer?>> call)
+    {
+        var cursor = batches[0].Delivery.Cursor;
+        try
+        {
+            var refusal = await call(cursor.Handshake is { IsOver: false } handshake ? handshake : null);
+            Array.ForEach(batches, batch => batch.Delivery.HasSucceeded = refusal is null);
+            cursor.AbsentSince = null;
+            cursor.Handshake?.IsOver = true;
+            return refusal is null ? null : cursor.Redirect(refusal);
+        }
+        catch (ClientNotAvailableException absent) when (MayReturn(cursor))
+        {
+            // A client needs time to reconnect after a restart of the silos. The agent retries other exceptions.
+            throw Record(new OrleansException($"The client is not connected. {absent.Message}"));
+        }
+        catch (Exception failure)
+        {
+            cursor.IsGone = Record(failure) is ClientNotAvailableException;
+            throw;
+        }
+
+        Exception Record(Exception failure)
+        {
+            Array.ForEach(batches, batch => batch.Delivery.Failure = (consumer, failure));
+            return failure;
+        }
+    }
+
+    private static bool MayReturn(StreamCursor cursor)
+    {
+        var time = cursor.Cache.Time;
+        return time.GetElapsedTime(cursor.AbsentSince ??= time.GetTimestamp()) < cursor.Cache.ClientPatience;
+    }
+}

@@ -1,0 +1,43 @@
+namespace CasPaxos.Orleans.Streaming;
+
+/// <summary>
+/// How far an agent has delivered. Beside the checkpoint of the whole queue, it keeps a second one that passes the
+/// streams that are behind. So those add neither to the backlog of others, nor to their repeats after a move.
+/// </summary>
+internal sealed class Checkpoint(QueueProgress opened)
+{
+    /// <summary>Each report lists them all.</summary>
+    private const int BehindMax = 10_000;
+
+    public QueueProgress Progress { get; private set; } =
+        opened with { Passed = Math.Max(opened.Passed, opened.Delivered), Behind = opened.Behind ?? [] };
+
+    /// <summary>Returns the index below which no consumer of a stream needs an entry, except for a replay.</summary>
+    public long SettledOf(StreamId stream) => Math.Max(
+        Progress.Delivered,
+        Progress.Behind!.Where(one => one.Stream == stream).Min(static one => (long?)one.Index) ?? Progress.Passed);
+
+    /// <summary>Raises both checkpoints.</summary>
+    /// <param name="limit">Neither may pass this index.</param>
+    /// <param name="waiting">All streams with undelivered entries, and whether each has waited for long.</param>
+    public void Advance(long limit, List<(StreamLag Lag, bool IsLate)> waiting)
+    {
+        var (delivered, passed, late) = (limit, limit, 0);
+        foreach (var (lag, isLate) in waiting)
+        {
+            var isBehind = (isLate || lag.Index < Progress.Passed) && ++late <= BehindMax;
+            delivered = Math.Min(delivered, lag.Index);
+            passed = isBehind ? passed : Math.Min(passed, lag.Index);
+        }
+
+        (delivered, passed) = (Math.Max(delivered, Progress.Delivered), Math.Max(passed, Progress.Passed));
+        StreamLag[] behind = [.. waiting.Select(static one => one.Lag).Where(lag => lag.Index < passed)];
+        Progress = Progress with
+        {
+            Delivered = delivered,
+            Replays = [.. behind.Where(lag => lag.Index < delivered).Select(lag => new Replay(lag.Stream, lag.Index))],
+            Passed = passed,
+            Behind = behind,
+        };
+    }
+}
