@@ -76,6 +76,11 @@ internal static class SimulationCommand
         Description = "Simulate large values and the collector of parts. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Streams = new("--streams")
+    {
+        Description = "Simulate streams, with outages, imports and broken consumers. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -84,7 +89,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts,
+            Parts, Streams,
         };
         command.Validators.Add(static result =>
         {
@@ -94,10 +99,12 @@ internal static class SimulationCommand
             }
 
             if (result.GetResult(Html) is not null
-                && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)))
+                && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
+                    || result.GetValue(Streams)))
             {
                 result.AddError(
-                    "--html draws one seed of the protocol. Use it with --seed, without --coordination and --logs.");
+                    "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs " +
+                    "and --streams.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -120,28 +127,20 @@ internal static class SimulationCommand
     {
         var first = result.GetValue(First);
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
-        if (result.GetValue(Coordination) || CoordinationMutants.All.Contains(mutant))
+        (Option<bool> Option, Mutant[] Mutants, Func<long, long, TextWriter, int> Run)[] layers =
+        [
+            (Coordination, CoordinationMutants.All, CoordinationReport.Run),
+            (Logs, LogMutants.All, LogReport.Run),
+            (Parts, PartMutants.All, PartReport.Run),
+            (Streams, QueueMutants.All, QueueReport.Run),
+        ];
+        if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
+            is { Option: not null } layer)
         {
             (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
             return mutant is null && !result.GetValue(Mutants)
-                ? CoordinationReport.Run(first, count, output)
-                : MutantReport.Run(mutant is null ? CoordinationMutants.All : [mutant], first, output);
-        }
-
-        if (result.GetValue(Logs) || LogMutants.All.Contains(mutant))
-        {
-            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
-            return mutant is null && !result.GetValue(Mutants)
-                ? LogReport.Run(first, count, output)
-                : MutantReport.Run(mutant is null ? LogMutants.All : [mutant], first, output);
-        }
-
-        if (result.GetValue(Parts) || PartMutants.All.Contains(mutant))
-        {
-            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
-            return mutant is null && !result.GetValue(Mutants)
-                ? PartReport.Run(first, count, output)
-                : MutantReport.Run(mutant is null ? PartMutants.All : [mutant], first, output);
+                ? layer.Run(first, count, output)
+                : MutantReport.Run(mutant is null ? layer.Mutants : [mutant], first, output);
         }
 
         if (result.GetValue(Model))

@@ -26,6 +26,14 @@ internal static class MutantCompiler
         global using System.Threading.Tasks;
         """;
 
+    /// <summary>Mutants are compiled without source generators. Reflection writes the same JSON.</summary>
+    private const string GeneratedJson =
+        """
+        using System.Text.Json.Serialization.Metadata;
+        namespace CasPaxos;
+        internal static class GeneratedJson { public static readonly DefaultJsonTypeInfoResolver Default = new(); }
+        """;
+
     private static readonly CSharpParseOptions Language = new(LanguageVersion.CSharp14);
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
@@ -37,6 +45,18 @@ internal static class MutantCompiler
         Compile("roots/", "uploads/", "engine/EventQueue.cs", "engine/SimulationRandom.cs").AddReferences(
             MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
             MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
+
+    /// <summary>The code of streams with its simulation. This assembly's name lets it see internals.</summary>
+    private static readonly Lazy<CSharpCompilation> Queues = new(() => Compile(
+            "streams/",
+            "queues/",
+            "uploads/RegisterStore.cs",
+            "uploads/SimulatedProcess.cs",
+            "engine/EventQueue.cs",
+            "engine/SimulationRandom.cs")
+        .WithAssemblyName(typeof(MutantCompiler).Assembly.GetName().Name)
+        .AddReferences(new[] { typeof(Ballot), typeof(IRegisterClient), typeof(Coordinator), typeof(LogClient) }
+            .Select(static type => MetadataReference.CreateFromFile(type.Assembly.Location))));
 
     /// <summary>Returns the files that the patches change, with the patches applied.</summary>
     /// <exception cref="InvalidOperationException">A patch does not fit.</exception>
@@ -74,6 +94,8 @@ internal static class MutantCompiler
             ? Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("roots/", StringComparison.Ordinal)
             ? Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))
+            : mutant.Patches[0].File.StartsWith("streams/", StringComparison.Ordinal)
+            ? Load(mutant, Queues.Value, new AssemblyLoadContext(mutant.Name))
             : LoadBelowSimulator(mutant);
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>
@@ -168,6 +190,7 @@ internal static class MutantCompiler
             }
         }
 
+        sources["core/GeneratedJson.cs"] = GeneratedJson;
         return sources;
     }
 }

@@ -34,6 +34,11 @@ internal static class MutantRunner
             return LogReport.Hunt(mutant, first);
         }
 
+        if (QueueMutants.All.Contains(mutant))
+        {
+            return QueueReport.Hunt(mutant, first);
+        }
+
         if (PartMutants.All.Contains(mutant))
         {
             return PartReport.Hunt(mutant, first);

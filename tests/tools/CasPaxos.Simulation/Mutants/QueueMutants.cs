@@ -1,0 +1,79 @@
+namespace CasPaxos.Simulation;
+
+/// <summary>Mutants of the queues of streams.</summary>
+internal static class QueueMutants
+{
+    private const string Cache = "streams/QueueCache.cs";
+    private const string Cursor = "streams/StreamCursor.cs";
+    private const string Keeper = "streams/QueueKeeper.cs";
+
+    public static readonly Mutant[] All =
+    [
+        new(
+            "stream-dropped-cursor-is-delivered",
+            "The events of a cursor count as delivered when the agent drops it.",
+            new Patch(Cursor, "Stream.Owe(Subscription, pending);", "")),
+        new(
+            "stream-failed-lookup-is-delivered",
+            "A stream counts as one without subscribers when their lookup has failed.",
+            new Patch(Cursor, "Stream.Owe(Guid.Empty, _next.Index);", "")),
+        new(
+            "stream-passes-new-subscriber",
+            "A new subscriber begins where the queue is when its cursor is made.",
+            new Patch(Cache, "Math.Min(handshake.Began.Index, _next)", "_next")),
+        new(
+            "stream-absent-client-is-delivered",
+            "An absent client's event is skipped although its subscription could not be ended.",
+            new Patch(Cursor, "? new Position(first.Index, first.First) : _next);", "? _next : _next);")),
+        new(
+            "stream-passes-unstored-letter",
+            "The checkpoint passes a failed event before its dead letter is stored.",
+            new Patch(Cursor, "Unburied.Add(batch.Index);", ""),
+            new Patch(Cache, "Burials.Min(static burial => (long?)burial.Index) ?? _next", "_next")),
+        new(
+            "stream-forgets-who-is-behind",
+            "An agent begins at the second checkpoint, without the streams that it has passed.",
+            new Patch(Cache, ".Concat(Progress.Behind!)", "")),
+        new(
+            "stream-token-skips-backlog",
+            "A consumer's token skips to the second checkpoint although its stream is behind.",
+            new Patch("streams/Checkpoint.cs", "one => one.Stream == stream", "one => false")),
+        new(
+            "stream-never-passes",
+            "A broken consumer keeps the progress of all streams of its queue back.",
+            new Patch(Cache, "isStalled || isOvertaken", "false")),
+        new(
+            "stream-cache-outlives-import",
+            "An agent keeps its positions after the log was replaced.",
+            new Patch(Cache, "(page.Numbering ?? Numbering.Text) == Numbering.Text", "true")),
+        new(
+            "stream-reuses-numbers",
+            "After an import, new events get the tokens of undone ones.",
+            new Patch("streams/Numbering.cs", "Math.Max(numberMin, NumberOf(next) + 1)", "NumberOf(next)")),
+        new(
+            "stream-takes-stale-report",
+            "A queue takes its checkpoint from an agent that has read the replaced log.",
+            new Patch(Keeper, "(progress.Numbering ?? log.Numbering.Text) == log.Numbering.Text", "true")),
+        new(
+            "stream-writer-outlives-import",
+            "A queue reads from a replaced log, and stores its checkpoint there.",
+            new Patch("streams/QueueLog.cs", "state?.Continues(known) == true", "state is not null")),
+        new(
+            "stream-trims-undelivered",
+            "Retention deletes the events of streams that are behind.",
+            new Patch(Keeper, "Progress.Delivered > _stored.Delivered", "Progress.Passed > _stored.Delivered"),
+            new Patch(Keeper, "StoredQueue.Text(Progress.Delivered)", "StoredQueue.Text(Progress.Passed)")),
+        new(
+            "stream-new-subscriber-is-old",
+            "A new subscription does not get the retained events that its provider promises.",
+            new Patch("streams/Handshake.cs", "(IsNew ? new Answer", "(false ? new Answer")),
+        new(
+            "stream-old-subscriber-is-new",
+            "A consumer without a token gets all retained events at each registration.",
+            new Patch("streams/Handshake.cs", "(IsNew ? new Answer", "(true ? new Answer")),
+        new(
+            "stream-second-cluster-delivers",
+            "A second cluster takes over although the first one answers.",
+            new Patch("streams/ClusterTurn.cs", "isAsked && _question.Waited >= Patience", "isAsked")),
+    ];
+}

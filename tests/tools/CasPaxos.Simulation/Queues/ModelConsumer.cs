@@ -1,0 +1,68 @@
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Streaming;
+using Orleans.Streams;
+
+namespace CasPaxos.Simulation.Queues;
+
+/// <summary>A subscriber, with the checks that Orleans makes on its side. It outlives all silos.</summary>
+internal sealed class ModelConsumer(Guid subscription, StreamId stream, QueueJudge judge)
+{
+    private StreamSequenceToken? _saved;
+
+    /// <summary>What the agent must send with a batch; null for anything.</summary>
+    private StreamSequenceToken? _expected;
+
+    public Guid Subscription => subscription;
+
+    public StreamId Stream => stream;
+
+    /// <summary>True if it resumes after its last token, which it keeps where no import undoes it.</summary>
+    public bool SavesToken { get; init; }
+
+    public bool Throws { get; set; }
+
+    public bool CannotActivate { get; set; }
+
+    /// <summary>True for a client that is not connected.</summary>
+    public bool IsAbsent { get; set; }
+
+    public bool IsSubscribed { get; set; } = true;
+
+    public static int Compare(StreamSequenceToken left, StreamSequenceToken right) =>
+        (left.SequenceNumber, left.EventIndex).CompareTo((right.SequenceNumber, right.EventIndex));
+
+    public void Reactivate() => _expected = _saved;
+
+    public Answer? Greet()
+    {
+        RequireReachable();
+        return _expected is null ? null : new Answer(_expected, _expected, IsAfter: true, IsEarliest: false);
+    }
+
+    public Answer? Take(List<EventBatch> batches, StreamSequenceToken? handshake, string cluster)
+    {
+        RequireReachable();
+        if (_expected is not null && (handshake is null || Compare(handshake, _expected) != 0
+            || (_expected is QueueToken && Compare(_expected, batches[0].SequenceToken) == 0)))
+        {
+            return Greet();
+        }
+
+        foreach (var (record, token) in batches.SelectMany(static batch => batch.GetEvents<EventRecord>()))
+        {
+            _saved = Throws ? throw new FormatException("Broken.") : SavesToken ? token : null;
+            judge.TakeDelivery(this, record, token.EventIndex, cluster);
+        }
+
+        _expected = batches[0].SequenceToken;
+        return null;
+    }
+
+    private void RequireReachable()
+    {
+        if (IsAbsent || CannotActivate)
+        {
+            throw IsAbsent ? new ClientNotAvailableException() : new OrleansException("No activation.");
+        }
+    }
+}

@@ -1,0 +1,242 @@
+using CasPaxos.Changes;
+using CasPaxos.Logs;
+using CasPaxos.Logs.Formats;
+using CasPaxos.Logs.Rules;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Streaming;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Simulation.Coordinating;
+using CasPaxos.Simulation.Logs;
+
+namespace CasPaxos.Simulation.Queues;
+
+/// <summary>
+/// One seed. Silos run the shipped queue, cache and cursors below a model of Orleans' agent, through kills, outages,
+/// imports, deployments and broken consumers. At the end, each acknowledged event must be delivered or a dead letter,
+/// and the checkpoint must have passed it.
+/// </summary>
+internal sealed class QueueRun
+{
+    private const long Second = TimeSpan.TicksPerSecond;
+    private const long Calm = 40 * Second;
+    private const int Streams = 4;
+
+    private static readonly RegisterKey Key = LogKeys.Of(QueueWorld.Name.Log);
+
+    private readonly EventQueue _events = new();
+    private readonly QueueWorld _world;
+    private readonly QueueJudge _judge;
+    private readonly RegisterStore _store;
+    private (Snapshot Root, long Time)? _backup;
+    private Silo _silo = null!;
+    private Silo? _standby;
+    private int _records;
+
+    private QueueRun(long seed)
+    {
+        _world = new QueueWorld(seed);
+        _judge = new QueueJudge(_events, _world);
+        _store = new RegisterStore(_events, Random) { Faults = _world.Faults / 2 };
+    }
+
+    private SimulationRandom Random => _world.Random;
+
+    /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
+    public static (string? Violation, long Events, long Deliveries) Run(long seed)
+    {
+        var (run, context) = (new QueueRun(seed), SynchronizationContext.Current);
+        SynchronizationContext.SetSynchronizationContext(null);
+        run.Run();
+        SynchronizationContext.SetSynchronizationContext(context);
+        return (run._world.Failure?.ToString() ?? run._judge.Violation, run._judge.Acknowledged, run._judge.Deliveries);
+    }
+
+    private void Run()
+    {
+        // The last stream has no subscriber at first.
+        for (var count = Random.Between(Streams - 1, Streams + 1); count > 0; count--)
+        {
+            _judge.OwedFrom[AddConsumer(count % (Streams - 1))] = -1;
+        }
+
+        _silo = StartSilo("blue");
+        _judge.Cluster = _world.IsGentle ? "blue" : null;
+        _events.After(5 * Second, () => _standby = _world.HasStandby ? StartSilo("green") : null);
+        _events.After(0, Publish);
+        _events.After(Second, Inject);
+        string? problem = "";
+        while (problem is not null && _events.Now < 10 * Calm && _judge.Violation is null)
+        {
+            RunFor(_events.Now == 0 ? Calm + (10 * Second) : 5 * Second);
+            problem = _judge.FindLoss(ReadLetters())
+                ?? (ReadQueue()?.Lag > 0 ? "the checkpoint stays behind although all is delivered" : null);
+        }
+
+        _judge.Require(problem is null, problem!);
+    }
+
+    private void RunFor(long ticks)
+    {
+        var isOver = false;
+        _events.After(ticks, () => isOver = true);
+        while (!isOver && _judge.Violation is null && _events.RunNext())
+        {
+        }
+    }
+
+    private ModelConsumer AddConsumer(int stream)
+    {
+        _world.Consumers.Add(new(Random.NextGuid(), new((byte)stream), _judge) { SavesToken = Random.Chance(0.3) });
+        return _world.Consumers[^1];
+    }
+
+    private Silo StartSilo(string cluster)
+    {
+        var threads = new SimulatedProcess(_events, rate: 1);
+        var client = new StoreClient(_store, new WallClock(threads, TimeSpan.TicksPerDay));
+
+        // All entries stay in the root, so that a backup is one register.
+        var options = new LogOptions { Timeout = TimeSpan.FromSeconds(0.6), TailBytes = 60_000 };
+        var logs = new LogClient(new(client, new PartStore(client, client), options, threads, Random.NextGuid), null);
+        var host = new StreamHost(cluster, _world.Options, logs, client.Time)
+        {
+            NewSubscriptions = _world.BeginsEarliest ? new(logs, QueueWorld.Name.Provider) : null,
+        };
+        var queue = new ModelQueue(host, _world);
+        var cache = new QueueCache(host, QueueWorld.Name, queue, new())
+        {
+            CombinesBatches = _world.CombinesBatches,
+            ClientPatience = ModelAgent.DeliveryTime / 2,
+        };
+        var silo = new Silo(threads, client, host, queue, new ModelAgent(cache, _world, () => client.IsCutOff));
+        _world.Watch(threads.Start(async () =>
+        {
+            using var agent = silo.Agent;
+            await agent.RunAsync();
+            threads.IsDead = true;
+        }));
+        return silo;
+    }
+
+    private void Publish()
+    {
+        var silo = _standby is not null && !_world.IsGentle && Random.Chance(0.02) ? _standby : _silo;
+        var record = new EventRecord(new((byte)Random.Next(Streams)), Random.Between(1, 2), ++_records);
+        var began = _events.Now;
+        Call(silo, async () =>
+        {
+            var reply = await silo.Queue.AppendAsync(new(default, default, 0, [record.Encode()]));
+            _judge.Require(reply.Refusals is null || !_judge.IsProtected(record), "a healthy stream is refused");
+            if (reply.Refusals is null)
+            {
+                _judge.TakeAcknowledgement(record, began);
+            }
+        });
+        if (_events.Now < Calm)
+        {
+            _events.After(Random.NextInt64(Random.Chance(0.03) ? 6 * Second : Second / 2), Publish);
+        }
+    }
+
+    private void Call(Silo silo, Func<Task> call) => _world.Watch(silo.Threads.Start(async () =>
+    {
+        try
+        {
+            await call();
+        }
+        catch (Exception failure) when (failure is LogException or OrleansException or InvalidOperationException)
+        {
+            // Nothing was acknowledged.
+        }
+    }));
+
+    private void Inject()
+    {
+        if (_events.Now >= Calm)
+        {
+            _store.Faults = _world.Faults = 0;
+            return;
+        }
+
+        var (silo, consumer) = (_silo, _world.Consumers[Random.Next(_world.Consumers.Count)]);
+        var mayBreak = !_world.IsGentle || consumer.Stream.Number == 0;
+        Action fault = Random.Next(_world.IsGentle ? 12 : 26) switch
+        {
+            < 3 when mayBreak => () => ForAWhile(isOn => consumer.Throws = isOn),
+            3 or 4 when mayBreak => () => ForAWhile(isOn => consumer.CannotActivate = isOn),
+            5 when mayBreak => () => ForAWhile(isOn => consumer.IsAbsent = isOn),
+            6 or 7 or 8 => consumer.Reactivate,
+            9 when _world.Consumers.Count < 7 => () => Call(silo, () => SubscribeAsync(silo)),
+            10 when _world.IsGentle && !_world.HasStandby => () => Replace(isKilled: false, silo.Host.Cluster),
+            12 or 13 or 14 => () => ForAWhile(isOn => silo.Client.IsCutOff = isOn),
+            15 => () => silo.Threads.Pause(Random.NextInt64(8 * Second), stopsClock: false),
+            16 or 17 => () => Replace(Random.Chance(0.6), silo.Host.Cluster),
+            18 when Random.Chance(0.3) => () => Replace(Random.Chance(0.5), $"c{_events.Now}"),
+            19 or 20 when _store.Registers.TryGetValue(Key, out var root) => () => _backup = (root, _events.Now),
+            21 or 22 when _backup is not null => Import,
+            23 => () => Call(silo, () => consumer.IsSubscribed ? silo.Agent.AddAsync(consumer) : Task.CompletedTask),
+            _ => static () => { },
+        };
+        fault();
+        _events.After(Random.NextInt64(2 * Second), Inject);
+    }
+
+    private void ForAWhile(Action<bool> set)
+    {
+        set(true);
+        _events.After(Random.NextInt64((_world.IsGentle ? 30 : 10) * Second), () => set(false));
+    }
+
+    /// <summary>A new silo starts at once, as it does when a queue moves.</summary>
+    private void Replace(bool isKilled, string cluster)
+    {
+        var old = _silo;
+        old.Threads.IsDead |= isKilled;
+        _ = old.Threads.Start(() =>
+        {
+            old.Agent.Stop();
+            return Task.CompletedTask;
+        });
+        _silo = StartSilo(cluster);
+    }
+
+    /// <summary>Puts the backup's root in place in one step, as the importer does.</summary>
+    private void Import()
+    {
+        var root = WriterRules.Renew(LogRootFormat.Decode(_backup!.Value.Root.Payload), Random.NextGuid());
+        _store.Execute(Key, new Change.Put(LogRootFormat.Encode(root)));
+        _judge.TakeImport(_backup.Value.Time);
+    }
+
+    private async Task SubscribeAsync(Silo silo)
+    {
+        var consumer = AddConsumer(Random.Next(Streams));
+        consumer.IsSubscribed = false;
+        await (silo.Host.NewSubscriptions?.AddAsync(consumer.Subscription) ?? Task.CompletedTask);
+
+        // Orleans tells all agents of the stream before the call returns. A silo that is paused would hold that up.
+        if (silo == _silo && _standby is null && _events.Now < Calm)
+        {
+            consumer.IsSubscribed = true;
+            _judge.Replaying.Add(consumer);
+            await silo.Queue.SubscribedAsync(consumer.Stream);
+            _judge.OwedFrom[consumer] = _world.BeginsEarliest ? -1 : _events.Now;
+            await silo.Agent.AddAsync(consumer);
+        }
+    }
+
+    private StoredQueue? ReadQueue() => _store.Registers.TryGetValue(Key, out var root)
+        ? new StoredQueue(QueueWorld.Name, new LogState(LogRootFormat.Decode(root.Payload)))
+        : null;
+
+    private HashSet<int> ReadLetters() =>
+    [
+        .. from row in _store.Registers
+           where row.Key.Text.StartsWith(LogKeys.Prefix + ProviderName.AllLetters, StringComparison.Ordinal)
+           from batch in LogRootFormat.Decode(row.Value.Payload).Batches
+           select EventRecord.TryRead(batch.Content.Inline[^4..].ToArray())!.Value.Id,
+    ];
+
+    private sealed record Silo(
+        SimulatedProcess Threads, StoreClient Client, StreamHost Host, ModelQueue Queue, ModelAgent Agent);
+}

@@ -1,0 +1,3 @@
+namespace Orleans.Serialization;
+
+internal sealed class Serializer;

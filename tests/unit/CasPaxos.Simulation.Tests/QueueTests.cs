@@ -1,0 +1,16 @@
+using CasPaxos.Simulation.Queues;
+
+namespace CasPaxos.Simulation.Tests;
+
+public sealed class QueueTests
+{
+    [Fact]
+    public void No_event_of_a_stream_is_lost_and_a_seed_always_gives_the_same_run()
+    {
+        var results = Enumerable.Range(1, 20).Select(static seed => QueueRun.Run(seed)).ToList();
+
+        Assert.All(results, static result => Assert.Null(result.Violation));
+        Assert.True(results.Sum(static result => result.Deliveries) > 1000);
+        Assert.Equal(results[6], QueueRun.Run(7));
+    }
+}
