@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using CasPaxos.Grpc.Development;
 using CasPaxos.Local;
 using CasPaxos.Orleans.Access;
 
@@ -11,6 +12,8 @@ internal sealed class LocalCluster : IAsyncDisposable
     public const int Slots = 3;
     public const string ClusterId = "caspaxos-local";
 
+    private const string Marker = "local-cluster.txt";
+    private const string Record = "This folder has the state of 'caspaxos-silo local'. Delete all of it or none.\n";
     private const int SiloPort = 11_111;
     private const int GatewayPort = 30_000;
     private const int HttpPort = 8080;
@@ -21,6 +24,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly ILocalStores _stores;
     private readonly List<LocalSilo> _silos = [];
     private readonly List<int> _gateways = [];
+    private DevelopmentFolder? _place;
     private LocalAnnouncement? _announcement;
 
     /// <param name="postgres">The folder with PostgreSQL's programs; null if the silos carry the stores.</param>
@@ -39,9 +43,11 @@ internal sealed class LocalCluster : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         using var turn = await PortFinder.TakeTurnAsync(cancellationToken);
-        Directory.CreateDirectory(_folder);
+        var place = _place = DevelopmentFolder.Take(_folder, Marker, _stores.Files, earlierTrace: LogOf(slot: 0));
+        place.CheckStores();
+        Task InitializeOnceAsync(Func<Task> initialize) => place.InitializeOnceAsync(initialize, Record);
         var token = await LocalSecret.FindAsync(TokenFile, cancellationToken);
-        await _stores.StartAsync(cancellationToken);
+        await _stores.StartAsync(InitializeOnceAsync, cancellationToken);
         for (var slot = 0; slot < Slots; slot++)
         {
             _silos.Add(StartSilo(slot, token));
@@ -50,7 +56,8 @@ internal sealed class LocalCluster : IAsyncDisposable
         using var start = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] steps =
         [
-            _stores.InitializeAsync(start.Token), .. _silos.Select(silo => silo.WaitUntilReadyAsync(start.Token)),
+            _stores.InitializeAsync(InitializeOnceAsync, start.Token),
+            .. _silos.Select(silo => silo.WaitUntilReadyAsync(start.Token)),
         ];
         try
         {
@@ -106,11 +113,14 @@ internal sealed class LocalCluster : IAsyncDisposable
         await Task.WhenAll(_silos.Select(silo => silo.StopAsync()));
         _silos.ForEach(silo => silo.Dispose());
         await _stores.DisposeAsync();
+        _place?.Dispose();
         if (!_isKept && Directory.Exists(_folder))
         {
             Directory.Delete(_folder, recursive: true);
         }
     }
+
+    private static string LogOf(int slot) => $"silo-{slot}.log";
 
     private LocalSilo StartSilo(int slot, string token)
     {
@@ -131,6 +141,6 @@ internal sealed class LocalCluster : IAsyncDisposable
             ["CasPaxos:Access:0:Rights"] = "Read, Write, Admin",
             [$"Logging:LogLevel:{AuditLog.Category}"] = "Warning", // Otherwise each change would be logged.
         };
-        return LocalSilo.Start(Path.Combine(_folder, $"silo-{slot}.log"), url, settings);
+        return LocalSilo.Start(Path.Combine(_folder, LogOf(slot)), url, settings);
     }
 }

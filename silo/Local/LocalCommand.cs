@@ -1,3 +1,4 @@
+using CasPaxos.Grpc.Development;
 using CasPaxos.Orleans;
 using CasPaxos.Postgres;
 
@@ -45,7 +46,7 @@ internal static class LocalCommand
             // Stopped by the user, so this is the normal end.
         }
         catch (Exception failure) when (failure is LocalException or PostgresClusterException or RegisterGrainException
-            or IOException or UnauthorizedAccessException)
+            or DevelopmentFolderException or IOException or UnauthorizedAccessException)
         {
             return ConsoleText.Complain(failure.Message, ExitCodes.NotStarted);
         }

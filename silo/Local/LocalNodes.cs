@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using CasPaxos.Grpc.Development;
 
 namespace CasPaxos.Silo;
 
@@ -16,7 +17,10 @@ internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
 
     public Local.LocalSlots Slots => new([.. _nodes.Select(Text)], _secret);
 
-    public async Task StartAsync(CancellationToken cancellationToken)
+    public IReadOnlyList<string> Files =>
+        [.. Enumerable.Range(0, LocalCluster.Slots).Select(slot => Path.Combine(FolderOf(slot), "registers.db"))];
+
+    public async Task StartAsync(Func<Func<Task>, Task> initializeOnce, CancellationToken cancellationToken)
     {
         _secret = await LocalSecret.FindAsync(Path.Combine(folder, "cluster-secret"), cancellationToken);
         _clientSecret = await LocalSecret.FindAsync(Path.Combine(folder, "client-secret"), cancellationToken);
@@ -32,7 +36,7 @@ internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
         var settings = new Dictionary<string, string>
         {
             [$"{Section}:Node"] = Text(_nodes[slot]),
-            [$"{Section}:DataDirectory"] = Path.Combine(folder, $"node-{slot}"),
+            [$"{Section}:DataDirectory"] = FolderOf(slot),
             [$"{Section}:ClusterSecrets:0"] = _secret,
             [$"{Section}:ClientSecrets:0"] = _clientSecret,
             [$"{Section}:AllowSharedServer"] = "true",
@@ -46,12 +50,14 @@ internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
         return settings;
     }
 
-    public Task InitializeAsync(CancellationToken cancellationToken) =>
-        NodesInit.EnsureAsync(_nodes, _secret, cancellationToken);
+    public Task InitializeAsync(Func<Func<Task>, Task> initializeOnce, CancellationToken cancellationToken) =>
+        initializeOnce(() => DevelopmentInit.RunAsync(_nodes, _secret, waits: null, cancellationToken));
 
     public string Describe(int slot) => $"node {Text(_nodes[slot])}";
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private string FolderOf(int slot) => Path.Combine(folder, $"node-{slot}");
 
     private static string Text(Uri node) => node.GetLeftPart(UriPartial.Authority);
 }

@@ -24,29 +24,19 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
 
     private string[] ConnectionStrings => [.. _servers.Select(server => server.ConnectionString("postgres"))];
 
-    public async Task StartAsync(CancellationToken cancellationToken)
+    public IReadOnlyList<string> Files =>
+        [.. Enumerable.Range(0, LocalCluster.Slots).Select(slot => Path.Combine(FolderOf(slot), "data", "PG_VERSION"))];
+
+    public async Task StartAsync(Func<Func<Task>, Task> initializeOnce, CancellationToken cancellationToken)
     {
         var password = await LocalSecret.FindAsync(Path.Combine(folder, "password"), cancellationToken);
         for (var slot = 0; slot < LocalCluster.Slots; slot++)
         {
-            var place = Path.Combine(folder, $"postgres-{slot}");
-            _servers.Add(new LocalPostgres(programs, place, ports.Next(FirstPort), password));
+            _servers.Add(new LocalPostgres(programs, FolderOf(slot), ports.Next(FirstPort), password));
         }
 
         await Task.WhenAll(_servers.Select(server => server.StartAsync(cancellationToken)));
-        try
-        {
-            // An earlier run may have been interrupted during its initialisation.
-            var options = new PostgresInitOptions { Resume = true };
-            await PostgresCluster.InitializeAsync(ConnectionStrings, options, cancellationToken);
-        }
-        catch (PostgresClusterException)
-        {
-            // The databases may already be a cluster. If they are not, this call fails with the reason.
-            await using var cluster = await PostgresCluster.OpenAsync(
-                ConnectionStrings, cancellationToken: cancellationToken);
-        }
-
+        await initializeOnce(() => InitializeDatabasesAsync(cancellationToken));
         await ForgetSilosAsync();
     }
 
@@ -67,7 +57,8 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
     }
 
     // StartAsync has already done it.
-    public Task InitializeAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task InitializeAsync(Func<Func<Task>, Task> initializeOnce, CancellationToken cancellationToken) =>
+        Task.CompletedTask;
 
     public string Describe(int slot) => $"PostgreSQL 127.0.0.1:{_servers[slot].Port}";
 
@@ -83,6 +74,24 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
             {
                 Console.Error.WriteLine(failure.Message);
             }
+        }
+    }
+
+    private string FolderOf(int slot) => Path.Combine(folder, $"postgres-{slot}");
+
+    private async Task InitializeDatabasesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            // An earlier run may have been interrupted during its initialisation.
+            var options = new PostgresInitOptions { Resume = true };
+            await PostgresCluster.InitializeAsync(ConnectionStrings, options, cancellationToken);
+        }
+        catch (PostgresClusterException)
+        {
+            // The databases may already be a cluster. If they are not, this call fails with the reason.
+            await using var cluster = await PostgresCluster.OpenAsync(
+                ConnectionStrings, cancellationToken: cancellationToken);
         }
     }
 

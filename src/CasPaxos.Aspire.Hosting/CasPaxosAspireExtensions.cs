@@ -12,8 +12,9 @@ public static class CasPaxosAspireExtensions
     /// <summary>
     /// Starts a project several times, as the nodes <c>NAME-0</c>, <c>NAME-1</c> and so on. The project must call
     /// <c>UseCasPaxosCluster</c> with the section <c>CasPaxos:Cluster</c>. Each node gets its folder, ports, secrets,
-    /// health check and console link. The first local run initialises the cluster. A published cluster never
-    /// initialises itself: run <c>caspaxos init</c> once.
+    /// health check and console link. The first local run initialises the cluster. Publishing fails unless
+    /// <see cref="CasPaxosAspireOptions.HasPersistentDisks"/> is set. A published cluster never initialises itself: run
+    /// <c>caspaxos init</c> once.
     /// </summary>
     /// <typeparam name="TProject">The project of the silo.</typeparam>
     /// <param name="builder">The AppHost.</param>
@@ -76,6 +77,11 @@ public static class CasPaxosAspireExtensions
         }
         else
         {
+            if (!options.HasPersistentDisks)
+            {
+                builder.Eventing.Subscribe<BeforeStartEvent>((_, _) => throw RefusalToPublish(name));
+            }
+
             var folder = builder.AddParameter($"{name}-data-directory");
             foreach (var node in nodes)
             {
@@ -88,6 +94,14 @@ public static class CasPaxosAspireExtensions
 
         return cluster;
     }
+
+    private static DistributedApplicationException RefusalToPublish(string name) => new(
+        $"The CasPaxos cluster '{name}' is not published, because its nodes would lose their data. Aspire gives a " +
+        "project no disk that lasts: on Kubernetes, the nodes become Deployments that are replaced together with " +
+        "their files, and Azure Container Apps has only network shares. Call AddCasPaxosCluster only if " +
+        "builder.ExecutionContext.IsRunMode, and deploy the nodes as a StatefulSet, or keep the slots in PostgreSQL. " +
+        "If you give each node a persistent local disk yourself, and replace one node at a time, set the option " +
+        $"{nameof(CasPaxosAspireOptions.HasPersistentDisks)}.");
 
     /// <remarks>The stores do not depend on the secrets, so each local run may have new ones.</remarks>
     private static ParameterResource AddSecret(IDistributedApplicationBuilder builder, string name) => builder
@@ -147,8 +161,9 @@ public static class CasPaxosAspireExtensions
                 .WithEnvironment("DOTNET_ENVIRONMENT", "Development"); // The nodes cannot share a launch profile.
         }
 
+        List<string> stores = [.. nodes.Select(node => Path.Combine(folder, node.Resource.Name, "registers.db"))];
         var starting = KnownResourceStates.Starting;
         cluster.WithInitialState(new() { ResourceType = "CasPaxos", State = starting, Properties = [] })
-            .OnInitializeResource(new LocalInit(folder, addresses).BeginAsync);
+            .OnInitializeResource(new LocalInit(folder, addresses, stores).BeginAsync);
     }
 }

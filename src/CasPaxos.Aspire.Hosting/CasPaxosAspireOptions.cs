@@ -28,6 +28,12 @@ public sealed class CasPaxosAspireOptions
     /// <summary>The path of the project's console; null if it has none. Default <c>/console</c>.</summary>
     public string? ConsolePath { get; set; } = "/console";
 
+    /// <summary>
+    /// True if your deployment gives each node a persistent local disk at the parameter <c>NAME-data-directory</c>, and
+    /// replaces one node at a time. Aspire does neither by itself. Default false: publishing fails.
+    /// </summary>
+    public bool HasPersistentDisks { get; set; }
+
     internal void Validate()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(Nodes, 1);

@@ -1,22 +1,18 @@
-using System.Text;
 using Aspire.Hosting.ApplicationModel;
-using CasPaxos.Grpc;
+using CasPaxos.Grpc.Development;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Aspire.Hosting;
 
-/// <summary>
-/// Initialises the cluster of a local run, if its folder has never had one. Lost stores must not look like a new
-/// cluster (rule 18), so a marker file beside the nodes' folders records the init.
-/// </summary>
-internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes)
+/// <summary>Initialises the cluster of a local run, if its folder has never had one.</summary>
+/// <param name="folder">The folder that contains the folders of the nodes.</param>
+/// <param name="nodes">The addresses of the nodes.</param>
+/// <param name="stores">The files of their stores.</param>
+internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes, IReadOnlyList<string> stores)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>Empty while the init is not complete, and afterwards the list of the nodes.</summary>
-    private string Marker => Path.Combine(folder, "aspire-cluster.txt");
+    private const string Marker = "aspire-cluster.txt";
 
     private string Listed => string.Join(", ", nodes.Select(node => node.OriginalString));
 
@@ -34,14 +30,17 @@ internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes)
         var state = KnownResourceStates.Running;
         try
         {
-            if (NeedsInit())
+            using var place = DevelopmentFolder.Take(folder, Marker, stores);
+            if (place.Record.Length > 0 && place.Record != Listed)
             {
-                var secret = (await cluster.ClusterSecret.GetValueAsync(stop))!;
-                var peers = new PeerOptions { Security = new() { Secrets = () => [secret] }, AllowSharedServer = true };
-                await InitializeAsync(peers, start.Logger, stop);
-                WriteMarker(Listed);
+                throw new DevelopmentFolderException(
+                    $"{folder} has the nodes {place.Record}, not {Listed}. Set Nodes and NodePort as before. " +
+                    place.HowToBeginAgain);
             }
 
+            var secret = (await cluster.ClusterSecret.GetValueAsync(stop))!;
+            await place.InitializeOnceAsync(
+                () => DevelopmentInit.RunAsync(nodes, secret, reason => LogWaits(start.Logger, reason), stop), Listed);
             LogFolder(start.Logger, folder);
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)
@@ -51,82 +50,6 @@ internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes)
         }
 
         await start.Notifications.PublishUpdateAsync(cluster, snapshot => snapshot with { State = state });
-    }
-
-    /// <exception cref="InvalidDataException">The folder has another cluster, or has lost this one.</exception>
-    private bool NeedsInit()
-    {
-        var stores = Directory.CreateDirectory(folder).GetDirectories()
-            .Count(node => node.EnumerateFiles("registers.db*").Any());
-        var recorded = File.Exists(Marker) ? File.ReadAllText(Marker).Trim() : null;
-        var problem = recorded switch
-        {
-            null when stores > 0 => $"has stores, but no {Path.GetFileName(Marker)}.",
-            null or "" => null,
-            _ when recorded != Listed => $"has the nodes {recorded}, not {Listed}. Set Nodes and NodePort as before.",
-            _ when stores == 0 => "had a cluster, but all its stores are lost.",
-            _ => null,
-        };
-        if (problem is not null)
-        {
-            throw new InvalidDataException($"{folder} {problem} To begin with an empty cluster, delete the folder.");
-        }
-
-        if (recorded is null)
-        {
-            WriteMarker("");
-        }
-
-        return string.IsNullOrEmpty(recorded);
-    }
-
-    /// <summary>Waits without a limit, because a developer may start a node late, or hold it in the debugger.</summary>
-    private async Task InitializeAsync(PeerOptions peers, ILogger logger, CancellationToken stop)
-    {
-        string? reported = null;
-        while (true)
-        {
-            try
-            {
-                await GrpcCluster.InitializeAsync(nodes, peers, resume: true, stop);
-                return;
-            }
-            catch (GrpcClusterException failure)
-            {
-                if (await OpensAsync(peers, stop))
-                {
-                    return; // An earlier attempt was complete, but its end was not recorded.
-                }
-
-                if (reported != failure.Message)
-                {
-                    LogWaits(logger, reported = failure.Message);
-                }
-            }
-
-            await Task.Delay(RetryAfter, stop);
-        }
-    }
-
-    /// <summary>True if every slot serves. A mere quorum could leave the init of the others unfinished.</summary>
-    private async Task<bool> OpensAsync(PeerOptions peers, CancellationToken stop)
-    {
-        try
-        {
-            using var cluster = await GrpcCluster.OpenAsync(nodes, peers, stop);
-            return (await cluster.StatusAsync(stop)).All(static slot => slot.Serves);
-        }
-        catch (GrpcClusterException)
-        {
-            return false;
-        }
-    }
-
-    private void WriteMarker(string text)
-    {
-        using var marker = new FileStream(Marker, FileMode.Create);
-        marker.Write(Encoding.UTF8.GetBytes(text));
-        marker.Flush(flushToDisk: true);
     }
 
     [LoggerMessage(2741, LogLevel.Information, "The state of this cluster is in {Folder}.")]

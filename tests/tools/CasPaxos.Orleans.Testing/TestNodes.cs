@@ -1,4 +1,5 @@
 using CasPaxos.Grpc;
+using CasPaxos.Grpc.Development;
 using CasPaxos.Silo;
 
 namespace CasPaxos.Orleans.Testing;
@@ -48,6 +49,6 @@ public static class TestNodes
     public static async Task InitializeAsync(IReadOnlyList<Uri> nodes)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        await NodesInit.EnsureAsync(nodes, ClusterSecret, limit.Token);
+        await DevelopmentInit.RunAsync(nodes, ClusterSecret, waits: null, limit.Token);
     }
 }

@@ -1,0 +1,68 @@
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Silo.Tests;
+
+/// <summary><c>caspaxos-silo local --data</c> initialises a folder once (rule 18).</summary>
+public sealed class LocalFolderTests : IDisposable
+{
+    private const string Marker = "local-cluster.txt";
+
+    private readonly TemporaryFolder _folder = new("caspaxos-local-folder-");
+
+    private string Data => _folder.PathOf("data");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(Marker)]
+    [InlineData("silo-0.log")] // All that a version without the marker leaves.
+    public async Task A_folder_that_has_lost_its_stores_is_refused(string trace)
+    {
+        await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Data).FullName, trace), "text");
+
+        await AssertRefusedAsync("3 stores are lost");
+        await AssertRefusedAsync("delete the folder");
+
+        Assert.Equal([Path.Combine(Data, trace)], Directory.GetFileSystemEntries(Data));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_folder_keeps_its_cluster_also_without_a_marker_and_is_not_initialised_again()
+    {
+        await using (var first = Start())
+        {
+            await first.WaitForLogAsync("Ctrl-C stops everything.");
+            await AssertRefusedAsync("is in use");
+            Assert.Equal(0, await first.StopAsync());
+        }
+
+        File.Delete(Path.Combine(Data, Marker));
+        await using (var second = Start())
+        {
+            await second.WaitForLogAsync("Ctrl-C stops everything.");
+            Assert.Equal(0, await second.StopAsync());
+        }
+
+        Assert.NotEmpty(await File.ReadAllTextAsync(Path.Combine(Data, Marker)));
+        Array.ForEach(Directory.GetDirectories(Data), node => Directory.Delete(node, recursive: true));
+        await AssertRefusedAsync("3 stores are lost");
+    }
+
+    private SiloProcess Start() => SiloProcess.Start(
+        new Dictionary<string, string> { ["CASPAXOS_CONTEXT"] = _folder.PathOf("context") },
+        _folder.PathOf($"{Guid.NewGuid():n}.log"),
+        $"local --data {Data}");
+
+    private async Task AssertRefusedAsync(string reason)
+    {
+        await using var local = Start();
+        await Eventually.HoldsAsync(() => Task.FromResult(
+            local.Id is null || local.ReadLog().Contains("Ctrl-C", StringComparison.Ordinal)));
+        var exitCode = local.Id is null ? await local.WaitForExitAsync() : await local.StopAsync();
+
+        Assert.Contains(reason, local.ReadLog(), StringComparison.Ordinal);
+        Assert.Equal(ExitCodes.NotStarted, exitCode);
+    }
+}
