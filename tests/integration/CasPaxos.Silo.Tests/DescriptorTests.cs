@@ -30,7 +30,7 @@ public sealed class DescriptorTests : IDisposable
         await using var silo = await LoneNode.StartAsync(
             _folder, _node, ["prlimit", $"--nofile={Limit}:{Limit}"], ("Silo:SiloPort", $"{siloPort}"));
 
-        foreach (var port in (int[])[silo.HttpUrl!.Port, silo.Gateway.Port, siloPort])
+        foreach (var port in (int[])[silo.HttpUrl!.Port, _node.Port, silo.Gateway.Port, siloPort])
         {
             var idle = new List<Socket>();
             try
