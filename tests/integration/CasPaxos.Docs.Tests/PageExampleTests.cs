@@ -15,6 +15,17 @@ public sealed partial class PageExampleTests
         Assert.Equal([], ExamplesOf(page).Where(IsProgram).SelectMany(ExampleCompiler.Errors));
 
     [Fact]
+    public void Every_page_of_the_part_Use_begins_with_a_program()
+    {
+        var part = File.ReadAllText(Checkout.PathOf("docs", "README.md")).Split("\n## ")
+            .Single(text => text.StartsWith("Use\n", StringComparison.Ordinal));
+        var pages = Regex.Matches(part, @"\]\(([\w-]+\.md)\)").Select(link => $"docs/{link.Groups[1]}").ToList();
+
+        Assert.NotEmpty(pages);
+        Assert.Equal([], pages.Where(page => ExamplesOf(page) is not [var first, ..] || !IsProgram(first)));
+    }
+
+    [Fact]
     public void The_examples_of_coordination_compile_as_one_program() =>
         Assert.Equal([], ExampleCompiler.Errors(string.Concat(ExamplesOf("docs/coordination.md"))));
 
