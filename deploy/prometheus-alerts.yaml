@@ -143,3 +143,10 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has {{ $value }} dead letters. Run caspaxos streams dead-letters."
           runbook: docs/runbooks/stuck-consumer.md
+      - alert: CasPaxosClockSkew
+        expr: caspaxos_clock_skew_seconds > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from that of another silo."
+          runbook: docs/runbooks/clocks.md

@@ -87,7 +87,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         Type[] parts =
         [
             typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
-            typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin),
+            typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin), typeof(Orleans.Direct.DirectRegisterOptions),
         ];
         parts.SelectMany(type => type.Assembly.GetTypes())
             .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
