@@ -2,7 +2,8 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// The private names of Orleans on which the libraries rely. <see cref="OrleansAssumptions"/> compares them with the
-/// loaded Orleans when a silo starts. The wire format has its own check.
+/// loaded Orleans when a silo starts. The wire format has its own check. So has <c>CollectionSchedule</c>, which is in a
+/// lower layer, and falls back to an unhealthy state if Orleans' collector of activations has changed.
 /// </summary>
 /// <remarks>
 /// No check can see in which order Orleans makes its calls. So the packages accept only the tested minor version, and
@@ -10,7 +11,8 @@ namespace CasPaxos.Orleans;
 /// <list type="bullet">
 /// <item>A pulling agent creates its receiver right after its cache, on its own scheduler.</item>
 /// <item>It has made the cursors for the last entries before it asks its receiver for more.</item>
-/// <item>It creates a consumer's cursor soon after the handshake, and a new one right after a cursor has thrown.</item>
+/// <item>It asks for a consumer's cursor with the very token object that the handshake has returned.</item>
+/// <item>It asks for a new cursor right after one has thrown.</item>
 /// <item>If a delivery returns a token, it continues after that token, and sends it with the next delivery.</item>
 /// <item>It reports its progress before it disposes of its cursors at its end.</item>
 /// <item>Outgoing call filters run in the order of their registration.</item>

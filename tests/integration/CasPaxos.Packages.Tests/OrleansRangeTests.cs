@@ -1,0 +1,37 @@
+using System.IO.Compression;
+using System.Xml.Linq;
+
+namespace CasPaxos.Packages.Tests;
+
+/// <summary>The libraries rely on internals of Orleans, so they must not accept any later version.</summary>
+public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageFeed>
+{
+    [SkippableFact]
+    public void Every_dependency_on_Orleans_ends_before_its_next_minor_version()
+    {
+        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+
+        var ranges = feed.Packages.SelectMany(RangesOf).ToList();
+
+        Assert.NotEmpty(ranges);
+        Assert.All(ranges, static range =>
+        {
+            var tested = Version.Parse(range.TrimStart('[').Split(',', '-')[0]);
+            var next = $"{tested.Major}.{tested.Minor + 1}.0";
+            Assert.Contains(range, (string[])[$"[{tested}, {next})", $"[{tested}-alpha.1, {next}-0)"]);
+        });
+    }
+
+    private static List<string> RangesOf(string package)
+    {
+        using var archive = ZipFile.OpenRead(package);
+        using var nuspec = archive.Entries.Single(static file => Path.GetExtension(file.Name) == ".nuspec").Open();
+        return
+        [
+            .. from element in XDocument.Load(nuspec).Descendants()
+               where element.Name.LocalName == "dependency"
+               where element.Attribute("id")!.Value.StartsWith("Microsoft.Orleans.", StringComparison.Ordinal)
+               select element.Attribute("version")!.Value,
+        ];
+    }
+}
