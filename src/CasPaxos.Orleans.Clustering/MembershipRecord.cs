@@ -41,6 +41,7 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
     {
         Converters = { new JsonStringEnumConverter() },
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+        TypeInfoResolver = FormattedJson.Resolver,
     };
 
     /// <summary>Where clients can connect.</summary>

@@ -1,10 +1,14 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace CasPaxos.Orleans.Direct;
 
 /// <summary>Reads JSON from a register. Its property <c>format</c> is the version of its format.</summary>
 internal static class FormattedJson
 {
+    /// <inheritdoc cref="Registers.ReflectedJson"/>
+    public static IJsonTypeInfoResolver Resolver => Registers.ReflectedJson.Resolver;
+
     /// <summary>Decodes the value of a register.</summary>
     /// <param name="key">The register, for messages.</param>
     /// <param name="what">The expected content, for messages.</param>

@@ -24,6 +24,7 @@ internal sealed record DirectoryRecord(int Format, string Silo, string Activatio
     {
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        TypeInfoResolver = FormattedJson.Resolver,
     };
 
     public static byte[] Encode(GrainAddress address) => JsonSerializer.SerializeToUtf8Bytes(

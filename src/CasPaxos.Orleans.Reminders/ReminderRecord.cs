@@ -18,6 +18,9 @@ internal sealed record ReminderRecord(
     /// <summary>The encoding that this code writes, and the only one that it reads.</summary>
     public const int FormatNow = 2;
 
+    private static readonly JsonSerializerOptions Json =
+        new(JsonSerializerDefaults.Web) { TypeInfoResolver = FormattedJson.Resolver };
+
     public static ReminderRecord From(ReminderEntry entry) => new(
         FormatNow,
         entry.GrainId.ToString(),
@@ -26,14 +29,13 @@ internal sealed record ReminderRecord(
         entry.Period,
         Guid.NewGuid().ToString("N"));
 
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, JsonSerializerOptions.Web);
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, Json);
 
     /// <summary>Decodes the value of a register.</summary>
     /// <exception cref="InvalidDataException">The value is not a reminder, or has an unknown format.</exception>
     public static ReminderEntry Decode(RegisterKey key, ReadOnlyMemory<byte> value)
     {
-        var record = FormattedJson.Decode<ReminderRecord>(
-            key, "reminder", FormatNow, JsonSerializerOptions.Web, () => value);
+        var record = FormattedJson.Decode<ReminderRecord>(key, "reminder", FormatNow, Json, () => value);
         return GrainId.TryParse(record.Grain, out var grain) && record.ETag is not null
             && !string.IsNullOrWhiteSpace(record.Name) && record.Period > TimeSpan.Zero
             ? new ReminderEntry

@@ -22,7 +22,8 @@ internal static class JsonLosses
     private const BindingFlags Any = Public | BindingFlags.NonPublic;
 
     /// <summary>The web defaults for JSON, plus public fields, which tuples consist of.</summary>
-    public static readonly JsonSerializerOptions Default = new(JsonSerializerOptions.Web) { IncludeFields = true };
+    public static readonly JsonSerializerOptions Default =
+        new(JsonSerializerDefaults.Web) { IncludeFields = true, TypeInfoResolver = ReflectedJson.Resolver };
 
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Checked = new();
 

@@ -101,6 +101,7 @@ internal sealed record MoveRecord(
         Converters = { new JsonStringEnumConverter(allowIntegerValues: false) },
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        TypeInfoResolver = FormattedJson.Resolver,
     };
 
     /// <summary>

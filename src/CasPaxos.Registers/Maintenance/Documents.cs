@@ -15,6 +15,7 @@ internal static class Documents
         PropertyNameCaseInsensitive = false,
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        TypeInfoResolver = ReflectedJson.Resolver,
     };
 
     /// <summary>Returns a document as one line, with its line break.</summary>

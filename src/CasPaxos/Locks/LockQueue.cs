@@ -30,6 +30,7 @@ public static class LockQueue
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        TypeInfoResolver = GeneratedJson.Default,
     };
 
     /// <summary>Adds an entry. Refused with <see cref="RefusalReason.TooLarge"/> if the queue is full.</summary>
@@ -131,5 +132,5 @@ public static class LockQueue
     private static ChangeResult.Write Write(List<LockEntry> entries) =>
         new(JsonSerializer.SerializeToUtf8Bytes(new Stored(Format, entries), Json));
 
-    private sealed record Stored(int Format, List<LockEntry> Entries);
+    internal sealed record Stored(int Format, List<LockEntry> Entries);
 }

@@ -25,6 +25,7 @@ public static class ConfigurationCodec
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, // The text is not for web pages.
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        TypeInfoResolver = GeneratedJson.Default,
     };
 
     /// <summary>Writes a record. The oldest events of its history are left out if there is no room.</summary>
@@ -123,9 +124,9 @@ public static class ConfigurationCodec
             ? set.With(slot)
             : throw new JsonException($"No slot has the number {slot}."));
 
-    private readonly record struct FormatDocument(int Format);
+    internal readonly record struct FormatDocument(int Format);
 
-    private sealed record Document(
+    internal sealed record Document(
         int Format,
         Guid Cluster,
         long Epoch,
@@ -137,11 +138,11 @@ public static class ConfigurationCodec
         public ConfigurationEvent[]? History { get; init; }
     }
 
-    private readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept);
+    internal readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept);
 
-    private sealed record FloorsDocument(long Counter, Guid Proposer, long Version);
+    internal sealed record FloorsDocument(long Counter, Guid Proposer, long Version);
 
-    private sealed record ChangeDocument(
+    internal sealed record ChangeDocument(
         Guid Id,
         string By,
         long Rewritten,
