@@ -20,12 +20,14 @@ internal static class AgentCalls
 
     /// <summary>Returns the token for the agent's next cursor; null if the consumer has taken the batches.</summary>
     /// <param name="batches">The batches of one call.</param>
+    /// <param name="subscription">Their subscription.</param>
     /// <param name="consumer">The receiver of the call.</param>
     /// <param name="call">Sends them. Given a handshake, it sends that one's answer as the agent's token.</param>
     public static async Task<QueueToken?> DeliverAsync(
-        EventBatch[] batches, GrainId consumer, Func<Handshake?, Task<Answer?>> call)
+        EventBatch[] batches, Guid subscription, GrainId consumer, Func<Handshake?, Task<Answer?>> call)
     {
         var cursor = batches[0].Delivery.Cursor;
+        cursor.Subscription = subscription;
         try
         {
             var refusal = await call(cursor.Handshake is { IsOver: false } handshake ? handshake : null);

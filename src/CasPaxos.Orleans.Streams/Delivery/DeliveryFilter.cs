@@ -64,7 +64,7 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
     {
         // The call clears its arguments.
         var subscription = (GuidId)context.Request.GetArgument(Consumer.SubscriptionArgument)!;
-        var redirection = await AgentCalls.DeliverAsync(batches, context.TargetId, async handshake =>
+        var redirection = await AgentCalls.DeliverAsync(batches, subscription.Guid, context.TargetId, async handshake =>
         {
             if (handshake is not null)
             {

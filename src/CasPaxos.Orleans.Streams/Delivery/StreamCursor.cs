@@ -33,6 +33,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
     public StreamCursor(QueueCache cache, StreamBuffer stream, Position start, Handshake? handshake)
     {
         (Cache, Stream, _next, Handshake) = (cache, stream, start, handshake);
+        Subscription = handshake?.Subscription ?? Guid.Empty;
         stream.Cursors.Add(this);
     }
 
@@ -42,6 +43,9 @@ internal sealed class StreamCursor : IQueueCacheCursor
 
     /// <summary>Null if the subscription is not known.</summary>
     public Handshake? Handshake { get; }
+
+    /// <summary>Without a handshake, it is empty until the first delivery.</summary>
+    public Guid Subscription { get; set; }
 
     /// <summary>True if it has no consumer, and only keeps entries while the agent looks for subscribers.</summary>
     public bool IsPin { get; set; }
@@ -84,8 +88,6 @@ internal sealed class StreamCursor : IQueueCacheCursor
                 : Stream.Find(_next.Index)?.Index;
         }
     }
-
-    private Guid Subscription => Handshake?.Subscription ?? Guid.Empty;
 
     /// <summary>One entry is loaded ahead, so that the last replayed one is known as such.</summary>
     private bool MustLoad =>

@@ -193,7 +193,8 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         {
             try
             {
-                var redirection = await AgentCalls.DeliverAsync([.. batches], new GrainId("consumer"), SendAsync);
+                var redirection = await AgentCalls.DeliverAsync(
+                    [.. batches], reader.Consumer.Subscription, new GrainId("consumer"), SendAsync);
                 reader.Last = generation == reader.Generation ? redirection ?? batches[0].SequenceToken : reader.Last;
                 if (generation == reader.Generation && redirection is not null)
                 {
