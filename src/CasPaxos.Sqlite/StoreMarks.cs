@@ -23,11 +23,18 @@ internal sealed class StoreMarks(Store store, StoreOrigin origin, IReadOnlyList<
 
         // Another acceptor may admit the store in the meantime. Its note then runs ahead of these marks, but it serves.
         var copy = store.Serves ? null : origin.FindCopy(marks, hadNote);
+        var isDoubted = copy is not null && !confirmed.Contains(copy) && !File.Exists(origin.ConfirmationOf(copy));
         return new StoreOpening(store.Serves, store.PutBack, marks)
         {
-            HowToConfirmCopy = copy is null || confirmed.Contains(copy) ? null : HowToConfirm(copy),
+            HowToConfirmCopy = isDoubted ? HowToConfirm(copy!) : null,
         };
     }
+
+    public Task<OpeningMark?> BeginAsync() => store.WriteAsync<OpeningMark?>(session =>
+    {
+        session.Mark.Begin(store.Opening);
+        return session.Mark.Value;
+    });
 
     public async Task ServeAsync()
     {
@@ -69,6 +76,7 @@ internal sealed class StoreMarks(Store store, StoreOrigin origin, IReadOnlyList<
         store.SinceLastSync < ProofAge && store.Health.RecentFailure is null ? mark.Value : mark.Raise());
 
     private string HowToConfirm(string copy) =>
+        $"create the empty file {origin.ConfirmationOf(copy)}, or " +
         $"restart this node with the setting CasPaxos:Cluster:{nameof(SqliteAcceptorOptions.ConfirmedCopy)}={copy}" +
         (confirmed.Count == 0 ? "" : $" (its value '{string.Join(',', confirmed)}' names other files)");
 

@@ -37,6 +37,10 @@ internal interface IMarkedStore
     /// <summary>Reads the current opening.</summary>
     Task<StoreOpening> ReadAsync();
 
+    /// <summary>Writes the first mark of the opening, which does not serve yet. Only a copy needs this.</summary>
+    /// <returns>The mark, which is now durable; null from a store that cannot see that it is a copy.</returns>
+    Task<OpeningMark?> BeginAsync() => Task.FromResult<OpeningMark?>(null);
+
     /// <summary>Lets the opening that was last read serve. Has no effect if there is another opening now.</summary>
     Task ServeAsync();
 

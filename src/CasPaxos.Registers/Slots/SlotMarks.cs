@@ -66,6 +66,13 @@ internal sealed class SlotMarks(
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
             var verdict = Openings.Judge(opening.Marks, [.. answers.Values], needed);
             WhyCopyWaits = verdict is OpeningVerdict.Refuse ? null : ExplainCopy(opening, members, answers.Keys);
+            if (verdict is OpeningVerdict.Serve && WhyCopyWaits is null && opening.HowToConfirmCopy is not null)
+            {
+                // The original is old from now on, and cannot see it. So each member that it could ask must know.
+                var told = await AskAsync(others(), await store.BeginAsync());
+                WhyCopyWaits = ExplainCopy(await store.ReadAsync(), members, told.Keys);
+            }
+
             if (WhyCopyWaits is { } waits)
             {
                 return waits;

@@ -57,6 +57,12 @@ internal sealed partial class StoreOrigin(string path)
         return string.Create(CultureInfo.InvariantCulture, $"copy-{XxHash3.HashToUInt64(facts) >> 16:x12}");
     });
 
+    /// <summary>
+    /// Returns the file by which an operator confirms a copy. It needs no restart, which would give the copy another
+    /// name on a file system that changes its ids at each mount.
+    /// </summary>
+    public string ConfirmationOf(string copy) => $"{path}.confirmed-{copy}";
+
     /// <summary>Makes these files the original, durably. Call it when the store may serve.</summary>
     /// <exception cref="StoreException">The folder cannot be written.</exception>
     public void Adopt() => Use(() =>
@@ -76,6 +82,7 @@ internal sealed partial class StoreOrigin(string path)
             File.Move(file, PathOf(id, mark: null), overwrite: true);
         }
 
+        Array.ForEach(Directory.GetFiles(_folder, Path.GetFileName(ConfirmationOf("copy-*"))), File.Delete);
         StorePlace.Sync(_folder);
         return _note = (id, null);
     });

@@ -64,6 +64,38 @@ public sealed partial class CopiedFilesTests
     }
 
     [SkippableFact]
+    public async Task Every_member_refuses_the_original_as_soon_as_its_copy_serves()
+    {
+        await using var stores = await CreateAsync();
+        await RunAsync(stores, "mv slot0 original && cp -a original slot0");
+        stores.Open();
+        await ServesAsync(stores);
+        await stores.CloseAsync(1);
+        await stores[0].AcceptAsync("a", B(2), "new");
+        await stores[2].AcceptAsync("a", B(2), "new");
+        await stores.CloseAsync();
+
+        await RunAsync(stores, "rm -r slot0 && mv original slot0");
+
+        stores.Open(0, 1);
+        Assert.Contains("another copy of it has served", await RefusalAsync(stores), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_file_confirms_a_copy_without_a_restart_and_is_removed()
+    {
+        await using var stores = await CreateAsync();
+        await RunAsync(stores, Move);
+        stores.Open(0, 2);
+        var file = Confirmation().Match(await RefusalAsync(stores)).Groups[1].Value;
+
+        await File.WriteAllBytesAsync(file, []);
+
+        await ServesAsync(stores);
+        Assert.False(File.Exists(file));
+    }
+
+    [SkippableFact]
     public async Task Copies_of_all_stores_serve_together()
     {
         await using var stores = await CreateAsync();
@@ -160,6 +192,9 @@ public sealed partial class CopiedFilesTests
 
     [GeneratedRegex("CasPaxos:Cluster:ConfirmedCopy=(copy-[0-9a-f]+)")]
     private static partial Regex Setting();
+
+    [GeneratedRegex("create the empty file (.+?), or ")]
+    private static partial Regex Confirmation();
 
     /// <summary>Makes three stores that hold the value "old", and closes them.</summary>
     private static async Task<TestStores> CreateAsync()
