@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Shows a cluster of three silos without a database under a mixed load. One silo is killed with kill -9 and started
-# again. Then another silo is killed, its file is deleted, and a new silo takes its place. At the end, a checker
-# examines the whole history. The exit status is 0 only if the history is linearizable and no operation failed.
+# Shows three silos without a database. They run grains with states, a stream and reminders, and a mixed load on
+# registers. One silo is killed with kill -9 and started again. Then another silo is killed, its file is deleted, and a
+# new silo takes its place. At the end, a checker examines the whole history. The exit status is 0 only if the history
+# is linearizable, no operation on a register failed, and no order, event or reminder was lost.
 #
 #   ./demo.sh --seconds 60 --registers 500      ./demo.sh --help lists all options
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers

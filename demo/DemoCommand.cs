@@ -24,7 +24,7 @@ internal static class DemoCommand
         store.AcceptOnlyFromAmong("embedded", Postgres);
         var seconds = new Option<int>("--seconds")
         {
-            Description = $"The duration of the load. At least {SecondsMin}.",
+            Description = $"The duration of the load, at least {SecondsMin}. A slow restart prolongs it.",
             DefaultValueFactory = _ => SecondsDefault,
         };
         var registers = new Option<int>("--registers")
@@ -47,10 +47,11 @@ internal static class DemoCommand
             Description = "Write the history to this file, as JSON lines.",
         };
         var root = new RootCommand(
-            "Puts load on the registers of three silos. Without a database, one silo is killed with kill -9 and " +
-            "started again. Then another one is killed, and its file is deleted. With PostgreSQL, one silo and then " +
-            "one server are killed and started again. The exit status is 0 only if no operation failed and the whole " +
-            "history is linearizable.")
+            "Puts load on three silos. Without a database, they run grains with states, a stream and reminders " +
+            "beside their registers. One silo is killed with kill -9 and started again. Then another one is killed, " +
+            "and its file is deleted. With PostgreSQL, the load is on registers, and one silo and then one server " +
+            "are killed and started again. The exit status is 0 only if no operation on a register failed, nothing " +
+            "was lost, and the whole history is linearizable.")
         {
             store, seconds, registers, workers, seed, export,
         };
@@ -67,9 +68,23 @@ internal static class DemoCommand
             var isFine = parsed.GetValue(machines) ? MachinesDemo.RunAsync()
                 : settings.InPostgres ? PostgresDemo.RunAsync(settings)
                 : NodesDemo.RunAsync(settings);
-            return await isFine ? 0 : 1;
+            return await ReportAsync(isFine) ? 0 : 1;
         });
         return root.Parse(arguments).InvokeAsync();
+    }
+
+    /// <summary>The command line's library would end without a word, as it does after Ctrl-C.</summary>
+    private static async Task<bool> ReportAsync(Task<bool> isFine)
+    {
+        try
+        {
+            return await isFine;
+        }
+        catch (OperationCanceledException failure)
+        {
+            DemoRun.Say($"A step of the demonstration was cancelled: {failure}");
+            return false;
+        }
     }
 
     private static Option<bool> AddMachines(RootCommand root)

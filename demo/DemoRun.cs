@@ -6,12 +6,6 @@ using CasPaxos.Testing.Load;
 
 namespace CasPaxos.Demo;
 
-/// <summary>An event during the load, for example a crash.</summary>
-/// <param name="Second">The second of the load in which the event begins.</param>
-/// <param name="Says">The line that announces the event.</param>
-/// <param name="DoAsync">Causes the event. The next event waits until this ends, but the figures do not.</param>
-internal sealed record DemoEvent(int Second, string Says, Func<Task> DoAsync);
-
 /// <summary>Runs a load with events, prints its figures every second, and checks every answer.</summary>
 internal static class DemoRun
 {
@@ -20,54 +14,47 @@ internal static class DemoRun
 
     public static void Say(string line) => Console.WriteLine(line);
 
-    /// <returns>True if no operation failed and the history is linearizable.</returns>
+    /// <param name="cluster">The silos.</param>
+    /// <param name="settings">Of the load on registers.</param>
+    /// <param name="events">What happens meanwhile.</param>
+    /// <param name="orders">The load on grains; null if the silos have none.</param>
+    /// <returns>True if no operation failed, nothing was lost, and the history is linearizable.</returns>
     public static async Task<bool> RunAsync(
-        SiloProcessCluster cluster, DemoSettings settings, IReadOnlyList<DemoEvent> events)
+        SiloProcessCluster cluster, DemoSettings settings, IReadOnlyList<DemoEvent> events, OrderLoad? orders = null)
     {
         await using var clients = await SiloClients.OfAllAsync(cluster, Clients);
         Say($"Load for {settings.Seconds} s: {Clients} clients, {settings.Workers} concurrent operations, " +
             $"{settings.Registers} registers.");
         Say("Operations: read, put, create, compare-and-swap, delete, increment, append.");
-        var load = new MixedLoad(clients.Registers, settings.Registers, settings.Workers, settings.Seed);
-        await LoadAsync(load, settings.Seconds, events);
-        return await JudgeAsync(load.Meter, settings.Export);
-    }
-
-    private static async Task LoadAsync(MixedLoad load, int seconds, IReadOnlyList<DemoEvent> events)
-    {
-        using var stop = new CancellationTokenSource();
-        var running = load.RunAsync(stop.Token);
-        Say("");
-        Say(Header);
-        var clock = Stopwatch.StartNew();
-        var last = TimeSpan.Zero;
-        var intervention = Task.CompletedTask;
-        for (var second = 1; second <= seconds; second++)
+        if (orders is not null)
         {
-            foreach (var due in events.Where(each => each.Second == second))
-            {
-                await intervention;
-                Say($"  ----- {due.Says}");
-                intervention = due.DoAsync(); // Awaited later, so that the figures continue.
-            }
-
-            var left = TimeSpan.FromSeconds(second) - clock.Elapsed;
-            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero);
-            Say(Line(load.Meter, clock.Elapsed, last));
-            last = clock.Elapsed;
+            Say($"Beside them, customers order from {OrderLoad.Carts} cart grains. Each cart stores its orders, " +
+                "publishes them on a stream, and has a reminder.");
         }
 
-        await intervention;
+        var load = new MixedLoad(clients.Registers, settings.Registers, settings.Workers, settings.Seed);
+        using var stop = new CancellationTokenSource();
+        var running = Task.WhenAll(load.RunAsync(stop.Token), orders?.RunAsync(stop.Token) ?? Task.CompletedTask);
+        Say("");
+        Say(Header + (orders is null ? "" : "   orders so far"));
+        await Timeline.RunAsync(
+            settings.Seconds,
+            events,
+            (elapsed, since) => Line(load.Meter, elapsed, since) + $"{orders?.Meter.Figures.Succeeded,21:N0}".TrimEnd(),
+            Say);
         await stop.CancelAsync();
         await running;
+        Say("");
+        var areOrdersKept = orders is null || await orders.JudgeAsync();
+        return await JudgeAsync(load.Meter, [.. load.Meter.History, .. orders?.Meter.History ?? []], settings.Export)
+            && areOrdersKept;
     }
 
-    private static async Task<bool> JudgeAsync(LoadMeter meter, FileInfo? export)
+    private static async Task<bool> JudgeAsync(LoadMeter meter, HistoryOperation[] history, FileInfo? export)
     {
         var figures = meter.Figures;
         var latencies = meter.AllLatencies();
-        Say("");
-        Say($"Operations      {figures.Succeeded + figures.Failed:N0}, of which {figures.Failed:N0} failed");
+        Say($"Registers       {figures.Succeeded + figures.Failed:N0} operations, of which {figures.Failed:N0} failed");
         Say($"Latency         {Milliseconds(latencies, 0.5)} median, {Milliseconds(latencies, 0.99)} at 99 %, " +
             $"{Milliseconds(latencies, 1)} at the most");
         Say($"Longest gap     {figures.LongestGap.TotalMilliseconds:N0} ms in which no operation succeeded");
@@ -82,22 +69,22 @@ internal static class DemoRun
         if (export is not null)
         {
             await using var file = export.CreateText();
-            History.Write(file, meter.History);
+            History.Write(file, history);
             Say($"                written to {export.Name}");
         }
 
         var clock = Stopwatch.StartNew();
-        var verdict = LinearizabilityChecker.Check(meter.History);
+        var verdict = LinearizabilityChecker.Check(history);
         Say(verdict is CheckResult.Linearizable
             ? $"Verdict         LINEARIZABLE (checked in {clock.Elapsed.TotalSeconds:N1} s)"
             : $"Verdict         NOT SHOWN TO BE LINEARIZABLE\n{verdict}");
         return verdict is CheckResult.Linearizable && figures is { Failed: 0, Succeeded: > 0 };
     }
 
-    private static string Line(LoadMeter meter, TimeSpan elapsed, TimeSpan last)
+    private static string Line(LoadMeter meter, TimeSpan elapsed, TimeSpan since)
     {
         var latencies = meter.TakeLatencies();
-        var rate = latencies.Length / (elapsed - last).TotalSeconds;
+        var rate = latencies.Length / since.TotalSeconds;
         var figures = meter.Figures;
         var (median, most) = (LoadMeter.Percentile(latencies, 0.5), LoadMeter.Percentile(latencies, 0.99));
         return string.Create(

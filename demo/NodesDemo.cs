@@ -4,8 +4,8 @@ using CasPaxos.Orleans.Testing;
 namespace CasPaxos.Demo;
 
 /// <summary>
-/// Shows a cluster that stores its registers itself, without a database. It continues while it loses a silo or a file,
-/// and while the lost file is replaced.
+/// Shows an application whose silos store its state themselves, without a database. It continues while it loses a silo
+/// or a file, and while the lost file is replaced.
 /// </summary>
 internal static class NodesDemo
 {
@@ -16,7 +16,8 @@ internal static class NodesDemo
     {
         DemoRun.Say("Initialising a cluster of three silos. Each silo is a process with its own file ...");
         var clock = Stopwatch.StartNew();
-        await using var cluster = await SiloProcessCluster.StartNodesAsync();
+        await using var cluster = await SiloProcessCluster.StartNodesAsync(
+            new SiloProcessClusterOptions { Program = typeof(NodesDemo).Assembly.Location });
         DemoRun.Say($"  ready after {clock.Elapsed.TotalSeconds:N1} s");
         for (var slot = 0; slot < cluster.Nodes.Count; slot++)
         {
@@ -25,7 +26,8 @@ internal static class NodesDemo
                 $"{cluster.Gateways[slot].Port}, registers in {cluster.DataDirectoryOf(slot)}");
         }
 
-        return await DemoRun.RunAsync(cluster, settings, Events(settings.Seconds, cluster));
+        await using var orders = await OrderLoad.ConnectAsync(cluster);
+        return await DemoRun.RunAsync(cluster, settings, Events(settings.Seconds, cluster), orders);
     }
 
     private static DemoEvent[] Events(int seconds, SiloProcessCluster cluster) =>

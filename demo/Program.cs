@@ -1,3 +1,6 @@
 using CasPaxos.Demo;
+using CasPaxos.Orleans.Testing;
 
-return await DemoCommand.RunAsync(args);
+return ApplicationSilo.IsAskedFor(args)
+    ? await ApplicationSilo.RunAsync(args, OrderLoad.Configure)
+    : await DemoCommand.RunAsync(args);

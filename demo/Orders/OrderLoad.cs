@@ -1,0 +1,110 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using CasPaxos.Changes;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing.Load;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+
+namespace CasPaxos.Demo;
+
+/// <summary>
+/// Customers who order in pairs on the same carts. To the checker a cart is a counter, and an order increments it.
+/// </summary>
+internal sealed class OrderLoad : IAsyncDisposable
+{
+    public const int Carts = 8;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly IHost _client;
+    private readonly string[] _carts = [.. Enumerable.Range(0, Carts).Select(static number => $"cart-{number}")];
+    private int _repeated;
+
+    private OrderLoad(IHost client) => _client = client;
+
+    public LoadMeter Meter { get; } = new();
+
+    private IGrainFactory Grains => _client.Services.GetRequiredService<IGrainFactory>();
+
+    /// <summary>Adds to a silo what the grains need beside their storage and their reminders.</summary>
+    public static void Configure(ISiloBuilder silo) => silo
+        .AddCasPaxosStreams(CartGrain.Streams)
+        .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = CartGrain.ReminderPeriod);
+
+    public static async Task<OrderLoad> ConnectAsync(SiloProcessCluster cluster)
+    {
+        var load = new OrderLoad(SiloClients.Build(
+            SiloProcessCluster.ClusterId,
+            [.. cluster.Gateways],
+            client => client.Configure<ClientMessagingOptions>(calls => calls.ResponseTimeout = Patience / 40)));
+        await load._client.StartAsync();
+        return load;
+    }
+
+    public Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(_carts.Concat(_carts).Select((cart, customer) => OrderAsync(cart, $"customer-{customer}", stop)));
+
+    /// <summary>Prints what became of the orders. True if all are stored and delivered, and all reminders fire.</summary>
+    public async Task<bool> JudgeAsync()
+    {
+        var acknowledged = Meter.History.Count;
+        var before = await Task.WhenAll(_carts.Select(cart => InsistAsync(Cart(cart).CountAsync)));
+        var (stored, delivered, reminded) = (before.Sum(static cart => cart.Orders), 0, 0);
+        for (var clock = Stopwatch.StartNew(); (delivered < stored || reminded < Carts) && clock.Elapsed < Patience;)
+        {
+            await Task.Delay(Pause);
+            delivered = (await Task.WhenAll(_carts.Select(cart => InsistAsync(Packer(cart).CountAsync)))).Sum();
+            var now = await Task.WhenAll(_carts.Select(cart => InsistAsync(Cart(cart).CountAsync)));
+            reminded = now.Zip(before).Count(static pair => pair.First.Reminders > pair.Second.Reminders);
+        }
+
+        DemoRun.Say($"Grain states    {stored:N0} of {acknowledged:N0} acknowledged orders are stored");
+        DemoRun.Say($"                {_repeated:N0} calls were repeated, since a grain waits until Orleans has " +
+            "replaced its killed silo");
+        DemoRun.Say($"Stream          {delivered:N0} of {stored:N0} orders have reached their consumers");
+        DemoRun.Say($"Reminders       {reminded} of {Carts} still fire");
+        return acknowledged > 0 && stored == acknowledged && delivered == stored && reminded == Carts;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.StopAsync();
+        _client.Dispose();
+    }
+
+    private ICartGrain Cart(string key) => Grains.GetGrain<ICartGrain>(key);
+
+    private IPackerGrain Packer(string key) => Grains.GetGrain<IPackerGrain>(key);
+
+    private async Task OrderAsync(string cart, string customer, CancellationToken stop)
+    {
+        var creation = new Guid(Array.IndexOf(_carts, cart) + 1, 0, 0, new byte[8]);
+        for (; !stop.IsCancellationRequested; await Task.Delay(Pause, CancellationToken.None))
+        {
+            var (order, start) = (Guid.NewGuid(), Meter.Begin(cart));
+            var place = await InsistAsync(() => Cart(cart).OrderAsync(order));
+            var state = new Snapshot(
+                new ETag(creation, place), Encoding.UTF8.GetBytes(place.ToString(CultureInfo.InvariantCulture)));
+            Meter.End(customer, cart, new Change.Increment(1), new Outcome.Applied(state.ETag, state), start);
+        }
+    }
+
+    private async Task<T> InsistAsync<T>(Func<Task<T>> call)
+    {
+        for (var clock = Stopwatch.StartNew(); ; await Task.Delay(Pause))
+        {
+            try
+            {
+                return await call();
+            }
+            catch (Exception) when (clock.Elapsed < Patience)
+            {
+                Interlocked.Increment(ref _repeated);
+            }
+        }
+    }
+}
