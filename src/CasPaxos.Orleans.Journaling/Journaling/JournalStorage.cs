@@ -105,7 +105,7 @@ internal sealed class JournalStorage(
 
     /// <summary>
     /// A grain is activated again after a failed write, but Orleans never loads a shard of jobs again while its silo
-    /// lives. So a shard that an import has replaced, and that still belongs to this silo, is continued. Its records
+    /// lives. So a shard that an import has replaced is continued, unless another silo has claimed it since. Its records
     /// add and remove single jobs, so they fit an earlier state too.
     /// </summary>
     private async Task OutlastImportsAsync(Func<Task> write, CancellationToken cancellationToken)
@@ -119,13 +119,10 @@ internal sealed class JournalStorage(
             }
             catch (OrleansException) when (_seen is { } own && own.Metadata.ContainsKey(ShardOwner))
             {
-                LogState? now = null;
+                var isOurs = false;
                 await calls.InsistAsync(
-                    async () => now = await log.GetStateAsync(cancellationToken), cancellationToken);
-
-                // An empty journal lacks the record that names the shard's state, which all later ones refer to.
-                if (now is not { Version: > 0 } || now.Continues(own)
-                    || now.Metadata.GetValueOrDefault(ShardOwner) != own.Metadata[ShardOwner])
+                    async () => isOurs = await TryReclaimAsync(own, cancellationToken), cancellationToken);
+                if (!isOurs)
                 {
                     throw;
                 }
@@ -134,6 +131,19 @@ internal sealed class JournalStorage(
                 calls.LogContinued(log.Name);
             }
         }
+    }
+
+    private async Task<bool> TryReclaimAsync(LogState own, CancellationToken cancellationToken)
+    {
+        // An empty journal lacks the record that names the shard's state, which all later ones refer to.
+        if (await log.GetStateAsync(cancellationToken) is not { Version: > 0 } now || now.Continues(own))
+        {
+            return false;
+        }
+
+        // The file may name a former owner. The tag of the metadata is the log's id until somebody claims the shard.
+        return now.Metadata.GetValueOrDefault(ShardOwner) == own.Metadata[ShardOwner]
+            || (await log.SetMetadataAsync(own.Metadata, now.Id.ToString("N"), cancellationToken)).Applied;
     }
 
     private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)

@@ -7,6 +7,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.DurableJobs;
 
 namespace CasPaxos.Logs.Tests.Journals;
 
@@ -73,6 +74,38 @@ public sealed class UndoTests(JournalSilos silos)
         await Eventually.HoldsAsync(
             () => Task.FromResult(done.Contains("before the backup") && done.Contains("after the import")));
         await second.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_silo_keeps_a_shard_although_the_imported_file_names_its_former_owner()
+    {
+        var registers = new MemoryLogs().Registers;
+        Undo undo;
+        DurableJob job;
+        using (var first = await StartAsync(registers, done: null))
+        {
+            var request = new ScheduleJobRequest
+            {
+                Target = first.Grains().GetGrain<IErrandGrain>(_key).GetGrainId(),
+                JobName = "pending",
+                DueTime = DateTimeOffset.UtcNow,
+            };
+            job = await Jobs(first).ScheduleJobAsync(request, default);
+            undo = await Undo.PrepareAsync(registers, "orleans/journals/");
+            await first.StopAsync();
+        }
+
+        // Nothing makes this silo look for shards again, so only its own next write can meet the import.
+        using var second = await StartAsync(registers, done: null);
+        var shard = await new LogClient(registers).ListAsync("orleans/journals/").SingleAsync();
+        var log = new LogClient(registers).GetLog(shard.Name);
+        await Eventually.HoldsAsync(async () => (await log.GetStateAsync())!.Version > shard.Version);
+        await Eventually.HoldsAsync(async () => await undo.ImportAsync() == "1 Overwritten");
+
+        Assert.True(await Jobs(second).CancelAsync(job, default));
+        await second.StopAsync();
+
+        static ILocalDurableJobManager Jobs(IHost silo) => silo.Services.GetRequiredService<ILocalDurableJobManager>();
     }
 
     private static async Task<IHost> StartAsync(IRegisterClient registers, ConcurrentQueue<string>? done)
