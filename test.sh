@@ -79,21 +79,24 @@ done
 niceness=19
 [ "$mode" != default ] || niceness=5
 simulator="nice -n $niceness dotnet tests/tools/CasPaxos.Simulation/$built/CasPaxos.Simulation.dll"
+chaos="dotnet tests/tools/CasPaxos.Orleans.Chaos/$built/CasPaxos.Orleans.Chaos.dll"
 declare -A commands=(
     [audit]="scripts/audit.sh"
     [bank]="dotnet samples/Bank.Check/$built/CasPaxos.Samples.Bank.Check.dll 12"
-    [locks]="dotnet tests/tools/CasPaxos.Orleans.Chaos/$built/CasPaxos.Orleans.Chaos.dll locks --hand-overs 200"
+    [locks]="$chaos locks --hand-overs 200"
+    [events]="$chaos events --control --pairs outage+undo"
     [seeds]="$simulator --seeds $SEEDS"
     [coordination]="$simulator --coordination --seeds $((SEEDS / 20 + 1))"
     [parts]="$simulator --parts --seeds $((SEEDS / 50 + 1))"
     [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
+    [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
-    all) programs=(locks bank audit) simulations=(mutants seeds model coordination logs parts) ;;
-    slow) programs=(locks) simulations=(mutants seeds model coordination logs parts) ;;
+    all) programs=(locks events bank audit) simulations=(mutants seeds model coordination logs parts streams) ;;
+    slow) programs=(locks events) simulations=(mutants seeds model coordination logs parts streams) ;;
     timing) programs=() simulations=() ;;
 esac
 
@@ -126,6 +129,7 @@ install_programs() {
         return 1
     fi
     scripts/postgres-available.sh || missing=true
+    scripts/install.sh /usr/bin/gcc=gcc /usr/include/dlfcn.h=libc6-dev || missing=true
     if [[ $mode == all || $mode == slow ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
             "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
@@ -185,7 +189,7 @@ for name in $(included "${programs[@]}" "${simulations[@]}"); do
     count_program "$name"
 done
 if [ "$mode" = default ]; then
-    left_out="The tests that are marked as slow were left out, and so were the model, the lock campaign, and most"
+    left_out="The tests that are marked as slow were left out, and so were the model, two campaigns, and most"
     left_out+=" seeds and mutants. ./test.sh --all runs them."
 fi
 finish

@@ -9,7 +9,10 @@ namespace CasPaxos.Client;
 /// <summary>Shows and changes the members of a cluster, while it is in use.</summary>
 internal static class ClusterCommand
 {
-    private static readonly Option<int?> Slot = new("--slot") { Description = "The slot that leaves the cluster." };
+    private static readonly Option<int?> Slot = new("--slot")
+    {
+        Description = "The number of the slot, as 'caspaxos cluster show' prints it.",
+    };
 
     private static readonly Option<string?> With = new("--with")
     {
