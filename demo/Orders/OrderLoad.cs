@@ -48,7 +48,7 @@ internal sealed class OrderLoad : IAsyncDisposable
     public Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(_carts.Concat(_carts).Select((cart, customer) => OrderAsync(cart, $"customer-{customer}", stop)));
 
-    /// <summary>Prints what became of the orders. True if all are stored and delivered, and all reminders fire.</summary>
+    /// <summary>Prints what became of the orders. True if no order, event or reminder is lost.</summary>
     public async Task<bool> JudgeAsync()
     {
         var acknowledged = Meter.History.Count;

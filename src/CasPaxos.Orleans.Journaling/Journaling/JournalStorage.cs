@@ -105,8 +105,8 @@ internal sealed class JournalStorage(
 
     /// <summary>
     /// A grain is activated again after a failed write, but Orleans never loads a shard of jobs again while its silo
-    /// lives. So a shard that an import has replaced is continued, unless another silo has claimed it since. Its records
-    /// add and remove single jobs, so they fit an earlier state too.
+    /// lives. So a shard that an import has replaced is continued, unless another silo has claimed it since. Its
+    /// records add and remove single jobs, so they fit an earlier state too.
     /// </summary>
     private async Task OutlastImportsAsync(Func<Task> write, CancellationToken cancellationToken)
     {

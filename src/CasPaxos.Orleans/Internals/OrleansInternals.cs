@@ -2,8 +2,8 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// The private names of Orleans on which the libraries rely. <see cref="OrleansAssumptions"/> compares them with the
-/// loaded Orleans when a silo starts. The wire format has its own check. So has <c>CollectionSchedule</c>, which is in a
-/// lower layer, and falls back to an unhealthy state if Orleans' collector of activations has changed.
+/// loaded Orleans when a silo starts. The wire format has its own check. So has <c>CollectionSchedule</c>,
+/// which is in a lower layer, and falls back to an unhealthy state if Orleans' collector of activations has changed.
 /// </summary>
 /// <remarks>
 /// No check can see in which order Orleans makes its calls. So the packages accept only the tested minor version, and
