@@ -18,7 +18,7 @@ internal static class AgentCalls
         cache.Leaving.GetValueOrDefault(subscription)?.HasLeft = true;
     }
 
-    /// <summary>Returns the token for the agent's next cursor; null if the consumer has taken the batches.</summary>
+    /// <summary>Returns the token for the agent's next cursor; null if it is done with the batches.</summary>
     /// <param name="batches">The batches of one call.</param>
     /// <param name="subscription">Their subscription.</param>
     /// <param name="consumer">The receiver of the call.</param>
@@ -27,6 +27,11 @@ internal static class AgentCalls
         EventBatch[] batches, Guid subscription, GrainId consumer, Func<Handshake?, Task<Answer?>> call)
     {
         var cursor = batches[0].Delivery.Cursor;
+        if (cursor.IsDropped)
+        {
+            return null; // The agent would go on trying for a consumer that it has forgotten.
+        }
+
         cursor.Subscription = subscription;
         try
         {

@@ -64,8 +64,10 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
     {
         // The call clears its arguments.
         var subscription = (GuidId)context.Request.GetArgument(Consumer.SubscriptionArgument)!;
+        var wasSent = false;
         var redirection = await AgentCalls.DeliverAsync(batches, subscription.Guid, context.TargetId, async handshake =>
         {
+            wasSent = true;
             if (handshake is not null)
             {
                 context.Request.SetArgument(Consumer.HandshakeArgument, handshake.Answer?.Original!);
@@ -77,6 +79,10 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         if (redirection is not null)
         {
             context.Result = Wrap(context.InterfaceMethod, redirection);
+        }
+        else if (!wasSent)
+        {
+            context.Result = null;
         }
     }
 

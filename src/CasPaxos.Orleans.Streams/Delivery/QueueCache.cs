@@ -331,6 +331,11 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         {
             handshake.Refused = null;
             var successor = new StreamCursor(this, stream, refused.Place, handshake);
+            if (refused.IsDropped)
+            {
+                successor.Dispose(); // The agent has forgotten the consumer, and would never wake or drop this one.
+            }
+
             successor.Follow(handshake.Answer);
             return successor;
         }

@@ -68,6 +68,8 @@ internal sealed class StreamCursor : IQueueCacheCursor
     /// <summary>True if the agent has ended the subscription. It may never dispose of the cursor.</summary>
     public bool HasLeft { get; set; }
 
+    public bool IsDropped => _isDisposed;
+
     public bool IsUnused => !_hasHandedOut && !_isDisposed;
 
     /// <summary>The first event that the consumer is not known to have.</summary>
@@ -175,7 +177,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
             throw error;
         }
 
-        var entry = Cache.IsOpen && IsPlaced ? FindNext() : null;
+        var entry = Cache.IsOpen && IsPlaced && !_isDisposed ? FindNext() : null;
         _wasEmpty = entry is null;
         if (entry is null)
         {

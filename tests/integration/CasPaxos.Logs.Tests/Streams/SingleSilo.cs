@@ -37,6 +37,8 @@ internal sealed class SingleSilo(SharedStore store) : IAsyncDisposable, IAccepto
 
     public Action<StreamPullingAgentOptions> Agents { get; init; } = static _ => { };
 
+    public Action<ISiloBuilder> Silo { get; init; } = static _ => { };
+
     public bool IsCutOff { get; set; }
 
     /// <summary>The ids of its log events.</summary>
@@ -56,6 +58,7 @@ internal sealed class SingleSilo(SharedStore store) : IAsyncDisposable, IAccepto
                 .AddCasPaxosStreams(Provider, static options => options.Queues = 1)
                 .AddCasPaxosStreams(
                     Provider, Options, orleans => orleans.ConfigurePullingAgent(agents => agents.Configure(Agents)));
+            Silo(silo);
         }).Build();
         await _host.StartAsync();
         return this;

@@ -210,7 +210,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
                 if (generation == reader.Generation
                     && (isGone || IsStopping || cache.Time.GetElapsedTime(began) > DeliveryTime))
                 {
-                    reader.Cursor!.RecordDeliveryFailure();
+                    reader.Cursor?.RecordDeliveryFailure();
                     await (isGone ? Task.FromException(failure) : PauseAsync(0.02));
                     return;
                 }
@@ -238,7 +238,8 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
                 // Otherwise the notice is lost, and the agent neither runs the cursor nor drops it.
                 reader.Cursor?.Dispose();
                 stream.Readers.Remove(reader);
-                _ = stream.Readers.Count == 0 && _streams.Remove(stream.Id);
+                _ = stream.Readers.Count == 0 && _streams.GetValueOrDefault(stream.Id) == stream
+                    && _streams.Remove(stream.Id);
             }
 
             reader.Cursor = null;
@@ -265,7 +266,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         foreach (var reader in stream.Readers)
         {
             reader.Cursor?.Dispose();
-            (reader.Cursor, reader.Generation) = (null, reader.Generation + 1);
+            reader.Cursor = null;
         }
     }
 
