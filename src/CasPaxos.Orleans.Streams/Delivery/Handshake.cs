@@ -41,6 +41,20 @@ internal sealed class Handshake(Guid subscription)
     /// <summary>A token below all others, so that the agent skips nothing.</summary>
     public QueueToken ToToken() => new(-2, 0, TokenKind.Arrived) { Handshake = this };
 
+    /// <summary>Makes the cursor that follows a refusal.</summary>
+    public StreamCursor Succeed(StreamCursor refused)
+    {
+        Refused = null;
+        var successor = new StreamCursor(refused.Cache, refused.Stream, refused.Place, this);
+        if (refused.IsDropped)
+        {
+            successor.Dispose(); // The agent has forgotten the consumer, and would never wake or drop this one.
+        }
+
+        successor.Follow(Answer);
+        return successor;
+    }
+
     /// <summary>Gives a cursor its place. Runs on the scheduler of the agent.</summary>
     public async Task PlaceAsync(StreamCursor cursor)
     {

@@ -88,6 +88,10 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
 
     public bool IsIdle => !IsOpen || (_busy.Count == 0 && Progress.Delivered == _next);
 
+    public bool IsGreeting => !_handshakes.IsEmpty;
+
+    public StreamBuffer? Peek(StreamId stream) => _streams.GetValueOrDefault(stream);
+
     /// <summary>Forgets all entries, and puts every cursor at the stored checkpoint of its stream.</summary>
     public void Open(QueueProgress stored)
     {
@@ -329,20 +333,14 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     {
         if (handshake.Refused is { } refused)
         {
-            handshake.Refused = null;
-            var successor = new StreamCursor(this, stream, refused.Place, handshake);
-            if (refused.IsDropped)
-            {
-                successor.Dispose(); // The agent has forgotten the consumer, and would never wake or drop this one.
-            }
-
-            successor.Follow(handshake.Answer);
-            return successor;
+            return handshake.Succeed(refused);
         }
 
         // Without a token, a consumer begins with what it is owed, or with the entry that made the agent look for it.
         var start = Math.Min(Math.Min(handshake.Began.Index, _next), stream.DebtOf(handshake.Subscription));
-        start = Math.Min(start, stream.Cursors.Find(static cursor => cursor.IsPin)?.Place.Index ?? start);
+        var pin = stream.Cursors.Find(static cursor => cursor.IsPin);
+        start = Math.Min(start, pin?.Place.Index ?? start);
+        stream.ToldAt = pin is null ? Time.GetTimestamp() : stream.ToldAt;
         var cursor = new StreamCursor(this, stream, new Position(start, 0), handshake) { IsPlaced = false };
         _handshakes.TryRemove(handshake, out _);
         _ = handshake.PlaceAsync(cursor);

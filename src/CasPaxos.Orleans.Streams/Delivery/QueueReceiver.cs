@@ -9,7 +9,8 @@ namespace CasPaxos.Orleans.Streaming;
 /// The checkpoint rises and dead letters are stored only while the agent waits here. It then has a cursor for every
 /// subscriber, and is not stopping. A stopping agent gives up deliveries early, and those must be repeated.
 /// </remarks>
-internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAdapterReceiver
+internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>> forget, Action stopped)
+    : IQueueAdapterReceiver
 {
     /// <summary>The agent forgets inactive streams only between two calls.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
@@ -17,6 +18,7 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
     private static readonly TimeSpan FullInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly ClusterTurn _turn = new(cache.Host, cache.Name);
+    private readonly ImportWatch _imports = new(cache, forget);
     private Task _looking = Task.CompletedTask;
     private Task _polling = Task.CompletedTask;
     private Task _reporting = Task.CompletedTask;
@@ -82,10 +84,12 @@ internal sealed class QueueReceiver(QueueCache cache, Action stopped) : IQueueAd
 
     private void Read(List<IBatchContainer> arrivals)
     {
+        _imports.Look();
         cache.Sweep(isComplete: true);
         if (_page is { } page && !cache.IsFull)
         {
             _page = null;
+            _imports.TakeNotices(page.Subscribed);
             cache.Add(page, arrivals);
         }
 

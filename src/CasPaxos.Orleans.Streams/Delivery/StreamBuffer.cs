@@ -39,6 +39,9 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     /// <summary>The oldest entry that a consumer needs, and the time and the queue's bytes when it became so.</summary>
     public (long Index, long Since, long ReadBytes) Waiting { get; set; } = (-1, 0, 0);
 
+    /// <summary>When the agent last got a subscriber without having looked for it.</summary>
+    public long? ToldAt { get; set; }
+
     public bool HasDebts => _debts.Count > 0;
 
     /// <summary>True if the agent was shown this stream after the last debt arose.</summary>

@@ -15,6 +15,7 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
     private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
     private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
     private readonly ConcurrentDictionary<QueueId, QueueCache> _created = [];
+    private readonly AgentStreams _registered = new();
     private StreamPublisher _publisher = null!;
 
     public string Name => name;
@@ -86,12 +87,15 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
     /// <remarks>The agent calls this itself, right after it has created its cache.</remarks>
     public IQueueAdapterReceiver CreateReceiver(QueueId queueId)
     {
-        var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext.GrainId;
+        var agent = services.GetRequiredService<IGrainContextAccessor>().GrainContext;
         var caches = services.GetRequiredService<AgentCaches>();
         var cache = _created.TryRemove(queueId, out var created)
-            ? caches[agent] = created
+            ? caches[agent.GrainId] = created
             : throw new InvalidOperationException($"{queueId} has no cache.");
-        return new QueueReceiver(cache, () => caches.TryRemove(KeyValuePair.Create(agent, cache)));
+        return new QueueReceiver(
+            cache,
+            matches => _registered.Forget(agent, matches),
+            () => caches.TryRemove(KeyValuePair.Create(agent.GrainId, cache)));
     }
 
     private QueueId IdOf(int number) =>

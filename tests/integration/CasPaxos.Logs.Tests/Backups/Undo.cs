@@ -7,10 +7,13 @@ namespace CasPaxos.Logs.Tests.Backups;
 /// <summary>A backup of the logs with a prefix, which can be imported into their own cluster.</summary>
 internal sealed class Undo(RegisterClient cluster, byte[] file)
 {
-    public static async Task<Undo> PrepareAsync(RegisterClient cluster, string logs)
+    public static Task<Undo> PrepareAsync(RegisterClient cluster, string logs) =>
+        OfKeysAsync(cluster, LogKeys.Prefix + logs);
+
+    public static async Task<Undo> OfKeysAsync(RegisterClient cluster, string prefix)
     {
         using var tally = new ExportTally();
-        var (file, pace, prefix) = (new MemoryStream(), new Pace(cluster.Time), LogKeys.Prefix + logs);
+        var (file, pace) = (new MemoryStream(), new Pace(cluster.Time));
         var writer = new ExportWriter(file, tally);
         await writer.BeginAsync(await Exporter.DescribeAsync(cluster, ExportKind.Export, prefix, default), default);
         await writer.FinishAsync(Exporter.ReadAsync(cluster, prefix, after: null, pace), pace, default);

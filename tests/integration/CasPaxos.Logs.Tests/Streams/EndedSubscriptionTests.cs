@@ -1,7 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Streams;
-using Orleans.Streams.Core;
-
 namespace CasPaxos.Logs.Tests.Streams;
 
 public sealed class EndedSubscriptionTests
@@ -25,14 +21,12 @@ public sealed class EndedSubscriptionTests
         var handle = await silo.Get<int>(id).SubscribeAsync(inbox);
         await silo.PublishAsync(id, 0, 1);
         await silo.DrainAsync();
-        await handle.ResumeAsync(inbox, inbox.TokenOf(0));
+        handle = await handle.ResumeAsync(inbox, inbox.TokenOf(0));
         isHolding = true;
         await silo.PublishAsync(id, 1, 1);
         await held.Task.WaitAsync(TimeSpan.FromMinutes(1));
 
-        await silo.Client.ServiceProvider.GetRequiredService<IStreamSubscriptionManagerAdmin>()
-            .GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly)
-            .RemoveSubscription(handle.ProviderName, id, handle.HandleId);
+        await silo.RemoveAsync(handle);
         removed.SetResult();
         await returned.Task;
         await silo.DrainAsync();

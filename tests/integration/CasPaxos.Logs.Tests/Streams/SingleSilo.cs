@@ -11,6 +11,7 @@ using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
+using Orleans.Streams.Core;
 
 namespace CasPaxos.Logs.Tests.Streams;
 
@@ -73,6 +74,12 @@ internal sealed class SingleSilo(SharedStore store) : IAsyncDisposable, IAccepto
             await Get<int>(stream).OnNextAsync(number);
         }
     }
+
+    /// <summary>Ends a subscription without telling its consumer.</summary>
+    public Task RemoveAsync(StreamSubscriptionHandle<int> handle) =>
+        _host!.Services.GetRequiredService<IStreamSubscriptionManagerAdmin>()
+            .GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly)
+            .RemoveSubscription(Provider, handle.StreamId, handle.HandleId);
 
     public Task DrainAsync() => Eventually.HoldsAsync(async () => await Admin.GetQueuesAsync() is [{ Lag: 0 }]);
 

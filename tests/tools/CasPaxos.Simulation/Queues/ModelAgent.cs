@@ -13,12 +13,14 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
     public static readonly TimeSpan DeliveryTime = TimeSpan.FromSeconds(1.5);
 
     private readonly Dictionary<StreamId, Registration> _streams = [];
-    private readonly QueueReceiver _receiver = new(cache, static () => { });
     private readonly CancellationTokenSource _stop = new();
     private int _registering;
     private int _running;
 
     private bool IsStopping => _stop.IsCancellationRequested;
+
+    private QueueReceiver Receiver => field ??= new(
+        cache, matches => _streams.Values.Where(one => matches(one.Id)).ToList().ForEach(Drop), static () => { });
 
     public void Stop() => _stop.Cancel();
 
@@ -46,7 +48,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         }
 
         _streams.Values.ToList().ForEach(Drop);
-        await _receiver.Shutdown(TimeSpan.FromSeconds(2));
+        await Receiver.Shutdown(TimeSpan.FromSeconds(2));
     }
 
     /// <summary>Takes the notice of a new subscription.</summary>
@@ -60,7 +62,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         var inactive = _streams.Values.Where(stream => cache.Time.GetElapsedTime(stream.UsedAt) > world.Inactivity
             && !stream.Readers.Exists(static one => one.IsActive || one.Greetings > 0 || one.Cursor is null));
         inactive.ToList().ForEach(Drop);
-        var arrivals = await _receiver.GetQueueMessagesAsync(int.MaxValue, _stop.Token);
+        var arrivals = await Receiver.GetQueueMessagesAsync(int.MaxValue, _stop.Token);
         foreach (var arrival in IsStopping ? [] : arrivals.DistinctBy(static arrival => arrival.StreamId))
         {
             if (_streams.TryGetValue(arrival.StreamId, out var stream))
