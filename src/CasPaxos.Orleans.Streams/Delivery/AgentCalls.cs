@@ -62,6 +62,7 @@ internal static class AgentCalls
     private static bool MayReturn(StreamCursor cursor)
     {
         var time = cursor.Cache.Time;
+        cursor.AbsentSince = cursor.Cache.IsShared ? null : cursor.AbsentSince;
         return time.GetElapsedTime(cursor.AbsentSince ??= time.GetTimestamp()) < cursor.Cache.ClientPatience;
     }
 }

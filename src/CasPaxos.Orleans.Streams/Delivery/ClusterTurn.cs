@@ -12,6 +12,9 @@ internal sealed class ClusterTurn(StreamHost host, QueueName queue)
     private const string ClusterKey = "cluster";
     private const string QuestionKey = "waiting";
 
+    /// <summary>The looks for which a question counts. A waiting cluster repeats it much sooner.</summary>
+    private const int QuestionLooks = 3;
+
     private static readonly TimeSpan HoldingInterval = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan WaitingInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -20,10 +23,15 @@ internal sealed class ClusterTurn(StreamHost host, QueueName queue)
     private (string ETag, TimeSpan Waited) _question;
     private TimeSpan _interval;
     private string? _other;
+    private string? _heldETag;
+    private int _quietLooks = QuestionLooks;
     private bool _hasStopped;
 
     /// <summary>True if this cluster delivers, as far as this agent has last read.</summary>
     public bool IsOurs { get; private set; }
+
+    /// <summary>True if another cluster of the service runs.</summary>
+    public bool IsShared => !IsOurs || _quietLooks < QuestionLooks;
 
     /// <summary>Waits until a look is due, and then answers, asks or takes over.</summary>
     public async Task LookAsync()
@@ -38,6 +46,11 @@ internal sealed class ClusterTurn(StreamHost host, QueueName queue)
         (_question, _interval) = (default, WaitingInterval);
         var state = await _log.GetStateAsync() ?? (await _log.CreateAsync(Describe(host.Cluster))).State;
         var (holder, isAsked) = (HolderOf(state), state.Metadata.ContainsKey(QuestionKey));
+
+        // Another agent of this cluster may have removed the question already.
+        var wasAsked = isAsked || (_heldETag ?? state.MetadataETag) != state.MetadataETag;
+        _quietLooks = holder != host.Cluster ? QuestionLooks : wasAsked ? 0 : Math.Min(_quietLooks + 1, QuestionLooks);
+        _heldETag = holder == host.Cluster ? state.MetadataETag : null;
 
         // Only the pauses between successful reads count. An outage or a stall keeps the holder from answering too.
         _question = (state.MetadataETag, question.ETag == state.MetadataETag ? question.Waited + interval : default);

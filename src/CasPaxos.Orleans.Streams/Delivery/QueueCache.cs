@@ -84,6 +84,9 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     /// <summary>False while no position in it can be trusted. Cursors and checkpoint then stand still.</summary>
     public bool IsOpen { get; private set; }
 
+    /// <summary>True if another cluster runs. Its clients look absent here.</summary>
+    public bool IsShared { get; set; }
+
     public bool IsFull { get; private set; }
 
     public bool IsIdle => !IsOpen || (_busy.Count == 0 && Progress.Delivered == _next);

@@ -140,7 +140,7 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
         try
         {
             await _turn.LookAsync();
-            _failedLooks = 0;
+            (_failedLooks, cache.IsShared) = (0, _turn.IsShared);
         }
         catch (Exception failure)
         {
