@@ -219,8 +219,9 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
 
         if (_hasAgent && Progress.Delivered >= _stored.Delivered)
         {
-            Set(StoredQueue.ReplaysKey, StoredProgress.WriteReplays(Progress));
-            Set(StoredProgress.PassedKey, StoredProgress.WritePassed(Progress));
+            var (replays, passed) = StoredProgress.Write(Progress);
+            Set(StoredQueue.ReplaysKey, replays);
+            Set(StoredProgress.PassedKey, passed);
         }
 
         Set(StoredQueue.DeadLettersKey, DeadLetters == 0 ? "" : StoredQueue.Text(DeadLetters));

@@ -11,6 +11,12 @@ internal static class StoredProgress
     /// <summary>The second checkpoint, and then the streams that it has passed.</summary>
     public const string PassedKey = "passed";
 
+    /// <summary>
+    /// Ends the replays while the second checkpoint is valid. A silo of 0.3 keeps that checkpoint, although it may
+    /// start a replay below it. But it writes the replays again within a second, without this.
+    /// </summary>
+    private const char Seal = ' ';
+
     /// <summary>This is enough for about a hundred replays.</summary>
     private const int ReplayBytesMax = 8 * 1024;
 
@@ -29,7 +35,8 @@ internal static class StoredProgress
             Behind = [],
             Numbering = QueueHistories.NumberingOf(queue.Log).Text,
         };
-        if (Words(PassedKey) is not [var first, .. var behind] || Number(first) <= queue.Delivered)
+        if (!queue.Log.Metadata.GetValueOrDefault(StoredQueue.ReplaysKey, "").EndsWith(Seal)
+            || Words(PassedKey) is not [var first, .. var behind] || Number(first) <= queue.Delivered)
         {
             return progress;
         }
@@ -42,7 +49,13 @@ internal static class StoredProgress
             queue.Log.Metadata.GetValueOrDefault(key, "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    public static string WriteReplays(QueueProgress progress)
+    /// <summary>Returns the values of two keys, which must be stored together.</summary>
+    public static (string Replays, string Passed) Write(QueueProgress progress) =>
+        WritePassed(progress) is { Length: > 0 } passed
+            ? (WriteReplays(progress) + Seal, passed)
+            : (WriteReplays(progress), "");
+
+    private static string WriteReplays(QueueProgress progress)
     {
         var bytes = 0;
         return string.Join(' ', progress.Replays
@@ -52,7 +65,7 @@ internal static class StoredProgress
     }
 
     /// <summary>Returns nothing if the list is too long. A part of it would skip events of other streams.</summary>
-    public static string WritePassed(QueueProgress progress)
+    private static string WritePassed(QueueProgress progress)
     {
         var text = progress.Passed <= progress.Delivered ? "" : string.Join(' ', progress.Behind!
             .Select(static lag => $"{Write(lag.Stream, lag.Index)}:{StoredQueue.Text(lag.Bytes)}")
