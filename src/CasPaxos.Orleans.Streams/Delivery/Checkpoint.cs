@@ -9,6 +9,13 @@ internal sealed class Checkpoint(QueueProgress opened)
     /// <summary>Each report lists them all.</summary>
     private const int BehindMax = 10_000;
 
+    /// <summary>The recent times at which the queue was read further, each with the next index.</summary>
+    private readonly Queue<(long Timestamp, long Next)> _reads = [];
+    private long _read;
+
+    /// <summary>The entries below this index were read long ago. A consumer that needs one is late.</summary>
+    public long Aged { get; private set; }
+
     public QueueProgress Progress { get; private set; } =
         opened with { Passed = Math.Max(opened.Passed, opened.Delivered), Behind = opened.Behind ?? [] };
 
@@ -16,6 +23,20 @@ internal sealed class Checkpoint(QueueProgress opened)
     public long SettledOf(StreamId stream) => Math.Max(
         Progress.Delivered,
         Progress.Behind!.Where(one => one.Stream == stream).Min(static one => (long?)one.Index) ?? Progress.Passed);
+
+    /// <summary>Raises <see cref="Aged"/>. A slow consumer falls behind without waiting long at any entry.</summary>
+    public void Age(long next, TimeProvider time, TimeSpan patience)
+    {
+        if (next > _read)
+        {
+            _reads.Enqueue((time.GetTimestamp(), _read = next));
+        }
+
+        while (_reads.TryPeek(out var read) && time.GetElapsedTime(read.Timestamp) > patience)
+        {
+            Aged = _reads.Dequeue().Next;
+        }
+    }
 
     /// <summary>Raises both checkpoints.</summary>
     /// <param name="limit">Neither may pass this index.</param>

@@ -219,6 +219,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     {
         var (bytes, now) = (0L, Time.GetTimestamp());
         var waiting = new List<(StreamLag Lag, bool IsLate)>(_busy.Count);
+        _checkpoint.Age(_next, Time, StallTime);
         foreach (var stream in _busy)
         {
             if (stream.Sweep(isComplete) is not { } index)
@@ -240,7 +241,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
             }
 
             var isOvertaken = _readBytes - stream.Waiting.ReadBytes > host.Options.BacklogBytesMax / 8;
-            waiting.Add((new StreamLag(stream.Id, index, stream.Backlog), isStalled || isOvertaken));
+            waiting.Add((new StreamLag(stream.Id, index, stream.Backlog), isOvertaken || index < _checkpoint.Aged));
             bytes += stream.Bytes;
         }
 

@@ -29,6 +29,21 @@ public sealed class SecondCheckpointTests
         Assert.Equal(0, PassedOf(await ReadAsync(logs)));
     }
 
+    [Fact]
+    public async Task It_passes_a_consumer_that_is_slow_but_never_stands_still()
+    {
+        await using var logs = new LogClient(_store.Connect());
+        await using var silo = await new SingleSilo(_store).StartAsync();
+        var (stream, slow) = (StreamCluster.NewStream(), new Inbox<int> { Handle = static _ => Task.Delay(200) });
+        await silo.Get<int>(stream).SubscribeAsync(slow);
+        await Task.WhenAll([.. Enumerable.Range(0, 100).Select(number => silo.Get<int>(stream).OnNextAsync(number))]);
+
+        var state = await Eventually.ReachedAsync(() => ReadAsync(logs), static state => PassedOf(state) == 100);
+
+        Assert.InRange(new StoredQueue(default, state).Delivered, 0, 99);
+        slow.Handle = static _ => Task.CompletedTask;
+    }
+
     private static long PassedOf(LogState state) => StoredProgress.Read(new StoredQueue(default, state)).Passed;
 
     private static async Task<LogState> ReadAsync(LogClient logs) =>

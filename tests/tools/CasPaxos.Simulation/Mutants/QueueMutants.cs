@@ -41,7 +41,7 @@ internal static class QueueMutants
         new(
             "stream-never-passes",
             "A broken consumer keeps the progress of all streams of its queue back.",
-            new Patch(Cache, "isStalled || isOvertaken", "false")),
+            new Patch(Cache, "isOvertaken || index < _checkpoint.Aged", "false")),
         new(
             "stream-cache-outlives-import",
             "An agent keeps its positions after the log was replaced.",
