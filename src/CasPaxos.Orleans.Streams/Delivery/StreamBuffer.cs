@@ -80,7 +80,8 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     public long? Sweep(bool isComplete)
     {
         // The agent drops either single cursors, whose subscriptions have ended or have new ones, or the whole stream.
-        if (isComplete && (WasShown || Cursors.Count > 0))
+        // A cursor that has left may outlive both.
+        if (isComplete && HasDebts && (WasShown || Cursors.Exists(static cursor => !cursor.HasLeft)))
         {
             _debts.Clear();
         }
