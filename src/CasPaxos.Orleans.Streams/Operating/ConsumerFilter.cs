@@ -58,8 +58,9 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
 
         var reporter = _agents.GetValueOrDefault(agent) ?? _agents.GetOrAdd(agent, Watch(stream));
         var consumers = reporter.Consumers;
+        var history = delivery.Cursor.Cache.Numbering.Text;
         var (episode, request) =
-            consumers.Begin(subscription, context.TargetId, batches[0].Index, () => delivery.IsOver);
+            consumers.Begin(subscription, context.TargetId, batches[0].Index, () => delivery.IsOver, history);
         reporter.Wake(_stop.Token);
         try
         {

@@ -57,6 +57,7 @@ internal sealed partial class StuckReporter(
 
         var found = await new StuckCatalog(logs).ListAsync(StuckName.PrefixOf(queue), cancellationToken)
             .ToDictionaryAsync(static stuck => stuck.Name, cancellationToken: cancellationToken);
+        ReportOverwritten(found);
         var kept = episodes.Take(ListedMax).DistinctBy(NameOf).ToDictionary(NameOf);
         var needed = found.Values.Select(static stuck => stuck.Episode).Concat(kept.Values.Select(one => one.Name));
         foreach (var gone in _stored.Keys.Except(needed))
@@ -159,10 +160,26 @@ internal sealed partial class StuckReporter(
         }
     }
 
+    /// <summary>An import may replace the log that a request came from.</summary>
+    private void ReportOverwritten(Dictionary<StuckName, StoredStuck> found)
+    {
+        foreach (var episode in _stored.Values)
+        {
+            if (episode is { Request: { } request, IsHandled: false }
+                && found.GetValueOrDefault(NameOf(episode))?.Request is null)
+            {
+                consumers.Offer(episode, request: null);
+                LogDropped(request, NameOf(episode).Id, queue.Provider.Name);
+            }
+        }
+    }
+
     private void ReportDropped(StoredStuck found)
     {
-        if (found.Request is { } request && _stored.GetValueOrDefault(found.Episode) is not { IsHandled: true })
+        var episode = _stored.GetValueOrDefault(found.Episode);
+        if (found.Request is { } request && episode is not { IsHandled: true })
         {
+            _ = episode is not null && consumers.Offer(episode, request: null);
             LogDropped(request, found.Name.Id, queue.Provider.Name);
         }
     }

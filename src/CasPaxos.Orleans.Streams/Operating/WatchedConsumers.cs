@@ -12,6 +12,9 @@ internal sealed class Episode(Subscription subscription, long began)
 
     public string Name => field ??= $"{Guid.NewGuid():N}";
 
+    /// <summary>Names the history of the queue's log, to which the indexes belong.</summary>
+    public required string History { get; init; }
+
     public long Began { get; set; } = began;
 
     /// <summary>When the last call began or ended.</summary>
@@ -56,14 +59,15 @@ internal sealed class WatchedConsumers(TimeProvider time, TimeSpan patience)
 
     /// <summary>Notes the start of a call. Returns the request that must replace it, if there is one.</summary>
     public (Episode Episode, ConsumerRequest? Request) Begin(
-        Subscription subscription, GrainId consumer, long index, Func<bool> isOver)
+        Subscription subscription, GrainId consumer, long index, Func<bool> isOver, string history = "")
     {
         lock (_gate)
         {
             var now = time.GetTimestamp();
-            if (!_episodes.TryGetValue(subscription, out var episode) || IsForgotten(episode))
+            if (!_episodes.TryGetValue(subscription, out var episode) || IsForgotten(episode)
+                || episode.History != history)
             {
-                _episodes[subscription] = episode = new Episode(subscription, now);
+                _episodes[subscription] = episode = new Episode(subscription, now) { History = history };
             }
 
             (episode.Consumer, episode.Index, episode.IsOver) = (consumer, index, isOver);
