@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Streaming;
 /// <summary>The streams that a pulling agent has registered. Orleans has no public way to make it forget one.</summary>
 internal sealed class AgentStreams
 {
-    private const string AgentType = "Orleans.Streams.PersistentStreamPullingAgent";
+    private const string AgentType = OrleansInternals.Agent.TypeName;
 
     private readonly FieldInfo _streams;
     private readonly MethodInfo _dropCursors;
@@ -18,10 +18,10 @@ internal sealed class AgentStreams
     public AgentStreams()
     {
         var streams = typeof(IBatchContainer).Assembly.GetType(AgentType)
-            ?.GetField("pubSubCache", BindingFlags.NonPublic | BindingFlags.Instance);
+            ?.GetField(OrleansInternals.Agent.StreamsField, BindingFlags.NonPublic | BindingFlags.Instance);
         (_streams, _dropCursors) = streams?.FieldType.GenericTypeArguments is [var key, var consumers]
             && key == typeof(QualifiedStreamId) && streams.FieldType.IsAssignableTo(typeof(IDictionary))
-            && consumers.GetMethod("DisposeAll", [typeof(ILogger)]) is { } drop
+            && consumers.GetMethod(OrleansInternals.Agent.DropCursorsMethod, [typeof(ILogger)]) is { } drop
             ? (streams, drop)
             : throw new OrleansConfigurationException(
                 $"CasPaxos.Orleans.Streams cannot run on this Orleans, because {AgentType} has changed. Use the " +

@@ -45,6 +45,14 @@ internal static class OrleansInternals
         GrainTypePrefix.GrainServicePrefix +
         $"{StableHash.ComputeHash("Orleans.IReminderService,Orleans.Reminders"):X8}");
 
+    /// <summary>Where a pulling agent keeps its streams. A stream provider checks these when it is created.</summary>
+    public static class Agent
+    {
+        public const string TypeName = "Orleans.Streams.PersistentStreamPullingAgent";
+        public const string StreamsField = "pubSubCache";
+        public const string DropCursorsMethod = "DisposeAll";
+    }
+
     /// <summary>The calls of a pulling agent to a consumer, and the places of their arguments.</summary>
     public static class Consumer
     {
