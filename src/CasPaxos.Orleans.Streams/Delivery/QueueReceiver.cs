@@ -29,6 +29,9 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
     private int _failures;
     private int _failedLooks;
 
+    /// <summary>Called when a wait for entries of an open queue has ended without any.</summary>
+    public Action? Idle { get; init; }
+
     private bool IsReported => !cache.IsOpen || cache.Progress.Matches(_reported);
 
     public Task Initialize(TimeSpan timeout) => Task.CompletedTask;
@@ -60,6 +63,11 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
 
             var pause = cache.IsIdle && IsReported ? WaitMax : cache.IsFull ? FullInterval : ReportInterval;
             await cache.Changed.WaitAsync(seen, pause, cancellationToken);
+        }
+
+        if (arrivals.Count == 0 && cache.IsOpen && !cancellationToken.IsCancellationRequested)
+        {
+            Idle?.Invoke();
         }
 
         return arrivals;

@@ -92,10 +92,14 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
         var cache = _created.TryRemove(queueId, out var created)
             ? caches[agent.GrainId] = created
             : throw new InvalidOperationException($"{queueId} has no cache.");
+        var consumers = services.GetServices<IOutgoingGrainCallFilter>().OfType<ConsumerFilter>().First();
         return new QueueReceiver(
             cache,
             matches => _registered.Forget(agent, matches),
-            () => caches.TryRemove(KeyValuePair.Create(agent.GrainId, cache)));
+            () => caches.TryRemove(KeyValuePair.Create(agent.GrainId, cache)))
+        {
+            Idle = () => consumers.NoteIdle(agent.GrainId, Host, cache.Name),
+        };
     }
 
     private QueueId IdOf(int number) =>

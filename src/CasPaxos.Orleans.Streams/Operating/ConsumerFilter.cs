@@ -44,6 +44,10 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
                 _ => context.Invoke(),
             };
 
+    /// <summary>Lets an idle agent remove reports that an import has brought back, or a silo has left.</summary>
+    public void NoteIdle(GrainId agent, StreamHost host, QueueName queue) =>
+        Watch(agent, host, queue).Wake(_stop.Token);
+
     public void Dispose() => _stop.Cancel();
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, GrainId agent, EventBatch[] batches)
@@ -56,7 +60,7 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
             call.SetArgument(HandshakeArgument, moved.Expected!);
         }
 
-        var reporter = _agents.GetValueOrDefault(agent) ?? _agents.GetOrAdd(agent, Watch(stream));
+        var reporter = _agents.GetValueOrDefault(agent) ?? Watch(agent, stream);
         var consumers = reporter.Consumers;
         var history = delivery.Cursor.Cache.Numbering.Text;
         var (episode, request) =
@@ -111,12 +115,14 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
         LogMoved(episode.Consumer, episode.Subscription.Stream, batches[0].Index, next, request);
     }
 
-    private StuckReporter Watch(QualifiedStreamId stream)
+    private StuckReporter Watch(GrainId agent, QualifiedStreamId stream)
     {
         var host = services.GetRequiredKeyedService<StreamHost>(stream.ProviderName);
-        var queue = new QueueName(host.Provider, EventRecord.QueueOf(stream.StreamId, host.Options.Queues));
-        return new(queue, new WatchedConsumers(host.Time, Patience), host.Logs, host.Time, logger);
+        return Watch(agent, host, new(host.Provider, EventRecord.QueueOf(stream.StreamId, host.Options.Queues)));
     }
+
+    private StuckReporter Watch(GrainId agent, StreamHost host, QueueName queue) => _agents.GetOrAdd(
+        agent, _ => new(queue, new WatchedConsumers(host.Time, Patience), host.Logs, host.Time, logger));
 
     [LoggerMessage(4891, LogLevel.Warning,
         "Consumer {Consumer} of stream {Stream} has moved from position {From} to {To}, because an operator has " +

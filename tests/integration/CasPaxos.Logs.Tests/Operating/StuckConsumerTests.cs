@@ -44,6 +44,18 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_report_that_an_import_has_brought_back_leaves_the_list_of_an_idle_queue()
+    {
+        var host = cluster.Cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<StreamHost>(StuckCluster.Plain);
+        var log = host.Logs.GetLog(StuckName.Of(new(host.Provider, 0), "orders/ada", Guid.NewGuid()).Log);
+
+        await log.CreateAsync(StoredStuck.Describe("former", "orders/ada", "ada", 0, DateTimeOffset.UtcNow, "mended"));
+
+        await Eventually.HoldsAsync(async () => await log.GetStateAsync() is null);
+    }
+
+    [Fact]
     public async Task A_move_back_repeats_delivered_events_once()
     {
         var stream = cluster.NewStream(StuckCluster.Plain, "plain");
