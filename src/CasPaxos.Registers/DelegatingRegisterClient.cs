@@ -9,7 +9,7 @@ public abstract class DelegatingRegisterClient : IRegisterClient
 {
     /// <summary>Makes a client that passes every call on.</summary>
     protected DelegatingRegisterClient(IRegisterClient inner) =>
-        Inner = inner ?? throw new ArgumentNullException(nameof(inner));
+        Inner = inner; // Unchecked: a provider without registers is made first, and its validation then says why.
 
     /// <inheritdoc/>
     public TimeProvider Time => Inner.Time;
