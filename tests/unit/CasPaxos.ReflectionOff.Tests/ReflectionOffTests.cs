@@ -4,11 +4,12 @@ using System.Runtime.Loader;
 using System.Text;
 using System.Text.Json;
 using CasPaxos.Locks;
+using CasPaxos.Orleans;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
-namespace CasPaxos.Orleans.Clustering.Tests;
+namespace CasPaxos.ReflectionOff.Tests;
 
 /// <summary>The libraries store the same bytes if a program has JSON by reflection switched off.</summary>
 public sealed class ReflectionOffTests
