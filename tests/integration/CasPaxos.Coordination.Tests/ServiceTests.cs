@@ -27,7 +27,8 @@ public sealed class ServiceTests(Silos silos)
 
         for (var i = 1; i <= 200; i++)
         {
-            await silos.Get<IRegisterClient>(i / 80).Register<int>(key).WriteAsync(i);
+            // It reads first. A blind write of a silo that was last here 80 changes ago may stay unknown (limit 24).
+            await silos.Get<IRegisterClient>(i / 80).Register<int>(key).UpdateAsync(_ => i);
         }
 
         await watches.WaitAsync(TimeSpan.FromMinutes(3));
