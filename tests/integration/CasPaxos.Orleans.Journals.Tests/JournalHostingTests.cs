@@ -1,0 +1,90 @@
+#pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
+
+using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.DurableJobs;
+
+namespace CasPaxos.Orleans.Journals.Tests;
+
+public interface IErrandGrain : IGrainWithStringKey
+{
+    Task ScheduleAsync(string name, DateTimeOffset due);
+}
+
+/// <summary>Runs jobs only on silos that have a list for them. Elsewhere they stay pending.</summary>
+public sealed class ErrandGrain(ILocalDurableJobManager jobs) : Grain, IErrandGrain, IDurableJobHandler
+{
+    public Task ScheduleAsync(string name, DateTimeOffset due) => jobs.ScheduleJobAsync(
+        new ScheduleJobRequest { Target = this.GetGrainId(), JobName = name, DueTime = due }, CancellationToken.None);
+
+    public Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken)
+    {
+        ServiceProvider.GetRequiredService<ConcurrentQueue<string>>().Enqueue(context.Job.Name);
+        return Task.CompletedTask;
+    }
+}
+
+public sealed class JournalHostingTests
+{
+    [Fact]
+    public async Task A_silo_without_registers_or_with_wrong_settings_does_not_start()
+    {
+        using var silo = JournalSilos.BuildSilo(silo => silo
+            .AddCasPaxosLogConsistencyProvider("events", options => options.SnapshotEvents = -1)
+            .UseCasPaxosDurableJobs(options => options.CompactionBytes = 0));
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
+
+        Assert.All(
+            ["SnapshotEvents", "CompactionBytes", "no register service"],
+            part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Events_collections_and_jobs_in_databases_survive_the_loss_of_a_server_and_of_the_silo()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var postgres = await PostgresTestCluster.StartAsync();
+        using (var first = await StartAsync(done: null))
+        {
+            await first.Tally("t", "Default").AddAsync(Tallies.Range(0, 3000));
+            await first.Grains().GetGrain<IShelfGrain>("s").PutAsync("name", "value");
+            await first.Grains().GetGrain<IErrandGrain>("e").ScheduleAsync("job", DateTimeOffset.UtcNow);
+            var registers = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors);
+            await JournalSilos.SnapshotAsync(JournalSilos.LogOf(registers, first.Tally("t", "Default")), 3000);
+            await first.StopAsync();
+        }
+
+        await postgres.Servers[1].KillAsync();
+        var done = new ConcurrentQueue<string>();
+        using var second = await StartAsync(done);
+
+        var seen = await second.Tally("t", "Default").LookAsync();
+        Assert.Equal((3000, 0), (seen.Version, seen.Applied));
+        Assert.Equal([5, 6], await second.Tally("t", "Default").RetrieveAsync(5, 7));
+        Assert.Equal("value", (await second.Grains().GetGrain<IShelfGrain>("s").AllAsync())["name"]);
+        await Eventually.HoldsAsync(() => Task.FromResult(done.Contains("job")));
+        await second.StopAsync();
+
+        async Task<IHost> StartAsync(ConcurrentQueue<string>? done)
+        {
+            var host = JournalSilos.BuildSilo(silo =>
+            {
+                silo.AddCasPaxosLogConsistencyProviderAsDefault(options => Use(options)).UseCasPaxosDurableJobs(Use);
+                silo.Configure<DurableJobsOptions>(
+                    options => options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1));
+                silo.Services.AddSingleton(_ => done!);
+            });
+            await host.StartAsync();
+            return host;
+        }
+
+        void Use(DirectRegisterOptions options) =>
+            postgres.ConnectionStrings.ToList().ForEach(options.ConnectionStrings.Add);
+    }
+}

@@ -1,0 +1,125 @@
+#pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
+
+using System.Collections.Concurrent;
+using CasPaxos.Logs.Tests.Backups;
+using CasPaxos.Logs.Tests.Logs;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.DurableJobs;
+
+namespace CasPaxos.Orleans.Journals.Tests;
+
+/// <summary>What active grains and running jobs do when an import replaces their logs.</summary>
+[Collection(nameof(JournalSilos))]
+public sealed class UndoTests(JournalSilos silos)
+{
+    private readonly string _key = JournalSilos.NewKey();
+
+    [Fact]
+    public async Task An_active_grain_continues_from_the_file_although_its_log_is_at_the_same_index_again()
+    {
+        var (first, second) = (silos.First.Tally(_key), silos.Second.Tally(_key));
+        await first.AddAsync(1);
+        var log = JournalSilos.LogOf(silos.Registers, first);
+        var undo = await Undo.PrepareAsync(silos.Registers, log.Name);
+        await first.AddAsync(2);
+        await undo.ImportAsync();
+        await second.AddAsync(3);
+
+        Assert.False(await first.TryAddAsync(4));
+        await first.AddAsync(5);
+
+        Assert.Equal([1, 3, 5], (await first.LookAsync()).Numbers);
+        Assert.Equal([1, 3, 5], await first.RetrieveAsync(0, 3));
+        Assert.Contains(silos.Logged, line => line.StartsWith($"4868 Log {log.Name} ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_active_durable_collection_fails_one_write_and_then_continues_from_the_file()
+    {
+        var registers = new MemoryLogs().Registers;
+        using var silo = await StartAsync(registers, done: []);
+        var shelf = silo.Grains().GetGrain<IShelfGrain>(_key);
+        await shelf.PutAsync("kept", "1");
+        var undo = await Undo.PrepareAsync(registers, "orleans/journals/");
+        await shelf.PutAsync("undone", "2");
+        await undo.ImportAsync();
+
+        await Assert.ThrowsAnyAsync<Exception>(() => shelf.PutAsync("refused", "3"));
+        await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => shelf.PutAsync("new", "4")) is null);
+
+        Assert.Equal(["kept", "new"], (await shelf.AllAsync()).Keys.Order());
+        await silo.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_silo_goes_on_storing_jobs_after_an_import_has_replaced_their_shard()
+    {
+        var (registers, done) = (new MemoryLogs().Registers, new ConcurrentQueue<string>());
+        using (var first = await StartAsync(registers, done: null))
+        {
+            var (errands, due) = (first.Grains().GetGrain<IErrandGrain>(_key), DateTimeOffset.UtcNow);
+            await errands.ScheduleAsync("before the backup", due);
+            var undo = await Undo.PrepareAsync(registers, "orleans/journals/");
+            await errands.ScheduleAsync("before the import", due);
+            await Eventually.HoldsAsync(async () => await undo.ImportAsync() == "1 Overwritten");
+
+            await errands.ScheduleAsync("after the import", due);
+            await first.StopAsync();
+        }
+
+        using var second = await StartAsync(registers, done);
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(done.Contains("before the backup") && done.Contains("after the import")));
+        await second.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_silo_keeps_a_shard_although_the_imported_file_names_its_former_owner()
+    {
+        var registers = new MemoryLogs().Registers;
+        Undo undo;
+        DurableJob job;
+        using (var first = await StartAsync(registers, done: null))
+        {
+            var request = new ScheduleJobRequest
+            {
+                Target = first.Grains().GetGrain<IErrandGrain>(_key).GetGrainId(),
+                JobName = "pending",
+                DueTime = DateTimeOffset.UtcNow,
+            };
+            job = await Jobs(first).ScheduleJobAsync(request, default);
+            undo = await Undo.PrepareAsync(registers, "orleans/journals/");
+            await first.StopAsync();
+        }
+
+        // Nothing makes this silo look for shards again, so only its own next write can meet the import.
+        using var second = await StartAsync(registers, done: null);
+        var shard = await new LogClient(registers).ListAsync("orleans/journals/").SingleAsync();
+        var log = new LogClient(registers).GetLog(shard.Name);
+        await Eventually.HoldsAsync(async () => (await log.GetStateAsync())!.Version > shard.Version);
+        await Eventually.HoldsAsync(async () => await undo.ImportAsync() == "1 Overwritten");
+
+        Assert.True(await Jobs(second).CancelAsync(job, default));
+        await second.StopAsync();
+
+        static ILocalDurableJobManager Jobs(IHost silo) => silo.Services.GetRequiredService<ILocalDurableJobManager>();
+    }
+
+    private static async Task<IHost> StartAsync(IRegisterClient registers, ConcurrentQueue<string>? done)
+    {
+        var host = JournalSilos.BuildSilo(silo =>
+        {
+            silo.Services.AddSingleton(registers).AddSingleton(_ => done!);
+            silo.UseCasPaxosDurableJobs().Configure<DurableJobsOptions>(options =>
+            {
+                options.ShardDuration = TimeSpan.FromDays(30); // So that the test seldom meets its end.
+                options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
+            });
+        });
+        await host.StartAsync();
+        return host;
+    }
+}

@@ -1,0 +1,107 @@
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace CasPaxos.Orleans.Streams.Tests;
+
+/// <summary>A silo does not start on an Orleans whose internals differ from those that the libraries rely on.</summary>
+public sealed class OrleansCheckTests
+{
+    private interface ISwappedSubscriptions
+    {
+        Task RegisterConsumer(GuidId subscription, GrainId subscriber, QualifiedStreamId stream);
+
+        Task UnregisterConsumer(GuidId subscription);
+
+        Task RegisterProducer(QualifiedStreamId stream);
+
+        Task UnregisterProducer();
+    }
+
+    [Fact]
+    public void Every_assumption_holds_for_the_loaded_Orleans()
+    {
+        var loaded = new LoadedOrleans();
+
+        // Only the tests of that package have Orleans' ADO.NET storage. Their silos check it.
+        Assert.All(
+            OrleansAssumptions.All.Where(static one => one.Type != OrleansInternals.AdoNetStorage),
+            one => Assert.True(one.Holds(loaded.Find(one.Assembly, one.Type)!), one.Type));
+        Assert.StartsWith($"{OrleansCheck.Tested}.", loaded.Version, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Every_assumption_fails_if_its_type_is_gone_or_is_another()
+    {
+        foreach (var assumption in OrleansAssumptions.All)
+        {
+            foreach (var other in (Type?[])[null, typeof(int)])
+            {
+                var check =
+                    new OrleansCheck(new OtherOrleans(assumption.Type, other), NullLogger<OrleansCheck>.Instance);
+
+                var failure = Assert.Throws<OrleansConfigurationException>(check.ValidateConfiguration);
+
+                Assert.Contains($"{assumption.Type}, which it needs to", failure.Message, StringComparison.Ordinal);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Swapped_arguments_stop_the_start_with_the_remedy()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.UseOrleans(static silo =>
+            silo.UseLocalhostClustering(FreePorts.Next(), FreePorts.Next()).UseConnectionGuard());
+        builder.Services.AddSingleton<LoadedOrleans>(
+            new OtherOrleans("Orleans.Streams.IPubSubRendezvousGrain", typeof(ISwappedSubscriptions)));
+        using var host = builder.Build();
+
+        var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync());
+
+        Assert.Contains("Orleans 99.1.0", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("IPubSubRendezvousGrain, which it needs to check", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"Use version {OrleansCheck.Tested} of all", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Only_another_minor_version_gets_a_warning()
+    {
+        var events = new Events();
+
+        new OrleansCheck(new LoadedOrleans(), events).ValidateConfiguration();
+        new OrleansCheck(new LaterOrleans(), events).ValidateConfiguration();
+
+        Assert.Equal([4895], events);
+    }
+
+    private class LaterOrleans : LoadedOrleans
+    {
+        public override string Version => "99.1.0";
+    }
+
+    private sealed class OtherOrleans(string changed, Type? replacement) : LaterOrleans
+    {
+        public override bool Has(string assembly) => true;
+
+        public override Type? Find(string assembly, string type) =>
+            type == changed ? replacement : base.Find(assembly, type) ?? typeof(object);
+    }
+
+    private sealed class Events : List<int>, ILogger<OrleansCheck>
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) => Add(eventId.Id);
+    }
+}

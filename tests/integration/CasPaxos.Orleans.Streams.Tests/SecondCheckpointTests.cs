@@ -1,0 +1,51 @@
+using CasPaxos.Orleans.Streaming;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Orleans.Streams.Tests;
+
+public sealed class SecondCheckpointTests
+{
+    private readonly SharedStore _store = new();
+
+    [Fact]
+    public async Task It_no_longer_counts_when_a_silo_of_the_last_release_has_had_the_queue()
+    {
+        await using var logs = new LogClient(_store.Connect());
+        await using var silo = await new SingleSilo(_store).StartAsync();
+        var (stream, end) = (StreamCluster.NewStream(), new TaskCompletionSource());
+        await silo.Get<int>(stream).SubscribeAsync(new Inbox<int> { Handle = _ => end.Task });
+        await silo.PublishAsync(stream, 0, 1);
+        await silo.PublishAsync(StreamCluster.NewStream(), 0, 3);
+        await Eventually.HoldsAsync(async () => PassedOf(await ReadAsync(logs)) == 4);
+        var metadata = new Dictionary<string, string>((await ReadAsync(logs)).Metadata);
+        end.SetResult();
+        await silo.DisposeAsync();
+
+        // That release keeps the keys that it does not know, and removes the list of replays if it has none.
+        metadata.Remove(StoredQueue.ReplaysKey);
+        var state = await ReadAsync(logs);
+        await logs.GetLog(state.Name).SetMetadataAsync(metadata, state.MetadataETag);
+
+        Assert.Equal(0, PassedOf(await ReadAsync(logs)));
+    }
+
+    [Fact]
+    public async Task It_passes_a_consumer_that_is_slow_but_never_stands_still()
+    {
+        await using var logs = new LogClient(_store.Connect());
+        await using var silo = await new SingleSilo(_store).StartAsync();
+        var (stream, slow) = (StreamCluster.NewStream(), new Inbox<int> { Handle = static _ => Task.Delay(200) });
+        await silo.Get<int>(stream).SubscribeAsync(slow);
+        await Task.WhenAll([.. Enumerable.Range(0, 100).Select(number => silo.Get<int>(stream).OnNextAsync(number))]);
+
+        var state = await Eventually.ReachedAsync(() => ReadAsync(logs), static state => PassedOf(state) == 100);
+
+        Assert.InRange(new StoredQueue(default, state).Delivered, 0, 99);
+        slow.Handle = static _ => Task.CompletedTask;
+    }
+
+    private static long PassedOf(LogState state) => StoredProgress.Read(new StoredQueue(default, state)).Passed;
+
+    private static async Task<LogState> ReadAsync(LogClient logs) =>
+        await logs.ListAsync(ProviderName.AllQueues).SingleAsync();
+}
