@@ -1,7 +1,6 @@
-using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
-using Microsoft.Extensions.Logging;
+using CasPaxos.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using static CasPaxos.Orleans.MovePhase;
@@ -11,7 +10,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// <summary>A move to another serializer keeps every field of a state, or refuses the state and does not end.</summary>
 public sealed class MoveSerializerTests : IDisposable
 {
-    private readonly Events _events = new();
+    private readonly RecordingLogger _events = new();
     private readonly MoveCluster _cluster;
     private readonly GrainId _grain = Storages.NewGrain();
 
@@ -254,28 +253,5 @@ public sealed class MoveSerializerTests : IDisposable
         public T? Deserialize<T>(BinaryData input) =>
             (input.ToMemory().Span is [(byte)'{' or (byte)'[', ..] ? Serializers.Json() : Serializers.Binary)
             .Deserialize<T>(input);
-    }
-
-    private sealed class Events : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<int> Ids { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter) => Ids.Enqueue(eventId.Id);
-
-        public void Dispose()
-        {
-        }
     }
 }

@@ -187,7 +187,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
     public async Task Records_that_are_no_reminder_of_their_key_are_left_out_and_named()
     {
         RegisterDatabases.Need();
-        var log = new Messages();
+        using var log = new RecordingLogger();
         using var table = await TableAsync("strange", log: log);
         var grain = Grain("g");
         await table.UpsertRow(Reminder(grain, "good"));
@@ -213,7 +213,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
 
         Assert.Equal("good", Assert.Single(range.Reminders).ReminderName);
         Assert.Equal("good", Assert.Single(ofGrain.Reminders).ReminderName);
-        Assert.All(strange, each => Assert.Contains(log.All, line => line.Contains($"'{each.Key}'")));
+        Assert.All(strange, each => Assert.Contains(log.Messages, line => line.Contains($"'{each.Key}'")));
     }
 
     // Each reminder has its own register. So the size limit of a register limits neither their number nor their total
@@ -269,7 +269,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         string? service = null,
         Losses? losses = null,
         Func<IAcceptor, IAcceptor>? wrap = null,
-        Messages? log = null,
+        ILogger? log = null,
         TimeSpan? timeout = null)
     {
         var options = Make.Databases(new CasPaxosReminderOptions(), Postgres.ConnectionStrings);
@@ -278,7 +278,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         _hosts.Add(host);
         await host.StartAsync();
         var table = new CasPaxosReminderTable(
-            host.Registers, service ?? Make.Name(), TimeSpan.FromSeconds(5), log ?? (ILogger)NullLogger.Instance);
+            host.Registers, service ?? Make.Name(), TimeSpan.FromSeconds(5), log ?? NullLogger.Instance);
         await table.StartAsync();
         return table;
     }

@@ -1,7 +1,6 @@
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace CasPaxos.Orleans.Streams.Tests;
@@ -69,12 +68,12 @@ public sealed class OrleansCheckTests
     [Fact]
     public void Only_another_minor_version_gets_a_warning()
     {
-        var events = new Events();
+        using var events = new RecordingLogger<OrleansCheck>();
 
         new OrleansCheck(new LoadedOrleans(), events).ValidateConfiguration();
         new OrleansCheck(new LaterOrleans(), events).ValidateConfiguration();
 
-        Assert.Equal([4895], events);
+        Assert.Equal([4895], events.Ids);
     }
 
     private class LaterOrleans : LoadedOrleans
@@ -88,20 +87,5 @@ public sealed class OrleansCheckTests
 
         public override Type? Find(string assembly, string type) =>
             type == changed ? replacement : base.Find(assembly, type) ?? typeof(object);
-    }
-
-    private sealed class Events : List<int>, ILogger<OrleansCheck>
-    {
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter) => Add(eventId.Id);
     }
 }

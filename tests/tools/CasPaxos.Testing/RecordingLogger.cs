@@ -1,0 +1,33 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Testing;
+
+/// <summary>Records the log events of all levels. As a provider, it records those of all categories.</summary>
+public class RecordingLogger : ILogger, ILoggerProvider
+{
+    private readonly ConcurrentQueue<(int Id, string Message)> _events = new();
+
+    public IEnumerable<int> Ids => _events.Select(static one => one.Id);
+
+    public IEnumerable<string> Messages => _events.Select(static one => one.Message);
+
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter) => _events.Enqueue((eventId.Id, formatter(state, exception)));
+
+    public void Dispose() => GC.SuppressFinalize(this);
+}
+
+/// <summary>The same, for code that asks for the logger of a type.</summary>
+public sealed class RecordingLogger<T> : RecordingLogger, ILogger<T>;
