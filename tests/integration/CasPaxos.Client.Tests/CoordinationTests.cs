@@ -7,7 +7,6 @@ namespace CasPaxos.Client.Tests;
 public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixture) : IClassFixture<SiloFixture>
 {
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task A_command_gets_the_token_and_the_signals_and_gives_its_exit_code()
     {
         const string Script = "trap 'exit 42' INT; echo $CASPAXOS_FENCING_TOKEN; sleep 999 & echo up >&2; wait";

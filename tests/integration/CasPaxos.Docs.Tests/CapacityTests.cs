@@ -13,7 +13,6 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>Reads the formulas of docs/capacity.md, and compares them with measurements.</summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
-[Trait("Category", "Slow")]
 public sealed class CapacityTests(ITestOutputHelper output)
 {
     private readonly Dictionary<string, double> _variables = new() { ["K"] = KeyBytes };
@@ -39,6 +38,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
 
     [SkippableTheory]
     [MemberData(nameof(Loads))]
+    [Trait("Category", "Slow")]
     public async Task A_database_needs_the_disk_and_the_log_that_the_page_says(int count, int bytes, int changes)
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -59,6 +59,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task Silos_open_no_more_connections_than_the_page_says()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -124,7 +124,7 @@ public sealed class DeliveryTests(StreamCluster cluster)
         await cluster.DrainAsync(Small);
     }
 
-    [Fact, Trait("Category", "Slow")]
+    [Fact]
     public async Task An_event_that_always_fails_becomes_a_dead_letter_which_can_be_resent_or_discarded()
     {
         var (id, admin) = (NewStream(), cluster.AdminOf(Strict));

@@ -85,7 +85,7 @@ public sealed class ReplayTests(StreamCluster cluster)
         Assert.Contains("beyond the end", error.Message, StringComparison.Ordinal);
     }
 
-    [Fact, Trait("Category", "Slow")]
+    [Fact]
     public async Task Retention_by_size_keeps_the_newest_and_a_lost_token_is_reported()
     {
         var (stream, first) = (cluster.Get<int>(Short, NewStream()), new Inbox<int>());

@@ -132,7 +132,6 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
     public async Task A_silo_backs_up_its_databases_and_reports_a_folder_that_is_lost()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

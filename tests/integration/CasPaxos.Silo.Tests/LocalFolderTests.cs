@@ -28,7 +28,6 @@ public sealed class LocalFolderTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_folder_keeps_its_cluster_also_without_a_marker_and_is_not_initialised_again()
     {
         await using (var first = Start())
