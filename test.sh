@@ -132,7 +132,7 @@ install_programs() {
     scripts/install.sh /usr/bin/gcc=gcc /usr/include/dlfcn.h=libc6-dev || missing=true
     if [[ $mode == all || $mode == slow ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
-            "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
+            promtool=prometheus "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
     fi
     if [ "$mode" != default ]; then
         scripts/install.sh ip=iproute2 /sbin/mkfs.ext4=e2fsprogs || missing=true
