@@ -22,11 +22,14 @@ if [[ " $* " == *" --machines "* && $(id -u) -ne 0 ]]; then
     exit 1
 fi
 
-scripts/restore.sh demo
+# Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
 
+# The demo needs no analyzers. The next build that has them compiles these projects again.
 echo "Building ..."
-if ! built=$(dotnet build demo -c Release --no-restore -v quiet --nologo 2>&1); then
-    echo "$built"
+built=$(scripts/build.sh demo -p:RunAnalyzers=false -v quiet --nologo 2>&1) || {
+    printf 'FAILED: the build has ended with status %d.\n%s\n' $? "$built"
     exit 1
-fi
-exec dotnet run -c Release --no-build --project demo -- "$@"
+}
+echo "  built after $SECONDS s"
+exec dotnet demo/bin/Release/net10.0/CasPaxos.Demo.dll "$@"

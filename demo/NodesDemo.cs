@@ -30,22 +30,23 @@ internal static class NodesDemo
         return await DemoRun.RunAsync(cluster, settings, Events(settings.Seconds, cluster), orders);
     }
 
+    /// <summary>The two starts need most of the time, because they share the cores with the load.</summary>
     private static DemoEvent[] Events(int seconds, SiloProcessCluster cluster) =>
     [
         new(
-            seconds / 4,
+            seconds / 6,
             $"kill -9 of silo {Returning}; all requests to this silo are lost",
             cluster.Silos[Returning].KillAsync),
         new(
-            seconds / 2,
+            seconds * 3 / 10,
             $"silo {Returning} starts again, with its file",
             cluster.Silos[Returning].RestartAsync),
         new(
-            seconds * 2 / 3,
+            seconds * 3 / 5,
             $"kill -9 of silo {Lost}, and its file is deleted; two of three silos are left",
             () => cluster.LoseAsync(Lost)),
         new(
-            seconds * 4 / 5,
+            seconds * 3 / 4,
             $"a new silo with an empty file takes its place: caspaxos cluster replace --slot {Lost} --with …",
             () => cluster.ReplaceAsync(Lost, Lost)),
     ];
