@@ -42,10 +42,7 @@ internal static class DemoCommand
             Description = "The seed of the random numbers that choose the operations.",
             DefaultValueFactory = _ => 1,
         };
-        var export = new Option<FileInfo?>("--export")
-        {
-            Description = "Write the history to this file, as JSON lines.",
-        };
+        var export = ExportOption();
         var root = new RootCommand(
             "Puts load on three silos. Without a database, they run grains with states, a stream and reminders " +
             "beside their registers. One silo is killed with kill -9 and started again. Then another one is killed, " +
@@ -56,8 +53,9 @@ internal static class DemoCommand
             store, seconds, registers, workers, seed, export,
         };
         var machines = AddMachines(root);
-        root.SetAction(async parsed =>
+        root.SetAction(async (parsed, signal) =>
         {
+            using var told = signal.Register(static () => DemoRun.Fail("a signal has interrupted the demonstration."));
             var settings = new DemoSettings(
                 parsed.GetValue(store) == Postgres,
                 Math.Max(SecondsMin, parsed.GetValue(seconds)),
@@ -73,18 +71,34 @@ internal static class DemoCommand
         return root.Parse(arguments).InvokeAsync();
     }
 
-    /// <summary>The command line's library would end without a word, as it does after Ctrl-C.</summary>
+    /// <summary>After a cancellation or a timeout, the command line's library would end without a word.</summary>
     private static async Task<bool> ReportAsync(Task<bool> isFine)
     {
         try
         {
             return await isFine;
         }
-        catch (OperationCanceledException failure)
+        catch (Exception failure)
         {
-            DemoRun.Say($"A step of the demonstration was cancelled: {failure}");
-            return false;
+            return DemoRun.Fail(failure.ToString());
         }
+    }
+
+    private static Option<FileInfo?> ExportOption()
+    {
+        var export = new Option<FileInfo?>("--export")
+        {
+            Description = "Write the history to this file, as JSON lines.",
+        };
+        export.Validators.Add(static result =>
+        {
+            if (result.GetValueOrDefault<FileInfo?>() is { } file
+                && (file.Directory is not { Exists: true } || Directory.Exists(file.FullName)))
+            {
+                result.AddError($"--export is '{file}', but must name a file in a folder that exists.");
+            }
+        });
+        return export;
     }
 
     private static Option<bool> AddMachines(RootCommand root)

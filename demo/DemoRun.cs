@@ -10,6 +10,7 @@ namespace CasPaxos.Demo;
 internal static class DemoRun
 {
     private const int Clients = 3;
+    private const int LastLines = 10;
     private const string Header = "   time     ops/s   median      99 %   failed   longest gap so far";
 
     public static void Say(string line) => Console.WriteLine(line);
@@ -23,6 +24,38 @@ internal static class DemoRun
         SiloProcessCluster cluster, DemoSettings settings, IReadOnlyList<DemoEvent> events, OrderLoad? orders = null)
     {
         await using var clients = await SiloClients.OfAllAsync(cluster, Clients);
+        try
+        {
+            var meter = await LoadAsync(clients, settings, events, orders);
+            return await JudgeAsync(meter, orders, settings.Export);
+        }
+        catch (Exception failure)
+        {
+            // Reported here, because the disposal of the cluster deletes the logs, and may throw another exception.
+            SayLastWords(cluster);
+            return Fail(failure.ToString());
+        }
+    }
+
+    /// <summary>Prints why the demonstration has failed, and returns false.</summary>
+    public static bool Fail(string cause)
+    {
+        Say($"FAILED: {cause}");
+        return false;
+    }
+
+    private static void SayLastWords(SiloProcessCluster cluster)
+    {
+        foreach (var (number, silo) in cluster.Silos.Index())
+        {
+            Say($"The log of silo {number}, which {(silo.Id is null ? "has ended" : "is running")}, ends with:");
+            Say(string.Join('\n', silo.ReadLog().Split('\n').TakeLast(LastLines)));
+        }
+    }
+
+    private static async Task<LoadMeter> LoadAsync(
+        SiloClients clients, DemoSettings settings, IReadOnlyList<DemoEvent> events, OrderLoad? orders)
+    {
         Say($"Load for {settings.Seconds} s: {Clients} clients, {settings.Workers} concurrent operations, " +
             $"{settings.Registers} registers.");
         Say("Operations: read, put, create, compare-and-swap, delete, increment, append.");
@@ -37,21 +70,29 @@ internal static class DemoRun
         var running = Task.WhenAll(load.RunAsync(stop.Token), orders?.RunAsync(stop.Token) ?? Task.CompletedTask);
         Say("");
         Say(Header + (orders is null ? "" : "   orders so far"));
-        await Timeline.RunAsync(
-            settings.Seconds,
-            events,
-            (elapsed, since) => Line(load.Meter, elapsed, since) + $"{orders?.Meter.Figures.Succeeded,21:N0}".TrimEnd(),
-            Say);
-        await stop.CancelAsync();
+        try
+        {
+            await Timeline.RunAsync(
+                settings.Seconds,
+                events,
+                (elapsed, since) =>
+                    Line(load.Meter, elapsed, since) + $"{orders?.Meter.Figures.Succeeded,21:N0}".TrimEnd(),
+                Say);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+        }
+
         await running;
         Say("");
-        var areOrdersKept = orders is null || await orders.JudgeAsync();
-        return await JudgeAsync(load.Meter, [.. load.Meter.History, .. orders?.Meter.History ?? []], settings.Export)
-            && areOrdersKept;
+        return load.Meter;
     }
 
-    private static async Task<bool> JudgeAsync(LoadMeter meter, HistoryOperation[] history, FileInfo? export)
+    private static async Task<bool> JudgeAsync(LoadMeter meter, OrderLoad? orders, FileInfo? export)
     {
+        var kept = orders is null ? null : await orders.CountAsync();
+        HistoryOperation[] history = [.. meter.History, .. orders?.Meter.History ?? []];
         var figures = meter.Figures;
         var latencies = meter.AllLatencies();
         Say($"Registers       {figures.Succeeded + figures.Failed:N0} operations, of which {figures.Failed:N0} failed");
@@ -78,7 +119,8 @@ internal static class DemoRun
         Say(verdict is CheckResult.Linearizable
             ? $"Verdict         LINEARIZABLE (checked in {clock.Elapsed.TotalSeconds:N1} s)"
             : $"Verdict         NOT SHOWN TO BE LINEARIZABLE\n{verdict}");
-        return verdict is CheckResult.Linearizable && figures is { Failed: 0, Succeeded: > 0 };
+        var faults = Verdict.FaultsOf(figures, kept, verdict is CheckResult.Linearizable);
+        return faults.Length == 0 || Fail($"{string.Join("; ", faults)}.");
     }
 
     private static string Line(LoadMeter meter, TimeSpan elapsed, TimeSpan since)

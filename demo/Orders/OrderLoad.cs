@@ -48,8 +48,8 @@ internal sealed class OrderLoad : IAsyncDisposable
     public Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(_carts.Concat(_carts).Select((cart, customer) => OrderAsync(cart, $"customer-{customer}", stop)));
 
-    /// <summary>Prints what became of the orders. True if no order, event or reminder is lost.</summary>
-    public async Task<bool> JudgeAsync()
+    /// <summary>Prints what became of the orders.</summary>
+    public async Task<OrderFigures> CountAsync()
     {
         var acknowledged = Meter.History.Count;
         var before = await Task.WhenAll(_carts.Select(cart => InsistAsync(Cart(cart).CountAsync)));
@@ -67,7 +67,7 @@ internal sealed class OrderLoad : IAsyncDisposable
             "replaced its killed silo");
         DemoRun.Say($"Stream          {delivered:N0} of {stored:N0} orders have reached their consumers");
         DemoRun.Say($"Reminders       {reminded} of {Carts} still fire");
-        return acknowledged > 0 && stored == acknowledged && delivered == stored && reminded == Carts;
+        return new OrderFigures(acknowledged, stored, delivered, reminded);
     }
 
     public async ValueTask DisposeAsync()
@@ -104,6 +104,10 @@ internal sealed class OrderLoad : IAsyncDisposable
             catch (Exception) when (clock.Elapsed < Patience)
             {
                 Interlocked.Increment(ref _repeated);
+            }
+            catch (Exception failure)
+            {
+                throw new TimeoutException($"A grain has not answered for {Patience.TotalSeconds} s.", failure);
             }
         }
     }

@@ -1,0 +1,70 @@
+using CasPaxos.Demo;
+using CasPaxos.Testing;
+using CasPaxos.Testing.Load;
+
+namespace CasPaxos.Orleans.Fault.Tests;
+
+/// <summary>A demonstration that fails says why.</summary>
+public sealed class DemoFailureTests
+{
+    private static readonly LoadFigures Registers = new(100, 0, 0, TimeSpan.Zero, TimeSpan.Zero, "-");
+    private static readonly OrderFigures Orders = new(50, 50, 50, OrderLoad.Carts);
+
+    [Fact]
+    public void A_run_without_losses_has_no_fault()
+    {
+        Assert.Empty(Verdict.FaultsOf(Registers, Orders, isLinearizable: true));
+        Assert.Empty(Verdict.FaultsOf(Registers, orders: null, isLinearizable: true));
+    }
+
+    [Fact]
+    public void Each_fault_of_a_run_is_named()
+    {
+        const string NotStored = "the stored orders are not the acknowledged ones";
+        const string NotDelivered = "the delivered orders are not the stored ones";
+
+        Assert.Equal(["the history is not shown to be linearizable"], Verdict.FaultsOf(Registers, Orders, false));
+        Assert.Equal("no operation on a register succeeded", FaultOf(Registers with { Succeeded = 0 }, null));
+        Assert.Equal("1 of the operations on registers failed", FaultOf(Registers with { Failed = 1 }, Orders));
+        Assert.Equal("no order was acknowledged", FaultOf(Registers, new(0, 0, 0, OrderLoad.Carts)));
+        Assert.Equal(NotStored, FaultOf(Registers, Orders with { Acknowledged = 51 }));
+        Assert.Equal(NotStored, FaultOf(Registers, Orders with { Acknowledged = 49 }));
+        Assert.Equal(NotDelivered, FaultOf(Registers, Orders with { Delivered = 49 }));
+        Assert.Equal("a reminder no longer fires", FaultOf(Registers, Orders with { Reminded = OrderLoad.Carts - 1 }));
+
+        static string FaultOf(LoadFigures registers, OrderFigures? orders) =>
+            Assert.Single(Verdict.FaultsOf(registers, orders, isLinearizable: true));
+    }
+
+    [Fact]
+    public async Task An_export_into_a_missing_folder_is_refused_before_the_run()
+    {
+        using var folder = new TemporaryFolder("caspaxos-demo-");
+        await using var demo = Start(folder, [], "--export", folder.PathOf("missing", "history.jsonl"));
+
+        Assert.Equal(1, await demo.WaitForExitAsync());
+        Assert.Contains("must name a file in a folder that exists", demo.ReadLog(), StringComparison.Ordinal);
+        Assert.DoesNotContain("Initialising", demo.ReadLog(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_start_that_fails_prints_its_cause()
+    {
+        using var folder = new TemporaryFolder("caspaxos-demo-");
+        await using var demo = Start(folder, new() { ["TMPDIR"] = folder.PathOf("missing") });
+
+        Assert.Equal(1, await demo.WaitForExitAsync());
+        Assert.Contains("FAILED: System.IO.", demo.ReadLog(), StringComparison.Ordinal);
+    }
+
+    private static LoggedProcess Start(
+        TemporaryFolder folder, Dictionary<string, string> environment, params string[] arguments)
+    {
+        var demo = new LoggedProcess(
+            folder.PathOf("log"),
+            ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "CasPaxos.Demo.dll"), .. arguments],
+            environment);
+        demo.Start();
+        return demo;
+    }
+}
