@@ -133,7 +133,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
         }
 
         var force = LockQueue.Leave(holders.Select(static holder => holder.Id), isForced: true);
-        await Hub.Process.DecideAsync(CoordinationKeys.OfLock(name), force, cancellationToken);
+        await Hub.Process.ExecuteOrThrowAsync(CoordinationKeys.OfLock(name), force, cancellationToken);
         return holders;
     }
 
@@ -149,7 +149,8 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     /// <summary>Does the same as <see cref="ForceReleaseAsync"/> for all locks of a session.</summary>
     /// <returns>False if there is no such session.</returns>
     public async Task<bool> EndSessionAsync(string id, CancellationToken cancellationToken = default) =>
-        await Hub.Process.DecideAsync(SessionRecord.KeyOf(id), new Change.Delete(null), cancellationToken) is (_, null);
+        await Hub.Process.ExecuteOrThrowAsync(SessionRecord.KeyOf(id), new Change.Delete(null), cancellationToken)
+            is (_, null);
 
     /// <summary>Ends all watches, and frees all locks of this coordinator. Their handles report a loss.</summary>
     public async ValueTask DisposeAsync()

@@ -82,20 +82,18 @@ internal sealed class ProcessContext(IRegisterClient registers, TaskScheduler sc
         registers.ExecuteAsync(key, new Operation(new OperationId(NewId()), change), timeout, cancellationToken);
 
     /// <summary>Applies a change, and throws unless it was applied or refused.</summary>
-    public async Task<(Snapshot Current, RefusalReason? Refusal)> DecideAsync(
+    public async Task<(Snapshot Current, RefusalReason? Refusal)> ExecuteOrThrowAsync(
         RegisterKey key, Change change, CancellationToken cancellationToken) =>
-        Decided(key, await ExecuteAsync(key, change, cancellationToken));
+        AnswerOrThrow(key, await ExecuteAsync(key, change, cancellationToken));
 
-    public (Snapshot Current, RefusalReason? Refusal) Decided(RegisterKey key, Outcome outcome) => outcome switch
+    public (Snapshot Current, RefusalReason? Refusal) AnswerOrThrow(RegisterKey key, Outcome outcome) => outcome switch
     {
-        Outcome.Applied applied => (applied.Current, null),
         Outcome.Refused { Reason: RefusalReason.Fenced } => throw new InvalidOperationException(
             $"Register '{key}' is fenced, so it cannot be used for coordination. Remove its fence."),
-        Outcome.Refused refused => (refused.Current, refused.Reason),
         Outcome.Faulted faulted => throw new FormatException($"Register '{key}': {faulted.Exception.Message}"),
-        _ => throw registers.ToException(key, outcome),
+        _ => registers.AnswerOrThrow(key, outcome),
     };
 
     public async Task<Snapshot> ReadAsync(RegisterKey key, CancellationToken cancellationToken) =>
-        (await DecideAsync(key, new Change.Read(), cancellationToken)).Current;
+        (await ExecuteOrThrowAsync(key, new Change.Read(), cancellationToken)).Current;
 }

@@ -62,7 +62,7 @@ public static class Recipes
     {
         ArgumentException.ThrowIfNullOrEmpty(participant);
         var line = new Change.Append(Encoding.ASCII.GetBytes($"{Uri.EscapeDataString(participant)}\n"));
-        if (await coordinator.Hub.Process.DecideAsync(KeyOf(name), line, cancellationToken) is (_, not null))
+        if (await coordinator.Hub.Process.ExecuteOrThrowAsync(KeyOf(name), line, cancellationToken) is (_, not null))
         {
             throw new InvalidOperationException($"Countdown '{name}' has reached the size limit of a value.");
         }
@@ -85,7 +85,7 @@ public static class Recipes
     /// <summary>Deletes a countdown. Callers that still wait for it may miss that it was complete.</summary>
     public static Task DeleteCountdownAsync(
         this Coordinator coordinator, string name, CancellationToken cancellationToken = default) =>
-        coordinator.Hub.Process.DecideAsync(KeyOf(name), new Change.Delete(null), cancellationToken);
+        coordinator.Hub.Process.ExecuteOrThrowAsync(KeyOf(name), new Change.Delete(null), cancellationToken);
 
     /// <summary>
     /// A double barrier. Waits until all participants have arrived, runs the work, and waits until all have finished or

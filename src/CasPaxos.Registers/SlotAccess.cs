@@ -20,14 +20,9 @@ internal sealed class SlotAccess(RegisterClient client)
 
     /// <summary>Reads or changes any register, also one of the <see cref="SystemKeys"/>.</summary>
     /// <exception cref="RegisterException">The change was neither applied nor refused.</exception>
-    public async Task<(Snapshot Current, bool IsApplied)> DecideAsync(
+    public async Task<(Snapshot Current, RefusalReason? Refusal)> ExecuteOrThrowAsync(
         RegisterKey key, Change change, CancellationToken cancellationToken) =>
-        await client.ExecuteAnyAsync(key, change, timeout: null, cancellationToken) switch
-        {
-            Outcome.Applied applied => (applied.Current, true),
-            Outcome.Refused refused => (refused.Current, false),
-            var failure => throw client.ToException(key, failure),
-        };
+        client.AnswerOrThrow(key, await client.ExecuteAnyAsync(key, change, timeout: null, cancellationToken));
 
     /// <summary>
     /// Reads a register in one round (rule 13). If no quorum agrees, the outcome is unavailable. An ordinary read would

@@ -72,7 +72,7 @@ internal sealed class Attempt(LockContext context, RegisterKey key, Claim claim,
         _joined = Joined.Unknown;
         var outcome = await _process.ExecuteAsync(key, change, CancellationToken.None);
         _joined = outcome is Outcome.Applied ? Joined.Yes : outcome is Outcome.Unknown ? Joined.Unknown : Joined.No;
-        (State, var refusal) = _process.Decided(key, outcome);
+        (State, var refusal) = _process.AnswerOrThrow(key, outcome);
         GrantedAtOnce = outcome is Outcome.Applied { Recovered: false } ? FindGrant(LockQueue.Read(State)) : null;
         return refusal;
     }
@@ -95,7 +95,7 @@ internal sealed class Attempt(LockContext context, RegisterKey key, Claim claim,
     private async Task<bool> LeaveAsync() => Settle(await TryAsync(RemoveAsync));
 
     private async Task<RefusalReason?> RemoveAsync() =>
-        (await _process.DecideAsync(key, LockQueue.Leave([claim.Id]), CancellationToken.None)).Refusal;
+        (await _process.ExecuteOrThrowAsync(key, LockQueue.Leave([claim.Id]), CancellationToken.None)).Refusal;
 
     /// <returns><see cref="RefusalReason.Custom"/> for any failure.</returns>
     private async Task<RefusalReason?> TryAsync(Func<Task<RefusalReason?>> remove)

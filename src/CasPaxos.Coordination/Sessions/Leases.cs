@@ -65,8 +65,8 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
         }
 
         var leave = LockQueue.Leave((await FindEntriesAsync(name, id, stop)).Select(static entry => entry.Id));
-        var (_, refusal) = await _process.DecideAsync(CoordinationKeys.OfLock(name), leave, stop);
-        await _process.DecideAsync(key, new Change.Delete(null), stop);
+        var (_, refusal) = await _process.ExecuteOrThrowAsync(CoordinationKeys.OfLock(name), leave, stop);
+        await _process.ExecuteOrThrowAsync(key, new Change.Delete(null), stop);
         return refusal is null;
     }
 
@@ -80,7 +80,7 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
         while (SessionRecord.TryRead(state) is { } record && update(record) is { } next)
         {
             var swap = new Change.CompareAndSwap(state.ETag, next.Encode());
-            (state, var refusal) = await _process.DecideAsync(key, swap, stop);
+            (state, var refusal) = await _process.ExecuteOrThrowAsync(key, swap, stop);
             if (refusal is null)
             {
                 return next;
@@ -98,7 +98,7 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
         {
             try
             {
-                await _process.DecideAsync(SessionRecord.KeyOf(session.Id), new Change.Delete(null), default);
+                await _process.ExecuteOrThrowAsync(SessionRecord.KeyOf(session.Id), new Change.Delete(null), default);
                 return;
             }
             catch (Exception failure) when (ProcessContext.IsTransient(failure))

@@ -220,7 +220,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
             TimeSpan? timeout =
                 _etag.IsAbsent ? null : ProcessContext.Min(record.Duration / 2, TimeSpan.FromSeconds(5));
             var outcome = await process.ExecuteAsync(_key, beat, CancellationToken.None, timeout);
-            var (current, refusal) = process.Decided(_key, outcome);
+            var (current, refusal) = process.AnswerOrThrow(_key, outcome);
             return TakeAnswer(current, refusal is null, sentAt);
         }
 #pragma warning disable CA1031 // Whatever has failed, the session is not renewed.

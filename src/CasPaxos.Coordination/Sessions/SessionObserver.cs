@@ -47,7 +47,7 @@ internal sealed class SessionObserver(ProcessContext process)
         var lapsed = found.SelectMany(static ids => ids).ToList();
         if (lapsed.Count > 0)
         {
-            await _throttle.RunAsync(key, () => process.DecideAsync(key, LockQueue.Leave(lapsed), stop), stop);
+            await _throttle.RunAsync(key, () => process.ExecuteOrThrowAsync(key, LockQueue.Leave(lapsed), stop), stop);
         }
 
         return lapsed.Count > 0;
@@ -157,14 +157,14 @@ internal sealed class SessionObserver(ProcessContext process)
         if (age >= record.Duration + record.Margin)
         {
             // The condition makes a heartbeat that arrives now either win, or fail for good.
-            state = (await process.DecideAsync(key, new Change.Delete(state.ETag), stop)).Current;
+            state = (await process.ExecuteOrThrowAsync(key, new Change.Delete(state.ETag), stop)).Current;
         }
         else if (record.Duration >= NotedMin && age - noted.Length >= record.Margin)
         {
             // Without the note, the count would begin anew whenever the observers restart.
             var note = record with { Note = new Silence(noted.Heartbeat, state.ETag.Version + 1, age) };
             var swap = new Change.CompareAndSwap(state.ETag, note.Encode());
-            await ProcessContext.IgnoreFailureAsync(process.DecideAsync(key, swap, stop));
+            await ProcessContext.IgnoreFailureAsync(process.ExecuteOrThrowAsync(key, swap, stop));
         }
 
         return !state.Exists;

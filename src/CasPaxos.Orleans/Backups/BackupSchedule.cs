@@ -70,7 +70,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 
     private async Task LookAsync(CancellationToken stop)
     {
-        var (stored, _) = await Client.Slots.DecideAsync(BackupRecord.Key, new Change.Read(), stop);
+        var (stored, _) = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), stop);
         var now = Client.Time.GetUtcNow();
         var record = BackupRecord.Read(stored) ?? new BackupRecord(now);
         _watch.Show(record);
@@ -159,7 +159,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         // A run is recorded before its file exists. So look at the files first.
         if (Folder.FindPartial() is [_, ..] files)
         {
-            var (stored, _) = await Client.Slots.DecideAsync(BackupRecord.Key, new Change.Read(), stop);
+            var (stored, _) = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), stop);
             files.Remove(Folder.PartialOf(BackupRecord.Read(stored)?.Running?.Id ?? Guid.Empty));
             files.ForEach(File.Delete);
         }
@@ -191,7 +191,8 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     {
         while (true)
         {
-            var (stored, _) = await Client.Slots.DecideAsync(BackupRecord.Key, new Change.Read(), cancellationToken);
+            var (stored, _) =
+                await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), cancellationToken);
             if (BackupRecord.Read(stored) is not { } record || record.Running != run)
             {
                 return false;
@@ -207,7 +208,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     private async Task<bool> SwapAsync(Snapshot stored, BackupRecord next, CancellationToken cancellationToken)
     {
         var swap = new Change.CompareAndSwap(stored.ETag, Documents.Write(next));
-        var (_, isApplied) = await Client.Slots.DecideAsync(BackupRecord.Key, swap, cancellationToken);
+        var isApplied = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, swap, cancellationToken) is (_, null);
         if (isApplied)
         {
             _watch.Show(next);

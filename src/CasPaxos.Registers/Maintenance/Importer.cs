@@ -94,7 +94,8 @@ internal sealed class Importer
         foreach (var (key, part) in _kept)
         {
             var (current, _) = await pace.RetryAsync(
-                () => _registers.Slots.DecideAsync(key, new Change.Create(part), cancellationToken), cancellationToken);
+                () => _registers.Slots.ExecuteOrThrowAsync(key, new Change.Create(part), cancellationToken),
+                cancellationToken);
             Summary.MetSilos |= !current.Payload.Span.SequenceEqual(part);
         }
 

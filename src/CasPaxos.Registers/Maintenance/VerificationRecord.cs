@@ -32,7 +32,8 @@ internal sealed record VerificationRecord
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<VerificationRecord> ReadAsync(RegisterClient registers, CancellationToken cancellation)
     {
-        var (current, _) = await registers.Slots.DecideAsync(SystemKeys.Verification, new Change.Read(), cancellation);
+        var (current, _) =
+            await registers.Slots.ExecuteOrThrowAsync(SystemKeys.Verification, new Change.Read(), cancellation);
         try
         {
             return current.Exists
@@ -48,7 +49,8 @@ internal sealed record VerificationRecord
 
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public Task WriteAsync(RegisterClient registers, CancellationToken cancellation) =>
-        registers.Slots.DecideAsync(SystemKeys.Verification, new Change.Put(Documents.Write(this)), cancellation);
+        registers.Slots.ExecuteOrThrowAsync(
+            SystemKeys.Verification, new Change.Put(Documents.Write(this)), cancellation);
 
     /// <summary>Adds the state of a verification of all registers.</summary>
     public VerificationRecord With(VerificationReport report) => report.Ended is not { } ended

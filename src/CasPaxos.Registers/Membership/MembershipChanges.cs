@@ -45,7 +45,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             var (record, read) = await FindAsync(cancellationToken);
             var (written, before) = (next(record), Acceptors());
             var change = new Change.CompareAndSwap(read, ConfigurationCodec.Encode(written));
-            if ((await ExecuteAsync(change, cancellationToken)).IsApplied)
+            if ((await ExecuteAsync(change, cancellationToken)).Refusal is null)
             {
                 await AnnounceAsync(written.Configuration, before, cancellationToken);
                 return written;
@@ -121,8 +121,9 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         return (record, current.ETag);
     }
 
-    private Task<(Snapshot Current, bool IsApplied)> ExecuteAsync(Change change, CancellationToken cancellationToken) =>
-        registers.Slots.DecideAsync(ConfigurationRecord.Key, change, cancellationToken);
+    private Task<(Snapshot Current, RefusalReason? Refusal)> ExecuteAsync(
+        Change change, CancellationToken cancellationToken) =>
+        registers.Slots.ExecuteOrThrowAsync(ConfigurationRecord.Key, change, cancellationToken);
 
     /// <summary>Returns the acceptors of the newest known configuration.</summary>
     public List<IAcceptor> Acceptors() =>
