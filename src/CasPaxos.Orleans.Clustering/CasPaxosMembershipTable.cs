@@ -25,7 +25,7 @@ namespace CasPaxos.Orleans;
 /// <param name="logger">Gets entries about invalid tables.</param>
 /// <param name="silo">This silo; null for none.</param>
 internal partial class CasPaxosMembershipTable(
-    IRegisterClient registers, ClusterOptions cluster, TimeSpan timeout, ILogger logger, SiloAddress? silo = null)
+    IRegisterClient registers, ClusterOptions cluster, TimeLimit timeout, ILogger logger, SiloAddress? silo = null)
     : IMembershipTable
 {
     private readonly MembershipKeys _keys = new(cluster);
@@ -319,7 +319,7 @@ internal partial class CasPaxosMembershipTable(
     /// </summary>
     private async Task<Snapshot> ReadAliveAsync(
         SiloAddress address,
-        Func<IRegisterClient, RegisterKey, TimeSpan, CancellationToken, Task<Snapshot>> read,
+        Func<IRegisterClient, RegisterKey, TimeLimit, CancellationToken, Task<Snapshot>> read,
         CancellationToken cancellationToken)
     {
         try

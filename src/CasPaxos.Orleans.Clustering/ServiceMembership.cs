@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans;
 /// <param name="registers">The registers of this silo's membership.</param>
 /// <param name="own">The cluster of this silo.</param>
 /// <param name="timeout">The longest time for an operation on a register.</param>
-internal sealed class ServiceMembership(IRegisterClient registers, ClusterOptions own, TimeSpan timeout)
+internal sealed class ServiceMembership(IRegisterClient registers, ClusterOptions own, TimeLimit timeout)
     : IServiceMembership
 {
     public IRegisterClient Registers => registers;

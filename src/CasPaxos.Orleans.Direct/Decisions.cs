@@ -1,6 +1,5 @@
 using CasPaxos.Changes;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Orleans.Direct;
 
@@ -10,24 +9,13 @@ internal static class Decisions
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// Returns what a provider passes as the timeout of an operation. The default counts only the silence of the
-    /// quorum, so that a burst fails no call. Only proposers in this process can tell silence from a queue.
-    /// </summary>
-    /// <param name="client">The client that gets the operation.</param>
-    /// <param name="timeout">The provider's <see cref="DirectRegisterOptions.TimeLimit"/>.</param>
-    public static TimeSpan Patience(this IRegisterClient client, TimeSpan timeout) =>
-        timeout == Deadline.WhileQuorumAnswers && client.Find<HostedRegisters>() is null
-            ? Deadline.SilenceMax
-            : timeout;
-
-    /// <summary>
     /// Applies a change. If the outcome is unknown, retries the operation with the same id, so that the change is never
     /// applied twice (rule 12).
     /// </summary>
     /// <param name="client">The client that sends the operation.</param>
     /// <param name="key">The register.</param>
     /// <param name="change">The change.</param>
-    /// <param name="timeout">The longest time, including all retries; but see <see cref="Patience"/>.</param>
+    /// <param name="timeout">The longest time, including all retries.</param>
     /// <param name="cancellationToken">Stops waiting. The change may still be applied, now or later.</param>
     /// <returns>Applied or refused.</returns>
     /// <exception cref="InvalidDataException">
@@ -41,20 +29,21 @@ internal static class Decisions
         this IRegisterClient client,
         RegisterKey key,
         Change change,
-        TimeSpan timeout,
+        TimeLimit timeout,
         CancellationToken cancellationToken)
     {
         var began = client.Time.GetTimestamp();
         var operation = new Operation(new OperationId(Guid.NewGuid()), change);
-        var isPatient = client.Patience(timeout) == Deadline.WhileQuorumAnswers;
-        timeout = timeout == Deadline.WhileQuorumAnswers ? Deadline.SilenceMax : timeout;
         for (var pause = FirstPause; ; pause *= 2)
         {
             // Use half of the remaining time. If the outcome is unknown, a retry needs time to find it out.
-            var left = timeout - client.Time.GetElapsedTime(began);
+            var left = timeout.Blind - client.Time.GetElapsedTime(began);
             var outcome = await client.ExecuteAsync(
-                key, operation, isPatient ? Deadline.WhileQuorumAnswers : left / 2, cancellationToken);
-            left = timeout - client.Time.GetElapsedTime(began);
+                key,
+                operation,
+                timeout.IsPatientWith(client) ? timeout.TimeoutFor(client) : left / 2,
+                cancellationToken);
+            left = timeout.Blind - client.Time.GetElapsedTime(began);
             switch (outcome)
             {
                 case Outcome.Applied or Outcome.Refused:
@@ -77,7 +66,7 @@ internal static class Decisions
     /// <summary>Reads a register from a quorum.</summary>
     /// <exception cref="RegisterGrainUnavailableException">No quorum answered in time.</exception>
     public static async Task<Snapshot> ReadAsync(
-        this IRegisterClient client, RegisterKey key, TimeSpan timeout, CancellationToken cancellationToken) =>
+        this IRegisterClient client, RegisterKey key, TimeLimit timeout, CancellationToken cancellationToken) =>
         await client.DecideAsync(key, new Change.Read(), timeout, cancellationToken) is Outcome.Applied read
             ? read.Current
             : throw new System.Diagnostics.UnreachableException("A read was refused.");
@@ -87,14 +76,14 @@ internal static class Decisions
     /// this process has not seen it. A conditional change that is based on the result fails if the state is stale.
     /// </summary>
     public static async Task<Snapshot> ReadSeenAsync(
-        this IRegisterClient client, RegisterKey key, TimeSpan timeout, CancellationToken cancellationToken) =>
+        this IRegisterClient client, RegisterKey key, TimeLimit timeout, CancellationToken cancellationToken) =>
         await client.ReadPossiblyStaleAsync(key, cancellationToken) is Outcome.Applied { Current: var last }
             ? last
             : await client.ReadAsync(key, timeout, cancellationToken);
 
     /// <summary>Deletes a register if it exists.</summary>
     public static Task<Outcome> RemoveAsync(
-        this IRegisterClient client, RegisterKey key, TimeSpan timeout, CancellationToken cancellationToken) =>
+        this IRegisterClient client, RegisterKey key, TimeLimit timeout, CancellationToken cancellationToken) =>
         client.DecideAsync(
             key,
             new Change.Delete(Expected: null),

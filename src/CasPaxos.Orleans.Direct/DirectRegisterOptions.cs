@@ -95,7 +95,7 @@ public abstract partial class DirectRegisterOptions
     public bool AllowSharedServer { get; set; }
 
     /// <summary>What a provider gives to <see cref="Decisions"/> as the timeout.</summary>
-    internal TimeSpan TimeLimit => _timeout ?? Deadline.WhileQuorumAnswers;
+    internal TimeLimit TimeLimit => new(_timeout);
 
     /// <summary>True if the options name any databases.</summary>
     internal bool HasDatabases => ConnectionStrings.Count + ConnectionNames.Count + ServiceKeys.Count > 0;

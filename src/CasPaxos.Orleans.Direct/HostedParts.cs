@@ -13,6 +13,8 @@ internal sealed class HostedParts(
 {
     public TimeProvider Time => registers.Time;
 
+    private TimeLimit DefaultLimit => patience == Deadline.SilenceMax ? TimeLimit.WhileQuorumAnswers : patience;
+
     public static PartStore StoreOf(
         HostedRegisters registers,
         RegisterHost host,
@@ -38,7 +40,7 @@ internal sealed class HostedParts(
             : await registers.Client.Parts.Registers.ExecuteAsync(
                 key,
                 operation,
-                timeout ?? (patience == Deadline.SilenceMax ? Deadline.WhileQuorumAnswers : patience),
+                timeout ?? DefaultLimit.TimeoutFor(registers),
                 cancellationToken);
 
     public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default) =>

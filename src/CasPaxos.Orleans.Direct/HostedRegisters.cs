@@ -2,7 +2,6 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
-using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -82,7 +81,7 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
     private async Task<Outcome> OpenAndExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        var patience = timeout == Deadline.WhileQuorumAnswers ? Deadline.SilenceMax : timeout ?? Timeout;
+        var patience = TimeLimit.OfTimeout(timeout ?? Timeout).Blind;
         return await TryOpenAsync(patience, cancellationToken) is { } problem
             ? new Outcome.Unavailable(problem)
             : await ExecuteAsync(key, operation, timeout, cancellationToken);

@@ -24,7 +24,7 @@ internal sealed class CasPaxosGrainDirectory
     : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly DirectoryKeys _keys;
-    private readonly TimeSpan _timeout;
+    private readonly TimeLimit _timeout;
     private readonly Lazy<IRegisterClient> _registers;
     private readonly Func<bool>? _nobodyServes;
     private readonly ProviderCalls _calls = new("The grain directory");
@@ -38,7 +38,7 @@ internal sealed class CasPaxosGrainDirectory
     /// <param name="timeout">Longest time of an operation on a register, including its retries.</param>
     /// <param name="nobodyServes">True if no silo is left that can execute an operation.</param>
     public CasPaxosGrainDirectory(
-        Func<IRegisterClient> registers, DirectoryKeys keys, TimeSpan timeout, Func<bool>? nobodyServes = null)
+        Func<IRegisterClient> registers, DirectoryKeys keys, TimeLimit timeout, Func<bool>? nobodyServes = null)
     {
         _registers = new Lazy<IRegisterClient>(registers);
         _keys = keys;

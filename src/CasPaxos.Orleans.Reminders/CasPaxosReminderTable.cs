@@ -15,7 +15,7 @@ namespace CasPaxos.Orleans;
 /// range of the ring takes one scan of the databases for every 1,000 reminders, without a commit.
 /// </remarks>
 internal sealed partial class CasPaxosReminderTable(
-    IRegisterClient registers, string serviceId, TimeSpan timeout, ILogger logger) : IReminderTable, IDisposable
+    IRegisterClient registers, string serviceId, TimeLimit timeout, ILogger logger) : IReminderTable, IDisposable
 {
     private readonly ReminderKeys _keys = new(serviceId);
     private readonly ProviderCalls _calls = new("The reminder table");

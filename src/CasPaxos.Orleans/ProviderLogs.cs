@@ -25,9 +25,9 @@ internal sealed partial class ProviderLogs : IDisposable
         _client = new(() =>
         {
             // Unless a timeout is set, logs wait longer than one operation, as a busy quorum needs.
-            if (options is not null && options.TimeLimit == options.Timeout)
+            if (options?.TimeLimit.Fixed is { } timeout)
             {
-                Limits.Timeout = options.Timeout;
+                Limits.Timeout = timeout;
             }
 
             var logs = new LogClient(registers, Limits);

@@ -18,9 +18,6 @@ public abstract class DelegatingRegisterClient : IRegisterClient
     protected internal IRegisterClient Inner { get; }
 
     /// <inheritdoc/>
-    /// <remarks>
-    /// Providers pass <see cref="Timeout.InfiniteTimeSpan"/> to let a silo's own client decide how long to wait.
-    /// </remarks>
     public virtual Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
         Inner.ExecuteAsync(key, operation, timeout, cancellationToken);

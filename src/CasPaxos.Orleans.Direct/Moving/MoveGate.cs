@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Direct.Moving;
 /// <param name="members">The silos.</param>
 /// <param name="timeout">The longest time of an operation.</param>
 internal sealed class MoveGate(
-    MoveSubject subject, MovePhase phase, IRegisterClient registers, IMoveMembers members, TimeSpan timeout)
+    MoveSubject subject, MovePhase phase, IRegisterClient registers, IMoveMembers members, TimeLimit timeout)
 {
     private readonly RegisterKey _key = subject.Key;
     private readonly Lock _lock = new();

@@ -154,7 +154,7 @@ internal sealed record MoveRecord(
         IRegisterClient registers,
         RegisterKey key,
         Func<MoveRecord?, MoveRecord?> change,
-        TimeSpan timeout,
+        TimeLimit timeout,
         CancellationToken cancellationToken)
     {
         var seen = await registers.ReadAsync(key, timeout, cancellationToken);

@@ -13,7 +13,7 @@ namespace CasPaxos.Orleans.Jobs;
 /// <param name="prefix">The beginning of the keys of all these registers.</param>
 /// <param name="clusterId">The cluster of this silo.</param>
 /// <param name="timeout">The longest time for an operation on a register.</param>
-internal sealed class ClusterPulse(IRegisterClient registers, string prefix, string clusterId, TimeSpan timeout)
+internal sealed class ClusterPulse(IRegisterClient registers, string prefix, string clusterId, TimeLimit timeout)
 {
     /// <summary>The time between two calls of <see cref="LookAsync"/>.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(4);

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -155,7 +154,7 @@ internal sealed partial class CasPaxosGrainStorage(
         var write = new LargeWrite(registers, call.Key.Register, call.CancellationToken)
         {
             NewOperation = change => NewOperation(call, change),
-            Timeout = registers.Patience(options.TimeLimit),
+            Timeout = options.TimeLimit.TimeoutFor(registers),
         };
         try
         {
@@ -262,7 +261,7 @@ internal sealed partial class CasPaxosGrainStorage(
         try
         {
             return Unfenced(call, await registers.ExecuteAsync(
-                call.Key.Register, operation, registers.Patience(options.TimeLimit), call.CancellationToken));
+                call.Key.Register, operation, options.TimeLimit.TimeoutFor(registers), call.CancellationToken));
         }
         catch (RegisterCanceledException cancelled)
         {

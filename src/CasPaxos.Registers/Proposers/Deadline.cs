@@ -8,9 +8,10 @@ internal sealed class Deadline : IDisposable
 {
     /// <summary>
     /// In place of a timeout: the operation waits up to <see cref="BusyMax"/> for a quorum that answers other
-    /// operations, but only <see cref="SilenceMax"/> for one that answers nothing.
+    /// operations, but only <see cref="SilenceMax"/> for one that answers nothing. It is no time, and only
+    /// carries a provider's <c>TimeLimit</c> through <see cref="IRegisterClient"/>. No other code should name it.
     /// </summary>
-    public static readonly TimeSpan WhileQuorumAnswers = Timeout.InfiniteTimeSpan;
+    public static readonly TimeSpan PatientArgument = TimeSpan.MinValue;
 
     public static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(5);
 
@@ -31,14 +32,14 @@ internal sealed class Deadline : IDisposable
     /// <param name="host">The host of its register.</param>
     /// <param name="ticket">Its ticket there.</param>
     /// <param name="needsWrite">False if slots that cannot write may answer it.</param>
-    /// <param name="timeout">Its time, or <see cref="WhileQuorumAnswers"/>.</param>
+    /// <param name="timeout">Its time, or <see cref="PatientArgument"/>.</param>
     /// <param name="time">The clock.</param>
     public Deadline(ProposerHost host, long ticket, bool needsWrite, TimeSpan timeout, TimeProvider time)
     {
         (_host, _ticket, _needsWrite, _time, _began) = (host, ticket, needsWrite, time, time.GetTimestamp());
 
         // After a pause of this process, the time may already be over. A timer would refuse a negative time.
-        (_longest, _silenceMax) = timeout == WhileQuorumAnswers ? (BusyMax, SilenceMax)
+        (_longest, _silenceMax) = timeout == PatientArgument ? (BusyMax, SilenceMax)
             : (timeout < TimeSpan.Zero ? TimeSpan.Zero : timeout, default(TimeSpan?));
         lock (_gate) // The timer may fire before it is assigned.
         {

@@ -1,5 +1,5 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Configuration;
@@ -32,8 +32,9 @@ public sealed class ProviderWiringTests
         var parts = host.Services.GetRequiredKeyedService<StorageParts>("own");
 
         Assert.Equal(
-            inSection || inCode ? TimeSpan.FromSeconds(5) : Deadline.WhileQuorumAnswers,
-            parts.Registers.Patience(parts.Options.TimeLimit));
+            inSection || inCode ? TimeSpan.FromSeconds(5) : Deadline.PatientArgument,
+            parts.Options.TimeLimit.TimeoutFor(parts.Registers));
+        Assert.Equal(TimeSpan.FromSeconds(5), parts.Options.TimeLimit.TimeoutFor(new Decorator(parts.Registers)));
     }
 
     [Fact]
@@ -60,4 +61,6 @@ public sealed class ProviderWiringTests
         builder.UseOrleans(silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())));
         return builder.Build();
     }
+
+    private sealed class Decorator(IRegisterClient inner) : DelegatingRegisterClient(inner);
 }

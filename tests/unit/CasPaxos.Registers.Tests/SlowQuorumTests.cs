@@ -103,12 +103,27 @@ public sealed class SlowQuorumTests
         }
     }
 
+    [Theory]
+    [InlineData(-1)] // Timeout.InfiniteTimeSpan, which a calculation of the remaining time can give too.
+    [InlineData(-2)]
+    public async Task A_negative_timeout_is_over_at_once(int milliseconds)
+    {
+        Hold();
+        var timeout = TimeSpan.FromMilliseconds(milliseconds);
+        var put = _cluster.Client(time: _time).ExecuteAsync(
+            Register(0), RegisterClient.NewOperation(new Change.Put(Bytes("x"))), timeout);
+
+        await PassAsync(seconds: 1);
+
+        Assert.IsType<Outcome.Unavailable>(await put.WaitAsync(TimeSpan.FromMinutes(1)));
+    }
+
     private static RegisterKey Register(int number) => new($"register {number}");
 
     private static Task<Outcome> PutAsync(RegisterClient client, int register) => client.ExecuteAsync(
         Register(register),
         new Operation(new OperationId(Guid.NewGuid()), new Change.Put(Bytes("x"))),
-        Deadline.WhileQuorumAnswers);
+        Deadline.PatientArgument);
 
     private Action[] Hold() => Array.ConvertAll(_cluster.Acceptors, acceptor => acceptor.Hold());
 
