@@ -1,4 +1,5 @@
 using System.Reflection;
+using CasPaxos.Coordination;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
@@ -15,6 +16,10 @@ internal static class SiloSettings
 
     /// <summary>The configuration section of a cluster of nodes.</summary>
     public const string ClusterSection = $"{RegistersSection}:Cluster";
+
+    /// <summary>The first two are read and checked apart. The last has no effect, but all releases accept it.</summary>
+    private static readonly string[] OtherKeys =
+        [ClusterSection, BearerToken.Setting, $"{SiloHostOptions.Section}:Tls:{nameof(TlsSettings.Enabled)}"];
 
     /// <summary>Checks that the command line contains only settings.</summary>
     /// <exception cref="SettingsException">An argument is not a setting.</exception>
@@ -167,7 +172,9 @@ internal static class SiloSettings
         try
         {
             var clean = section.Clean(type);
-            FindUnknown(clean, type, errors);
+            errors.AddRange(SettingsBinder.Match(clean, type)
+                .Where(static found => IsRefused(found.Key, found.Options, found.Setting))
+                .Select(static found => $"{found.Key.Path}: there is no such setting."));
             return clean;
         }
         catch (OrleansConfigurationException unusable)
@@ -177,39 +184,10 @@ internal static class SiloSettings
     }
 
     /// <summary>
-    /// Finds unknown settings. A misspelt one would otherwise be ignored, and its default would apply unnoticed.
+    /// True for a key that stops the start. A misspelt one would otherwise be ignored, and its default would apply
+    /// unnoticed. An unknown key of coordination only gets the warning of the library, as in all releases.
     /// </summary>
-    private static void FindUnknown(IConfiguration section, Type type, List<string> errors)
-    {
-        foreach (var child in section.GetChildren())
-        {
-            var property = type.GetProperty(
-                child.Key, BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase);
-            if (child.Path.Equals(ClusterSection, StringComparison.OrdinalIgnoreCase)
-                || child.Path.Equals(BearerToken.Setting, StringComparison.OrdinalIgnoreCase))
-            {
-                continue; // These are read and checked apart.
-            }
-
-            if (property is null
-                || property.PropertyType == typeof(NodeTls) // Set through Silo:Tls.
-                || (!property.CanWrite && property.PropertyType == typeof(string)))
-            {
-                errors.Add($"{child.Path}: there is no such setting.");
-            }
-            else if (property.PropertyType == typeof(TlsSettings))
-            {
-                FindUnknown(child, typeof(TlsSettings), errors);
-            }
-            else if (property.PropertyType is { IsGenericType: true } list
-                && list.GetGenericTypeDefinition() == typeof(IList<>)
-                && list.GenericTypeArguments[0] is var item && item != typeof(string))
-            {
-                foreach (var each in child.GetChildren())
-                {
-                    FindUnknown(each, item, errors);
-                }
-            }
-        }
-    }
+    private static bool IsRefused(IConfigurationSection key, Type options, PropertyInfo? setting) => setting is null
+        ? options != typeof(CoordinationOptions) && !OtherKeys.Contains(key.Path, StringComparer.OrdinalIgnoreCase)
+        : setting.PropertyType == typeof(NodeTls); // Set through Silo:Tls.
 }

@@ -55,15 +55,36 @@ internal static class SettingsBinder
         options.GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => property.CanWrite || property.PropertyType.IsInterface);
 
-    private static void Examine(IConfiguration section, Type type, IEnumerable<string> others, Action<string> warn)
+    /// <summary>Returns the keys of a section, each before the keys in it, as far down as they name options.</summary>
+    /// <returns>Each key with the type of the options that it is in, and its setting; null if it has none.</returns>
+    public static IEnumerable<(IConfigurationSection Key, Type Options, PropertyInfo? Setting)> Match(
+        IConfiguration section, Type options)
     {
         foreach (var key in section.GetChildren())
         {
-            if (Find(type, key.Key) is { } setting)
+            var setting = Find(options, key.Key);
+            yield return (key, options, setting);
+
+            var item = setting is null ? null : ItemOf(setting.PropertyType);
+            if ((item ?? setting?.PropertyType) is { } type && !IsScalar(type) && !IsOnlyForCode(type))
+            {
+                foreach (var inner in (item is null ? [key] : key.GetChildren()).SelectMany(one => Match(one, type)))
+                {
+                    yield return inner;
+                }
+            }
+        }
+    }
+
+    private static void Examine(IConfiguration section, Type type, IEnumerable<string> others, Action<string> warn)
+    {
+        foreach (var (key, options, setting) in Match(section, type))
+        {
+            if (setting is not null)
             {
                 ExamineValue(key, setting.PropertyType, warn);
             }
-            else if (!others.Contains(key.Key, StringComparer.OrdinalIgnoreCase))
+            else if (options != type || !others.Contains(key.Key, StringComparer.OrdinalIgnoreCase))
             {
                 warn(Unknown(key));
             }
@@ -88,13 +109,9 @@ internal static class SettingsBinder
                 warn($"{child.Path} has no effect, because {key.Path} is a single value.");
             }
         }
-        else if (type.IsInterface || type.GetConstructor(Type.EmptyTypes) is null)
+        else if (IsOnlyForCode(type))
         {
             warn($"{key.Path} can be set only in code. Remove it from the configuration.");
-        }
-        else
-        {
-            Examine(key, type, [], warn);
         }
     }
 
@@ -128,9 +145,10 @@ internal static class SettingsBinder
         foreach (var each in list.GetChildren())
         {
             each.Bind(Activator.CreateInstance(item));
-            Examine(each, item, [], warn);
         }
     }
+
+    private static bool IsOnlyForCode(Type type) => type.IsInterface || type.GetConstructor(Type.EmptyTypes) is null;
 
     private static bool IsScalar(Type type) => type.IsValueType || type == typeof(string);
 
