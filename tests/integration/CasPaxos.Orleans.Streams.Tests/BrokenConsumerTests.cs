@@ -43,7 +43,7 @@ public sealed class BrokenConsumerTests
         Assert.Equal(Enumerable.Range(0, 101), await inbox.WaitForAsync(100));
         await silo.DrainAsync();
         Assert.Equal(100, BrokenReaderGrain.Served.Keys.Count(key => key.StartsWith(_test, StringComparison.Ordinal)));
-        Timing.RequireBelow(TimeSpan.FromSeconds(3), waits.Order().ElementAt(98), "the p99 of a healthy stream");
+        Timing.RequireBelow(waits.Order().ElementAt(98), TimeSpan.FromSeconds(3), "the p99 of a healthy stream");
     }
 
     [Fact]
