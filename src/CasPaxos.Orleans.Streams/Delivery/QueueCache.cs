@@ -48,6 +48,9 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     /// <summary>How long a client may be disconnected before its subscription ends.</summary>
     public required TimeSpan ClientPatience { get; init; }
 
+    /// <summary>Says whether the agent has a stream. It drops one if a subscription ends during its lookup.</summary>
+    public Predicate<StreamId> IsRegistered { get; set; } = static _ => true;
+
     public StreamHost Host => host;
 
     public QueueName Name => name;
@@ -94,6 +97,16 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     public bool IsGreeting => !_handshakes.IsEmpty;
 
     public StreamBuffer? Peek(StreamId stream) => _streams.GetValueOrDefault(stream);
+
+    public StreamBuffer Find(StreamId id)
+    {
+        if (!_streams.TryGetValue(id, out var stream))
+        {
+            _streams[id] = stream = new StreamBuffer(id, _floors.Remove(id, out var floor) ? floor : _otherFloor);
+        }
+
+        return stream;
+    }
 
     /// <summary>Forgets all entries, and puts every cursor at the stored checkpoint of its stream.</summary>
     public void Open(QueueProgress stored)
@@ -349,16 +362,6 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         _handshakes.TryRemove(handshake, out _);
         _ = handshake.PlaceAsync(cursor);
         return cursor;
-    }
-
-    private StreamBuffer Find(StreamId id)
-    {
-        if (!_streams.TryGetValue(id, out var stream))
-        {
-            _streams[id] = stream = new StreamBuffer(id, _floors.Remove(id, out var floor) ? floor : _otherFloor);
-        }
-
-        return stream;
     }
 
     private long FindHeld()

@@ -20,6 +20,7 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
     private readonly ClusterTurn _turn = new(cache.Host, cache.Name);
     private readonly ImportWatch _imports = new(cache, forget);
     private Task _looking = Task.CompletedTask;
+    private Task _asking = Task.CompletedTask;
     private Task _polling = Task.CompletedTask;
     private Task _reporting = Task.CompletedTask;
     private Task _burying = Task.CompletedTask;
@@ -109,6 +110,11 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
         if (_looking.IsCompleted)
         {
             _looking = LookAsync();
+        }
+
+        if (_asking.IsCompleted)
+        {
+            _asking = _imports.AskAsync();
         }
 
         if (_polling.IsCompleted && _turn.IsOurs && (_page is null || !cache.IsOpen))

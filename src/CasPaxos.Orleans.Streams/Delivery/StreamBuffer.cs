@@ -11,6 +11,9 @@ internal sealed class StreamBuffer(StreamId id, long floor)
 
     private const int SpillBytes = 64 * 1024;
 
+    /// <summary>Stands for all subscriptions but the known ones.</summary>
+    private static readonly Guid Unknown = Guid.AllBitsSet;
+
     private readonly List<QueueEntry> _entries = [];
 
     /// <summary>
@@ -20,6 +23,7 @@ internal sealed class StreamBuffer(StreamId id, long floor)
 
     /// <summary>The sizes of undelivered entries that are not in memory, each with the index after them.</summary>
     private readonly List<(long End, long Bytes)> _spilled = [];
+    private HashSet<Guid>? _known;
     private long _spilledBytes;
     private bool _keepsLast;
 
@@ -54,9 +58,20 @@ internal sealed class StreamBuffer(StreamId id, long floor)
         WasShown = false;
     }
 
+    /// <summary>Keeps the entries from an index on for the subscriptions that have no cursor now.</summary>
+    public void OweToUnknown(long index)
+    {
+        if (Floor > index || Find(index) is not null)
+        {
+            _known = [.. Cursors.Where(static cursor => !cursor.HasLeft).Select(static cursor => cursor.Subscription)];
+            Owe(Unknown, index);
+        }
+    }
+
     /// <summary>Returns the oldest index that is owed to a subscription, or with null to any.</summary>
     public long DebtOf(Guid? subscription) => _debts
-        .Where(debt => subscription is null || debt.Key == subscription || debt.Key == Guid.Empty)
+        .Where(debt => subscription is null || debt.Key == subscription || debt.Key == Guid.Empty
+            || (debt.Key == Unknown && !_known!.Contains(subscription.Value)))
         .Min(static debt => (long?)debt.Value) ?? long.MaxValue;
 
     /// <summary>Takes over what an earlier agent has left undelivered.</summary>
@@ -80,8 +95,10 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     public long? Sweep(bool isComplete)
     {
         // The agent drops either single cursors, whose subscriptions have ended or have new ones, or the whole stream.
-        // A cursor that has left may outlive both.
-        if (isComplete && HasDebts && (WasShown || Cursors.Exists(static cursor => !cursor.HasLeft)))
+        // A cursor that has left may outlive both, and so may the pin of a lookup.
+        if (isComplete && HasDebts
+            && !Cursors.Exists(static cursor => cursor.IsPin && !cursor.Cache.IsRegistered(cursor.Stream.Id))
+            && (WasShown || Cursors.Exists(static cursor => !cursor.HasLeft)))
         {
             _debts.Clear();
         }

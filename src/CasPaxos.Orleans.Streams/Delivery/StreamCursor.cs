@@ -219,7 +219,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
     /// <remarks>The agent also drops the cursors of a stream that it takes for inactive.</remarks>
     public void Dispose()
     {
-        if (IsPin && Cache.Lookups.TryRemove(Stream.Id, out _))
+        if (IsPin && (Cache.Lookups.TryRemove(Stream.Id, out _) || !Cache.IsRegistered(Stream.Id)))
         {
             Stream.Owe(Guid.Empty, _next.Index);
         }

@@ -28,14 +28,19 @@ internal sealed class AgentStreams
                 "version of Orleans that this package depends on, or a newer CasPaxos.Orleans.Streams.");
     }
 
+    /// <summary>Call it on the agent's scheduler.</summary>
+    public bool Contains(IGrainContext agent, QualifiedStreamId stream) => StreamsOf(agent).Contains(stream);
+
     /// <summary>Does what the agent does with inactive streams. Call it on the agent's scheduler.</summary>
     public void Forget(IGrainContext agent, Predicate<StreamId> matches)
     {
-        var streams = (IDictionary)_streams.GetValue(agent)!;
+        var streams = StreamsOf(agent);
         foreach (var stream in streams.Keys.Cast<QualifiedStreamId>().Where(one => matches(one.StreamId)).ToList())
         {
             _dropCursors.Invoke(streams[stream], [NullLogger.Instance]);
             streams.Remove(stream);
         }
     }
+
+    private IDictionary StreamsOf(IGrainContext agent) => (IDictionary)_streams.GetValue(agent)!;
 }

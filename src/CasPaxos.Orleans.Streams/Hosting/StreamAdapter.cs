@@ -92,6 +92,7 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
         var cache = _created.TryRemove(queueId, out var created)
             ? caches[agent.GrainId] = created
             : throw new InvalidOperationException($"{queueId} has no cache.");
+        cache.IsRegistered = stream => _registered.Contains(agent, new QualifiedStreamId(name, stream));
         var consumers = services.GetServices<IOutgoingGrainCallFilter>().OfType<ConsumerFilter>().First();
         return new QueueReceiver(
             cache,

@@ -1,4 +1,6 @@
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Logging;
 
@@ -10,13 +12,14 @@ internal sealed class StreamHost : IDisposable
     /// <summary>A busy queue would fill a usual tail in two appends, and each segment costs a write too.</summary>
     private const int TailBytes = 16 * 1024;
 
+    private readonly IRegisterClient _registers;
     private readonly ProviderLogs _logs;
 
     public StreamHost(
         ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map, ILogger logger)
     {
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
-        Time = registers.Time;
+        (_registers, Time) = (registers, registers.Time);
         _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes } };
         (Catalog, Reports) = (new StreamCatalog(Logs), new StreamReports(logger));
         Histories = new QueueHistories(Time, Reports);
@@ -83,6 +86,10 @@ internal sealed class StreamHost : IDisposable
             return found;
         }
     }
+
+    /// <inheritdoc cref="ImportHistory.FindLastAsync"/>
+    public Task<(ConfigurationEvent? End, bool IsRunning)> FindLastImportAsync() =>
+        ImportHistory.FindLastAsync(_registers);
 
     public void Dispose() => _logs.Dispose();
 

@@ -21,12 +21,18 @@ internal sealed class Undo(RegisterClient cluster, byte[] file)
     }
 
     /// <summary>Returns the counts of the import, such as "2 Overwritten".</summary>
-    public async Task<string> ImportAsync(bool overwrite = true)
+    /// <param name="overwrite">True to replace registers.</param>
+    /// <param name="pause">Gets each imported key. The import waits for it.</param>
+    public async Task<string> ImportAsync(bool overwrite = true, Func<string, Task>? pause = null)
     {
         var (stream, options) = (new MemoryStream(file), new ImportOptions("a test", []) { Overwrite = overwrite });
         var survey = new ExportSurvey(stream, wants: null, new LogSurvey(), default);
         var importer = await Importer.CheckAsync(cluster, stream, survey, options, default);
-        await importer.RunAsync(new Pace(cluster.Time), default).CountAsync();
+        await foreach (var _ in importer.RunAsync(new Pace(cluster.Time, rate: pause is null ? null : 10), default))
+        {
+            await (pause?.Invoke(importer.Summary.After ?? "") ?? Task.CompletedTask);
+        }
+
         return string.Join(
             ", ", importer.Summary.Counts.Where(one => one.Value > 0).Select(one => $"{one.Value} {one.Key}"));
     }

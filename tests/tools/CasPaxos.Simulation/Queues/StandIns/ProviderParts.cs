@@ -1,4 +1,5 @@
 using CasPaxos.Logs;
+using CasPaxos.Reconfiguration;
 using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Streams;
@@ -27,6 +28,9 @@ internal sealed record StreamHost(string Cluster, CasPaxosStreamOptions Options,
     public Func<StreamId, string?>? Implicit { get; init; }
 
     public NewSubscriptions? NewSubscriptions { get; init; }
+
+    public Func<Task<(ConfigurationEvent? End, bool IsRunning)>> FindLastImportAsync { get; init; } =
+        static () => Task.FromResult<(ConfigurationEvent?, bool)>(default);
 }
 
 internal static class KeyChecks
