@@ -17,12 +17,7 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
     private static readonly Type HandshakeToken = typeof(IBatchContainer).Assembly.GetType(HandshakeType)!;
 
     private readonly ConcurrentDictionary<GrainId, StuckReporter> _agents = [];
-
-    /// <summary>
-    /// The agent sends our answer with the next delivery, but the consumer expects its own last token. It would refuse
-    /// the delivery, and so move back.
-    /// </summary>
-    private readonly ConcurrentDictionary<Subscription, (object Answer, object? Expected)> _moved = [];
+    private readonly ConsumerCalls _calls = new();
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
     private readonly CancellationTokenSource _stop = new();
@@ -50,69 +45,32 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
 
     public void Dispose() => _stop.Cancel();
 
-    private async Task DeliverAsync(IOutgoingGrainCallContext context, GrainId agent, EventBatch[] batches)
+    private Task DeliverAsync(IOutgoingGrainCallContext context, GrainId agent, EventBatch[] batches)
     {
-        var (call, delivery) = (context.Request, batches[0].Delivery);
+        var call = context.Request;
         var stream = (QualifiedStreamId)call.GetArgument(StreamArgument)!;
         var subscription = new Subscription(stream.StreamId, ((GuidId)call.GetArgument(SubscriptionArgument)!).Guid);
-        if (_moved.TryGetValue(subscription, out var moved) && moved.Answer.Equals(call.GetArgument(HandshakeArgument)))
-        {
-            call.SetArgument(HandshakeArgument, moved.Expected!);
-        }
-
         var reporter = _agents.GetValueOrDefault(agent) ?? Watch(agent, stream);
-        var consumers = reporter.Consumers;
-        var history = delivery.Cursor.Cache.Numbering.Text;
-        var (episode, request) =
-            consumers.Begin(subscription, context.TargetId, batches[0].Index, () => delivery.IsOver, history);
+        var delivery = _calls.DeliverAsync(
+            reporter.Consumers,
+            new ConsumerCall(subscription, context.TargetId, batches, call.GetArgument(HandshakeArgument)),
+            SendAsync,
+            Answer);
         reporter.Wake(_stop.Token);
-        try
+        return delivery;
+
+        async Task<bool> SendAsync(object? handshake)
         {
-            await (request is null
-                ? context.Invoke()
-                : AnswerAsync(context, reporter.Queue, episode, request, batches));
-        }
-        catch (Exception failure)
-        {
-            consumers.Miss(episode, request is null ? $"{failure.GetType().Name}: {failure.Message}" : episode.Reason);
-            throw;
+            call.SetArgument(HandshakeArgument, handshake!);
+            await context.Invoke();
+            return context.Result is null;
         }
 
-        if (request is null)
+        object Answer(ConsumerRequest request, long next, StreamSequenceToken token)
         {
-            _moved.TryRemove(subscription, out _);
+            LogMoved(context.TargetId, subscription.Stream, batches[0].Index, next, request);
+            return context.Result = AnswerAfter(HandshakeToken, token);
         }
-
-        if (request is null && context.Result is not null)
-        {
-            consumers.Miss(episode, error: null);
-        }
-        else
-        {
-            consumers.End(episode);
-        }
-    }
-
-    private async Task AnswerAsync(
-        IOutgoingGrainCallContext context,
-        QueueName name,
-        Episode episode,
-        ConsumerRequest request,
-        EventBatch[] batches)
-    {
-        // The dead letters come first. Until the answer, the cursor keeps the checkpoint below their events.
-        var queue = QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), name.Provider.Name, name.Number);
-        foreach (var batch in request.IsSkip ? batches : [])
-        {
-            var error = $"Skipped by an operator. {episode.Reason}";
-            await queue.BuryAsync(batch.SequenceToken.SequenceNumber, batch.Record, $"{episode.Consumer}", error);
-        }
-
-        var next = request.IsSkip ? batches[^1].Index + 1 : request.Index;
-        var answer = AnswerAfter(HandshakeToken, batches[0].TokenBefore(next));
-        _moved[episode.Subscription] = (answer, context.Request.GetArgument(HandshakeArgument));
-        (context.Result, episode.IsHandled) = (answer, true);
-        LogMoved(episode.Consumer, episode.Subscription.Stream, batches[0].Index, next, request);
     }
 
     private StuckReporter Watch(GrainId agent, QualifiedStreamId stream)

@@ -67,7 +67,12 @@ internal sealed partial class StuckReporter(
 
         await Parallel.ForEachAsync(
             kept.Keys.Union(found.Keys),
-            new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken },
+            new ParallelOptions
+            {
+                MaxDegreeOfParallelism = 8,
+                CancellationToken = cancellationToken,
+                TaskScheduler = TaskScheduler.Current, // A simulation has its own.
+            },
             async (name, token) => await (kept.TryGetValue(name, out var episode)
                 ? StoreAsync(name, episode, found.GetValueOrDefault(name), token)
                 : DeleteAsync(found[name], hasQueue, token)));

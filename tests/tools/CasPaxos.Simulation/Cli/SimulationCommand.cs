@@ -81,6 +81,11 @@ internal static class SimulationCommand
         Description = "Simulate streams, with outages, imports and broken consumers. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Copies = new("--copies")
+    {
+        Description = "Simulate starts of a node from copies of its directory. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -89,7 +94,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams,
+            Parts, Streams, Copies,
         };
         command.Validators.Add(static result =>
         {
@@ -100,11 +105,11 @@ internal static class SimulationCommand
 
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
-                    || result.GetValue(Streams)))
+                    || result.GetValue(Streams) || result.GetValue(Copies)))
             {
                 result.AddError(
-                    "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs " +
-                    "and --streams.");
+                    "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
+                    "--streams and --copies.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -133,6 +138,7 @@ internal static class SimulationCommand
             (Logs, LogMutants.All, LogReport.Run),
             (Parts, PartMutants.All, PartReport.Run),
             (Streams, QueueMutants.All, QueueReport.Run),
+            (Copies, CopyMutants.All, CopyReport.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
             is { Option: not null } layer)

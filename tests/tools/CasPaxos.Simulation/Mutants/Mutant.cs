@@ -6,7 +6,18 @@ namespace CasPaxos.Simulation;
 /// The text to replace. It must occur exactly once: a mutant that no longer fits the code is an error, not a survivor.
 /// </param>
 /// <param name="New">The new text.</param>
-internal sealed record Patch(string File, string Old, string New);
+internal sealed record Patch(string File, string Old, string New)
+{
+    /// <summary>Returns the changed text of the file.</summary>
+    /// <exception cref="InvalidOperationException">The patch does not fit.</exception>
+    public string ApplyTo(string source, string mutant) => source.Split(Old) switch
+    {
+        [var before, var after] => before + New + after,
+        var pieces => throw new InvalidOperationException(
+            $"Mutant {mutant}: '{Old}' must stand exactly once in '{File}', and does "
+            + $"{(pieces.Length < 2 ? "not" : "more often")}. The code has changed; the mutant must follow."),
+    };
+}
 
 /// <summary>One way to break the protocol, or the host around it.</summary>
 /// <param name="Name">The name for the command line.</param>

@@ -46,6 +46,12 @@ internal static class MutantCompiler
             MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
             MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
 
+    /// <summary>The code that lets a store serve, with the simulation of copies.</summary>
+    private static readonly Lazy<CSharpCompilation> Copies = new(() =>
+        Compile("slots/", "engine/SimulationRandom.cs").AddReferences(
+            MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
+            MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
+
     /// <summary>The code of streams with its simulation. This assembly's name lets it see internals.</summary>
     private static readonly Lazy<CSharpCompilation> Queues = new(() => Compile(
             "streams/",
@@ -67,15 +73,7 @@ internal static class MutantCompiler
         {
             var source = changed.GetValueOrDefault(patch.File) ?? Sources.GetValueOrDefault(patch.File)
                 ?? throw new InvalidOperationException($"Mutant {mutant.Name}: there is no file '{patch.File}'.");
-            var place = source.IndexOf(patch.Old, StringComparison.Ordinal);
-            if (place < 0 || source.IndexOf(patch.Old, place + 1, StringComparison.Ordinal) >= 0)
-            {
-                throw new InvalidOperationException(
-                    $"Mutant {mutant.Name}: '{patch.Old}' must stand exactly once in '{patch.File}', and does "
-                    + $"{(place < 0 ? "not" : "more often")}. The code has changed; the mutant must follow.");
-            }
-
-            changed[patch.File] = source.Remove(place, patch.Old.Length).Insert(place, patch.New);
+            changed[patch.File] = patch.ApplyTo(source, mutant.Name);
         }
 
         return changed;
@@ -96,6 +94,8 @@ internal static class MutantCompiler
             ? Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("streams/", StringComparison.Ordinal)
             ? Load(mutant, Queues.Value, new AssemblyLoadContext(mutant.Name))
+            : mutant.Patches[0].File.StartsWith("slots/", StringComparison.Ordinal)
+            ? Load(mutant, Copies.Value, new AssemblyLoadContext(mutant.Name))
             : LoadBelowSimulator(mutant);
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>

@@ -44,6 +44,11 @@ internal static class MutantRunner
             return PartReport.Hunt(mutant, first);
         }
 
+        if (CopyMutants.All.Contains(mutant))
+        {
+            return CopyReport.Hunt(mutant, first);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
         var found = Call<string[]>(

@@ -1,3 +1,5 @@
+using CasPaxos.Simulation.Queues;
+
 namespace CasPaxos.Simulation;
 
 /// <summary>Mutants of the queues of streams.</summary>
@@ -6,6 +8,8 @@ internal static class QueueMutants
     private const string Cache = "streams/QueueCache.cs";
     private const string Cursor = "streams/StreamCursor.cs";
     private const string Keeper = "streams/QueueKeeper.cs";
+    private const string Calls = "streams/ConsumerCalls.cs";
+    private const string Watched = "streams/WatchedConsumers.cs";
 
     public static readonly Mutant[] All =
     [
@@ -75,5 +79,36 @@ internal static class QueueMutants
             "stream-second-cluster-delivers",
             "A second cluster takes over although the first one answers.",
             new Patch("streams/ClusterTurn.cs", "isAsked && _question.Waited >= Patience", "isAsked")),
+        Operated(
+            "stream-request-of-any-failure",
+            "A request counts for a later failure, on another silo, or again after a restore.",
+            new Patch("streams/StuckReporter.cs", "isOwn ? found!.Request : null", "found?.Request")),
+        Operated(
+            "stream-request-outlives-recovery",
+            "A request waits for the next failure of a consumer that has recovered.",
+            new Patch(Calls, "consumers.End(episode);", "if (request is not null) { consumers.End(episode); }")),
+        Operated(
+            "stream-request-outlives-import",
+            "A request names a position in the log that has replaced the one which the operator saw.",
+            new Patch(Watched, "episode.History != history", "false")),
+        Operated(
+            "stream-skips-another-event",
+            "A skip takes the event that the consumer has reached meanwhile.",
+            new Patch(Watched, "!request.IsSkip || request.Index == episode.Index", "true")),
+        Operated(
+            "stream-skips-one-more",
+            "A skip also passes the next entry.",
+            new Patch(Calls, "batches[^1].Index + 1", "batches[^1].Index + 2")),
+        Operated(
+            "stream-skips-without-letter",
+            "A skip makes no dead letters.",
+            new Patch(Calls, "request.IsSkip ? batches : []", "batches[..0]")),
+        Operated(
+            "stream-moves-without-consent",
+            "A consumer moves forward although the operator has accepted no loss.",
+            new Patch("streams/StuckCatalog.cs", "index > stuck.Position && !acceptsLoss", "false")),
     ];
+
+    private static Mutant Operated(string name, string sentence, params Patch[] patches) =>
+        new(name, sentence, patches) { From = ModelOperator.FirstSeed };
 }

@@ -8,7 +8,8 @@ namespace CasPaxos.Simulation.Queues;
 /// Makes the calls of Orleans' pulling agent, in its order and with shorter timeouts. Unlike that, it may give up a
 /// lookup, and a handshake may fail before it reaches the provider's filter.
 /// </summary>
-internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> isCutOff) : IDisposable
+internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> isCutOff, ModelFilter? filter)
+    : IDisposable
 {
     public static readonly TimeSpan DeliveryTime = TimeSpan.FromSeconds(1.5);
 
@@ -221,9 +222,14 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
             }
         }
 
-        async Task<Answer?> SendAsync(Handshake? first)
+        Task<Answer?> SendAsync(Handshake? first)
         {
             var handshake = first is null ? last : (StreamSequenceToken?)first.Answer?.Original;
+            return filter?.DeliverAsync(reader.Consumer, [.. batches], handshake, TakeAsync) ?? TakeAsync(handshake);
+        }
+
+        async Task<Answer?> TakeAsync(StreamSequenceToken? handshake)
+        {
             await PauseAsync(0.03);
             return reader.Consumer.Take(batches, handshake, cache.Host.Cluster);
         }

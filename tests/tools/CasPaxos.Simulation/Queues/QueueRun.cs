@@ -27,6 +27,7 @@ internal sealed class QueueRun
     private readonly QueueWorld _world;
     private readonly QueueJudge _judge;
     private readonly RegisterStore _store;
+    private readonly ModelOperator? _operator;
     private (Snapshot Root, long Time)? _backup;
     private Silo _silo = null!;
     private Silo? _standby;
@@ -37,6 +38,7 @@ internal sealed class QueueRun
         _world = new QueueWorld(seed);
         _judge = new QueueJudge(_events, _world);
         _store = new RegisterStore(_events, Random) { Faults = _world.Faults / 2 };
+        _operator = seed >= ModelOperator.FirstSeed ? new ModelOperator(_events, _world, _judge, _store) : null;
     }
 
     private SimulationRandom Random => _world.Random;
@@ -64,6 +66,12 @@ internal sealed class QueueRun
         _events.After(5 * Second, () => _standby = _world.HasStandby ? StartSilo("green") : null);
         _events.After(0, Publish);
         _events.After(Second, Inject);
+        if (_operator is not null)
+        {
+            var (threads, client, logs) = StartProcess();
+            _world.Watch(threads.Start(() => _operator.RunAsync(new StuckCatalog(logs), client.Time, until: Calm)));
+        }
+
         string? problem = "";
         while (problem is not null && _events.Now < 10 * Calm && _judge.Violation is null)
         {
@@ -90,7 +98,7 @@ internal sealed class QueueRun
         return _world.Consumers[^1];
     }
 
-    private Silo StartSilo(string cluster)
+    private (SimulatedProcess Threads, StoreClient Client, LogClient Logs) StartProcess()
     {
         var threads = new SimulatedProcess(_events, rate: 1);
         var client = new StoreClient(_store, new WallClock(threads, TimeSpan.TicksPerDay));
@@ -98,6 +106,12 @@ internal sealed class QueueRun
         // All entries stay in the root, so that a backup is one register.
         var options = new LogOptions { Timeout = TimeSpan.FromSeconds(0.6), TailBytes = 60_000 };
         var logs = new LogClient(new(client, new PartStore(client, client), options, threads, Random.NextGuid), null);
+        return (threads, client, logs);
+    }
+
+    private Silo StartSilo(string cluster)
+    {
+        var (threads, client, logs) = StartProcess();
         var host = new StreamHost(cluster, _world.Options, logs, client.Time)
         {
             NewSubscriptions = _world.BeginsEarliest ? new(logs, QueueWorld.Name.Provider) : null,
@@ -108,7 +122,9 @@ internal sealed class QueueRun
             CombinesBatches = _world.CombinesBatches,
             ClientPatience = ModelAgent.DeliveryTime / 2,
         };
-        var silo = new Silo(threads, client, host, queue, new ModelAgent(cache, _world, () => client.IsCutOff));
+        var filter = _operator is null ? null : new ModelFilter(host, _world, _operator);
+        _world.Watch(filter is null ? Task.CompletedTask : threads.Start(filter.ReportAsync));
+        var silo = new Silo(threads, client, host, queue, new(cache, _world, () => client.IsCutOff, filter));
         _world.Watch(threads.Start(async () =>
         {
             using var agent = silo.Agent;

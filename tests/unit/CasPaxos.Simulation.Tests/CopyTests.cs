@@ -1,0 +1,17 @@
+using CasPaxos.Simulation.Copies;
+
+namespace CasPaxos.Simulation.Tests;
+
+public sealed class CopyTests
+{
+    [Fact]
+    public void No_directory_serves_after_its_copy_and_a_seed_always_gives_the_same_run()
+    {
+        var results = Enumerable.Range(0, 300).Select(static seed => CopyRun.Run(seed)).ToList();
+
+        Assert.All(results, static result => Assert.Null(result.Violation));
+        Assert.True(results.Sum(static result => result.CopiesServed) > 100);
+        Assert.True(results.Sum(static result => result.Refused) > 100);
+        Assert.Equal(results[..20], Enumerable.Range(0, 20).Select(static seed => CopyRun.Run(seed)));
+    }
+}
