@@ -157,6 +157,17 @@ internal sealed class MoveCluster : IDisposable
         return silo!;
     }
 
+    /// <summary>Makes the storage of a silo again, with a type that may be a mutant of its parts.</summary>
+    public async Task<IGrainStorage> RebuildAsync(MoveSilo silo, Type type)
+    {
+        var members = new Members(this, silo.Address);
+        var parts = (SiloMove)Activator.CreateInstance(
+            type, "test", Storages.ServiceName, silo.Parts.Options, silo.Client, members, _services)!;
+        await parts.Watch.StartAsync(default);
+        await parts.Watch.StopAsync(default);
+        return (IGrainStorage)type.GetProperty(nameof(StorageParts.Storage))!.GetValue(parts)!;
+    }
+
     /// <summary>Lets the silos see the present members until one of them refreshes its membership.</summary>
     public void FreezeMembership() => _frozen = _live.Keys.ToHashSet();
 

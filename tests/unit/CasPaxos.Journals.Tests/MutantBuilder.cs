@@ -1,14 +1,13 @@
+using System.Reflection;
 using System.Runtime.Loader;
-using CasPaxos.Journals.Tests.Simulated;
-using CasPaxos.Logs;
-using CasPaxos.Simulation;
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
-namespace CasPaxos.Journals.Tests;
+namespace CasPaxos.Simulation;
 
 /// <summary>
-/// Compiles the simulation together with the patched source of the code that it runs. The result has the name of this
+/// Compiles the source files that this assembly embeds, with the patches of a mutant. The result has the name of this
 /// assembly, so it sees the same internals of the libraries below.
 /// </summary>
 internal static class MutantBuilder
@@ -27,23 +26,24 @@ internal static class MutantBuilder
 
     private static readonly CSharpCompilation Unchanged = Compile();
 
-    /// <summary>Returns the broken copy of <see cref="JournalRun.Run(long)"/>.</summary>
-    public static Func<long, (string? Violation, int, int, long)> Build(Mutant mutant)
+    /// <summary>Returns the broken copy of a type.</summary>
+    /// <param name="mutant">The mutant.</param>
+    /// <param name="type">A type whose source is embedded.</param>
+    /// <param name="replaced">The libraries whose whole source is embedded.</param>
+    public static Type Build(Mutant mutant, Type type, params Assembly[] replaced)
     {
-        var compilation = Unchanged;
+        var compilation = Unchanged.RemoveReferences(Unchanged.References.Where(
+            reference => Array.Exists(replaced, library => library.Location == reference.Display)));
         foreach (var patch in mutant.Patches)
         {
             var tree = compilation.SyntaxTrees.Single(one => one.FilePath == patch.File);
-            var pieces = tree.ToString().Split(patch.Old);
-            Assert.True(pieces.Length == 2, $"'{patch.Old}' must stand exactly once in {patch.File}.");
-            compilation = compilation.ReplaceSyntaxTree(tree, Parse(patch.File, string.Join(patch.New, pieces)));
+            compilation = compilation.ReplaceSyntaxTree(tree, Parse(patch.File, patch.ApplyTo($"{tree}", mutant.Name)));
         }
 
         using var image = new MemoryStream();
         Assert.Empty(compilation.Emit(image).Diagnostics.Where(one => one.Severity == DiagnosticSeverity.Error));
         image.Position = 0;
-        return new AssemblyLoadContext(mutant.Name).LoadFromStream(image).GetType(typeof(JournalRun).FullName!)!
-            .GetMethod(nameof(JournalRun.Run))!.CreateDelegate<Func<long, (string?, int, int, long)>>();
+        return new AssemblyLoadContext(mutant.Name).LoadFromStream(image).GetType(type.FullName!)!;
     }
 
     private static CSharpCompilation Compile()
@@ -52,10 +52,12 @@ internal static class MutantBuilder
         var trees = own.GetManifestResourceNames().Select(name =>
         {
             using var reader = new StreamReader(own.GetManifestResourceStream(name)!);
-            return Parse(name, reader.ReadToEnd());
+
+            // No source generator runs here, so the methods that log do nothing.
+            return Parse(name, Regex.Replace(reader.ReadToEnd(), @"partial (void Log\w+\([^)]*\));", "$1 { }"));
         });
         var libraries = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Except([own.Location, typeof(Log).Assembly.Location]);
+            .Except([own.Location]);
         return CSharpCompilation.Create(
             own.GetName().Name,
             trees.Append(Parse("usings", Usings)),

@@ -1,5 +1,7 @@
 using System.Globalization;
 using CasPaxos.Journals.Tests.Simulated;
+using CasPaxos.Logs;
+using CasPaxos.Simulation;
 using Xunit.Abstractions;
 
 namespace CasPaxos.Journals.Tests;
@@ -32,7 +34,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var run = MutantBuilder.Build(JournalMutants.All.Single(mutant => mutant.Name == name));
+        var mutant = JournalMutants.All.Single(one => one.Name == name);
+        var run = MutantBuilder.Build(mutant, typeof(JournalRun), typeof(Log).Assembly)
+            .GetMethod(nameof(JournalRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int, long)>>();
 
         var (seed, violation) = Enumerable.Range(0, SearchMax).Select(seed => (seed, run(seed).Violation))
             .FirstOrDefault(static one => one.Violation is not null);
