@@ -1,5 +1,6 @@
 # "Alarms" in docs/operations.md explains these. A counter appears with its first event, which increase() would miss.
-# So the rules for rare events compare with an earlier value.
+# So the rules for rare events compare with an earlier value. They wait for two minutes, because a failed scrape
+# leaves no earlier value to compare with.
 groups:
   - name: caspaxos
     rules:
@@ -88,21 +89,25 @@ groups:
           summary: "Renew the certificate {{ $labels.certificate }} of {{ $labels.instance }} before any restart."
       - alert: CasPaxosStoreRefuses
         expr: caspaxos_store_refusals_total > 0 unless caspaxos_store_refusals_total == caspaxos_store_refusals_total offset 15m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "The store of {{ $labels.instance }} refuses writes. Log event 2032 has the reason."
       - alert: CasPaxosDamagedValue
         expr: caspaxos_damaged_values_total > 0 unless caspaxos_damaged_values_total == caspaxos_damaged_values_total offset 15m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Slot {{ $labels.slot }} holds a damaged value. Run caspaxos verify --repair."
       - alert: CasPaxosContradiction
         expr: caspaxos_contradictions_total > 0 unless caspaxos_contradictions_total == caspaxos_contradictions_total offset 15m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Two slots hold different values for one ballot. Run caspaxos verify."
       - alert: CasPaxosLockLost
         expr: caspaxos_lock_lost_total > 0 unless caspaxos_lock_lost_total == caspaxos_lock_lost_total offset 15m
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost a lock. Look for pauses of its process."
@@ -114,6 +119,7 @@ groups:
           summary: "The last good backup is {{ $value | humanizeDuration }} old. Look for log event 2783."
       - alert: CasPaxosBackupFails
         expr: caspaxos_backup_failures_total > 0 unless caspaxos_backup_failures_total == caspaxos_backup_failures_total offset 15m
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 has the reason."
@@ -128,10 +134,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} is {{ $value }} events behind. Run caspaxos streams show."
+          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} is {{ $value | printf `%.0f` }} events behind. Run caspaxos streams show."
           runbook: docs/runbooks/stuck-consumer.md
       - alert: CasPaxosStreamBacklogFull
         expr: caspaxos_stream_refused_total > 0 unless caspaxos_stream_refused_total == caspaxos_stream_refused_total offset 15m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has refused events, because its backlog was full. Run caspaxos streams stuck."
@@ -141,7 +148,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has {{ $value }} dead letters. Run caspaxos streams dead-letters."
+          summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has {{ $value | printf `%.0f` }} dead letters. Run caspaxos streams dead-letters."
           runbook: docs/runbooks/stuck-consumer.md
       - alert: CasPaxosClockSkew
         expr: caspaxos_clock_skew_seconds > 5

@@ -1,0 +1,124 @@
+# Run with: promtool test rules deploy/prometheus-alerts.test.yaml
+rule_files: [prometheus-alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: A consumer is stuck for more than three minutes, and another one recovers before that.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_stuck_time_seconds{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: 0+60x5 stale
+      - series: caspaxos_stream_stuck_time_seconds{job="caspaxos", instance="a", provider="events", queue="4"}
+        values: 0 60 120 170 0 60 120 0
+    alert_rule_test:
+      - {alertname: CasPaxosConsumerStuck, eval_time: 3m}
+      - alertname: CasPaxosConsumerStuck
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, provider: events, queue: "3"}
+            exp_annotations:
+              summary: A consumer of the stream provider events has been stuck for 4m 0s. Run caspaxos streams stuck.
+              runbook: docs/runbooks/stuck-consumer.md
+      - {alertname: CasPaxosConsumerStuck, eval_time: 8m}
+
+  - name: The alert for a stuck consumer lasts while its queue moves to another silo.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_stuck_time_seconds{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: 0+60x5 stale
+      - series: caspaxos_stream_stuck_time_seconds{job="caspaxos", instance="b", provider="events", queue="3"}
+        values: _x7 420+60x3
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="CasPaxosConsumerStuck", alertstate="firing"}[1h])
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="CasPaxosConsumerStuck", alertstate="firing", severity="warning", job="caspaxos", provider="events", queue="3"}'
+            value: 7
+
+  - name: A queue lags for ten minutes, and another one catches up.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_lag{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: 2500000x11 0
+      - series: caspaxos_stream_lag{job="caspaxos", instance="a", provider="events", queue="4"}
+        values: 20000x8 10000x3
+    alert_rule_test:
+      - {alertname: CasPaxosStreamLags, eval_time: 9m}
+      - alertname: CasPaxosStreamLags
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, provider: events, queue: "3"}
+            exp_annotations:
+              summary: Queue 3 of the stream provider events is 2500000 events behind. Run caspaxos streams show.
+              runbook: docs/runbooks/stuck-consumer.md
+      - {alertname: CasPaxosStreamLags, eval_time: 12m}
+
+  - name: The first refusal makes the counter appear, and a later one raises it.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_refused_total{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: _x5 1x34 2x20
+    alert_rule_test:
+      - {alertname: CasPaxosStreamBacklogFull, eval_time: 4m}
+      - alertname: CasPaxosStreamBacklogFull
+        eval_time: 7m
+        exp_alerts: &refused
+          - exp_labels: {severity: critical, job: caspaxos, instance: a, provider: events, queue: "3"}
+            exp_annotations:
+              summary: Queue 3 of the stream provider events has refused events, because its backlog was full. Run caspaxos streams stuck.
+              runbook: docs/runbooks/stuck-consumer.md
+      - {alertname: CasPaxosStreamBacklogFull, eval_time: 20m}
+      - {alertname: CasPaxosStreamBacklogFull, eval_time: 42m, exp_alerts: *refused}
+      - {alertname: CasPaxosStreamBacklogFull, eval_time: 55m}
+
+  - name: A failed scrape does not make old events look new 15 minutes later.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_refused_total{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: &gap 1x29 stale 1x30
+      - {series: 'caspaxos_store_refusals_total{job="caspaxos", instance="a"}', values: *gap}
+      - {series: 'caspaxos_damaged_values_total{job="caspaxos", instance="a", slot="1"}', values: *gap}
+      - {series: 'caspaxos_contradictions_total{job="caspaxos", instance="a"}', values: *gap}
+      - {series: 'caspaxos_lock_lost_total{job="caspaxos", instance="a"}', values: *gap}
+      - {series: 'caspaxos_backup_failures_total{job="caspaxos", instance="a"}', values: *gap}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: "{}", value: 6}]
+      - expr: count_over_time(ALERTS{alertstate="firing"}[40m])
+        eval_time: 60m
+
+  - name: A dead letter stays until it is resent.
+    interval: 1m
+    input_series:
+      - series: caspaxos_stream_dead_letters{job="caspaxos", instance="a", provider="events", queue="3"}
+        values: 0 0 2 2 2 0
+    alert_rule_test:
+      - {alertname: CasPaxosDeadLetters, eval_time: 1m}
+      - alertname: CasPaxosDeadLetters
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, provider: events, queue: "3"}
+            exp_annotations:
+              summary: Queue 3 of the stream provider events has 2 dead letters. Run caspaxos streams dead-letters.
+              runbook: docs/runbooks/stuck-consumer.md
+      - {alertname: CasPaxosDeadLetters, eval_time: 5m}
+
+  - name: A clock is wrong by three hours. A small or a short difference raises no alert.
+    interval: 1m
+    input_series:
+      - series: caspaxos_clock_skew_seconds{job="caspaxos", instance="a"}
+        values: 0 10800x3 0
+      - series: caspaxos_clock_skew_seconds{job="caspaxos", instance="b"}
+        values: 5x5
+      - series: caspaxos_clock_skew_seconds{job="caspaxos", instance="c"}
+        values: 0 0 60 60 0 0
+    alert_rule_test:
+      - {alertname: CasPaxosClockSkew, eval_time: 2m}
+      - alertname: CasPaxosClockSkew
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, instance: a}
+            exp_annotations:
+              summary: The clock of a differs from that of another silo.
+              runbook: docs/runbooks/clocks.md
+      - {alertname: CasPaxosClockSkew, eval_time: 5m}

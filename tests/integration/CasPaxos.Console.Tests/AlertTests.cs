@@ -1,0 +1,31 @@
+using System.Diagnostics;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Console.Tests;
+
+/// <summary>Prometheus' own tool evaluates the alert rules. <see cref="TelemetryTests"/> checks their names.</summary>
+public sealed class AlertTests
+{
+    private const string Promtool = "/usr/bin/promtool";
+
+    [SkippableTheory]
+    [InlineData("check", "prometheus-alerts.yaml")]
+    [InlineData("test", "prometheus-alerts.test.yaml")]
+    [Trait("Category", "Slow")]
+    public async Task The_alerts_are_valid_and_fire_only_when_they_should(string command, string file)
+    {
+        var isOptional = Environment.GetEnvironmentVariable("CI") is null;
+        Skip.If(!File.Exists(Promtool) && isOptional, "apt-get install prometheus");
+
+        using var tool = Process.Start(
+            new ProcessStartInfo(Promtool, [command, "rules", Checkout.PathOf("deploy", file)])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+        var output = await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(), tool.StandardError.ReadToEndAsync());
+        await tool.WaitForExitAsync();
+
+        Assert.True(tool.ExitCode == 0, string.Concat(output));
+    }
+}
