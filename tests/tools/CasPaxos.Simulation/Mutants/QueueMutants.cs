@@ -22,6 +22,18 @@ internal static class QueueMutants
             "A stream counts as one without subscribers when their lookup has failed.",
             new Patch(Cursor, "Stream.Owe(Guid.Empty, _next.Index);", "")),
         new(
+            "stream-dropped-lookup-is-delivered",
+            "A stream counts as one without subscribers when the agent has dropped it during their lookup.",
+            new Patch(Cursor, "!Cache.IsRegistered(Stream.Id)", "false")),
+        new(
+            "stream-ignores-imported-subscriber",
+            "An agent does not read the subscriptions again when an import has ended.",
+            new Patch("streams/ImportWatch.cs", "end is not null && end != _import", "false")),
+        new(
+            "stream-imported-subscriber-begins-late",
+            "An imported subscription begins where the queue is when the agent finds it.",
+            new Patch("streams/ImportWatch.cs", "OweToUnknown(_marks.Older)", "OweToUnknown(cache.Next)")),
+        new(
             "stream-passes-new-subscriber",
             "A new subscriber begins where the queue is when its cursor is made.",
             new Patch(Cache, "Math.Min(handshake.Began.Index, _next)", "_next")),

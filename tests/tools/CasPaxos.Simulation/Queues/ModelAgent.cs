@@ -30,9 +30,10 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
     /// <summary>Runs until it is stopped.</summary>
     public async Task RunAsync()
     {
+        cache.IsRegistered = _streams.ContainsKey;
         for (; !IsStopping; await PauseAsync(0.005))
         {
-            while (_registering == 0 && !IsStopping && await ReadAsync())
+            while (!_streams.Values.Any(static stream => stream.IsRegistering) && !IsStopping && await ReadAsync())
             {
             }
         }
@@ -85,6 +86,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         using var pin = cache.GetCacheCursor(arrival.StreamId, arrival.SequenceToken);
         var stream = _streams[arrival.StreamId] = new(arrival.StreamId) { UsedAt = cache.Time.GetTimestamp() };
         _registering++;
+        world.Watch(world.Random.Chance(4 * world.Faults) ? EndSubscriptionAsync(stream) : Task.CompletedTask);
         try
         {
             await AgentCalls.LookUpAsync(cache, stream.Id, CallSubscriptionsAsync);
@@ -95,7 +97,17 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
             Drop(stream);
         }
 
-        _registering--;
+        (stream.IsRegistering, _registering) = (false, _registering - 1);
+    }
+
+    /// <summary>The end of any subscription makes Orleans drop a stream that has no reader yet, and read on.</summary>
+    private async Task EndSubscriptionAsync(Registration stream)
+    {
+        await PauseAsync(0.02);
+        if (stream.Readers.Count == 0)
+        {
+            Drop(stream);
+        }
     }
 
     private async Task GreetAsync(Registration stream, ModelConsumer consumer, StreamSequenceToken? arrival)
@@ -122,6 +134,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
             reader.Greetings--;
             if (_streams.GetValueOrDefault(stream.Id) != stream || !consumer.IsSubscribed)
             {
+                world.HasUnusedHandshake = true;
                 return;
             }
 
@@ -270,7 +283,7 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
 
     private void Drop(Registration stream)
     {
-        _streams.Remove(stream.Id);
+        _ = _streams.GetValueOrDefault(stream.Id) == stream && _streams.Remove(stream.Id);
         foreach (var reader in stream.Readers)
         {
             reader.Cursor?.Dispose();
@@ -287,6 +300,8 @@ internal sealed class ModelAgent(QueueCache cache, QueueWorld world, Func<bool> 
         public List<Reader> Readers { get; } = [];
 
         public long UsedAt { get; set; }
+
+        public bool IsRegistering { get; set; } = true;
     }
 
     private sealed class Reader(ModelConsumer consumer)

@@ -28,7 +28,8 @@ internal sealed class QueueJudge(EventQueue events, QueueWorld world)
     public string? Cluster { get; set; }
 
     /// <summary>In a gentle seed, only the consumers of the first stream break.</summary>
-    public bool IsProtected(EventRecord record) => world.IsGentle && record.Stream.Number > 0;
+    public bool IsProtected(EventRecord record) =>
+        world is { IsGentle: true, HasUnusedHandshake: false } && record.Stream.Number > 0;
 
     public void Require(bool condition, string violation) => Violation ??= condition ? null : violation;
 

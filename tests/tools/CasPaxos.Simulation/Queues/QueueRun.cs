@@ -4,6 +4,7 @@ using CasPaxos.Logs.Formats;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Streaming;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Simulation.Coordinating;
 using CasPaxos.Simulation.Logs;
@@ -29,6 +30,7 @@ internal sealed class QueueRun
     private readonly RegisterStore _store;
     private readonly ModelOperator? _operator;
     private (Snapshot Root, long Time)? _backup;
+    private ConfigurationEvent? _import;
     private Silo _silo = null!;
     private Silo? _standby;
     private int _records;
@@ -64,6 +66,7 @@ internal sealed class QueueRun
         _silo = StartSilo("blue");
         _judge.Cluster = _world.IsGentle ? "blue" : null;
         _events.After(5 * Second, () => _standby = _world.HasStandby ? StartSilo("green") : null);
+        _events.After(2 * Calm, WakeReplays);
         _events.After(0, Publish);
         _events.After(Second, Inject);
         if (_operator is not null)
@@ -115,6 +118,7 @@ internal sealed class QueueRun
         var host = new StreamHost(cluster, _world.Options, logs, client.Time)
         {
             NewSubscriptions = _world.BeginsEarliest ? new(logs, QueueWorld.Name.Provider) : null,
+            FindLastImportAsync = () => Task.FromResult((_import, false)),
         };
         var queue = new ModelQueue(host, _world);
         var cache = new QueueCache(host, QueueWorld.Name, queue, new())
@@ -137,7 +141,25 @@ internal sealed class QueueRun
     private void Publish()
     {
         var silo = _standby is not null && !_world.IsGentle && Random.Chance(0.02) ? _standby : _silo;
-        var record = new EventRecord(new((byte)Random.Next(Streams)), Random.Between(1, 2), ++_records);
+        Publish(silo, new((byte)Random.Next(Streams)));
+        if (_events.Now < Calm)
+        {
+            _events.After(Random.NextInt64(Random.Chance(0.03) ? 6 * Second : Second / 2), Publish);
+        }
+    }
+
+    /// <summary>A replay whose silo has died before it was stored begins with the next event of its stream.</summary>
+    private void WakeReplays()
+    {
+        foreach (var consumer in _world.Consumers.Where(one => _world.BeginsEarliest && _judge.Replaying.Contains(one)))
+        {
+            Publish(_silo, consumer.Stream);
+        }
+    }
+
+    private void Publish(Silo silo, StreamId stream)
+    {
+        var record = new EventRecord(stream, Random.Between(1, 2), ++_records);
         var began = _events.Now;
         Call(silo, async () =>
         {
@@ -148,10 +170,6 @@ internal sealed class QueueRun
                 _judge.TakeAcknowledgement(record, began);
             }
         });
-        if (_events.Now < Calm)
-        {
-            _events.After(Random.NextInt64(Random.Chance(0.03) ? 6 * Second : Second / 2), Publish);
-        }
     }
 
     private void Call(Silo silo, Func<Task> call) => _world.Watch(silo.Threads.Start(async () =>
@@ -184,6 +202,8 @@ internal sealed class QueueRun
             6 or 7 or 8 => consumer.Reactivate,
             9 when _world.Consumers.Count < 7 => () => Call(silo, () => SubscribeAsync(silo)),
             10 when _world.IsGentle && !_world.HasStandby => () => Replace(isKilled: false, silo.Host.Cluster),
+            10 or 11 when _world is { IsGentle: true, HasStandby: true, Options.RetentionBytes: > 1000 }
+                && _world.Consumers.Count < 7 => ImportSubscription,
             12 or 13 or 14 => () => ForAWhile(isOn => silo.Client.IsCutOff = isOn),
             15 => () => silo.Threads.Pause(Random.NextInt64(8 * Second), stopsClock: false),
             16 or 17 => () => Replace(Random.Chance(0.6), silo.Host.Cluster),
@@ -222,6 +242,14 @@ internal sealed class QueueRun
         var root = WriterRules.Renew(LogRootFormat.Decode(_backup!.Value.Root.Payload), Random.NextGuid());
         _store.Execute(Key, new Change.Put(LogRootFormat.Encode(root)));
         _judge.TakeImport(_backup.Value.Time);
+    }
+
+    /// <summary>No agent is told of it. Its events are safe only while the queue stays and retains them.</summary>
+    private void ImportSubscription()
+    {
+        _judge.OwedFrom[AddConsumer(Random.Next(Streams))] = _events.Now;
+        _judge.Replaying.Add(_world.Consumers[^1]);
+        _import = new ConfigurationEvent(Epoch: 1, new(_events.Now, TimeSpan.Zero), "an operator", "finished");
     }
 
     private async Task SubscribeAsync(Silo silo)

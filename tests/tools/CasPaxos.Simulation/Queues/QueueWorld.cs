@@ -30,6 +30,9 @@ internal sealed class QueueWorld
     /// <summary>True if only consumers break. The others must then see no refusal and no late repeat.</summary>
     public bool IsGentle { get; }
 
+    /// <summary>True if an agent has made no cursor for a handshake. That holds all streams for a minute.</summary>
+    public bool HasUnusedHandshake { get; set; }
+
     public bool BeginsEarliest { get; }
 
     /// <summary>True if a second cluster starts beside the first.</summary>
