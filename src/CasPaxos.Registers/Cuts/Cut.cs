@@ -46,6 +46,8 @@ internal sealed class Cut : IAsyncDisposable
     /// </summary>
     public bool IsKept { get; set; }
 
+    private int Quorum => _configuration.Halves[0].PrepareQuorum;
+
     /// <summary>Takes a cut. Writes pause for about one round trip and one commit.</summary>
     /// <exception cref="CutException">No cut is possible now.</exception>
     public static Task<Cut> TakeAsync(RegisterClient registers, CancellationToken cancellationToken) =>
@@ -68,7 +70,7 @@ internal sealed class Cut : IAsyncDisposable
             one => new CutSlot(registers, configuration, one.Key) { Snapshot = one.Value })]);
         try
         {
-            return configuration.IsPrepareQuorum(await cut.RenewAsync(cancellationToken)) ? cut : throw cut.Fail();
+            return CutPage.Suffices(configuration, await cut.RenewAsync(cancellationToken)) ? cut : throw cut.Fail();
         }
         catch
         {
@@ -153,7 +155,7 @@ internal sealed class Cut : IAsyncDisposable
         RegisterPage? page = null;
         while (unasked.Count > 0 && page is not { Unreadable: [] })
         {
-            var wanted = Math.Clamp(_configuration.PrepareQuorum - pages.Count, 1, unasked.Count);
+            var wanted = Math.Clamp(Quorum - pages.Count, 1, unasked.Count);
             var asked = Enumerable.Range(0, wanted).Select(_ => unasked.Dequeue()).ToList();
             var answers = await Task.WhenAll(asked.Select(AskAsync));
             cancellationToken.ThrowIfCancellationRequested();
@@ -169,7 +171,7 @@ internal sealed class Cut : IAsyncDisposable
                 }
             }
 
-            if (pages.Count >= _configuration.PrepareQuorum)
+            if (pages.Count >= Quorum)
             {
                 var (rows, damaged, next) = CutPage.Combine(_configuration, pages);
                 page = ToPage(rows, damaged, next);
@@ -212,13 +214,13 @@ internal sealed class Cut : IAsyncDisposable
     }
 
     private CutException Fail() =>
-        _configuration.IsPrepareQuorum(CutSlot.SetOf(_counted.Where(static slot => !slot.IsGone)))
+        CutPage.Suffices(_configuration, CutSlot.SetOf(_counted.Where(static slot => !slot.IsGone)))
             ? new CutException(
                 CutProblem.TooFewStores,
-                $"Fewer than {_configuration.PrepareQuorum} of the slots with a snapshot answer. " +
+                $"Fewer than {Quorum} of the slots with a snapshot answer. " +
                 CutSlot.Explain(_counted))
             : new CutException(
                 CutProblem.Expired,
-                $"Fewer than {_configuration.PrepareQuorum} slots still have their snapshots, so the backup must " +
+                $"Fewer than {Quorum} slots still have their snapshots, so the backup must " +
                 $"begin again. {CutSlot.Explain(_counted)}");
 }

@@ -12,9 +12,6 @@ internal enum CutProblem
     /// <summary>The login may not hold or read too many of the databases.</summary>
     MissingRight,
 
-    /// <summary>The configuration is joint.</summary>
-    MembersChanging,
-
     /// <summary>No prepare quorum answers. A cut that was taken may be readable again later.</summary>
     TooFewStores,
 

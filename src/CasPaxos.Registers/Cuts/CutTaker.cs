@@ -56,19 +56,16 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             : unable.Max(static slot => ((CutException)slot.Failure!).Problem);
         return new CutException(
             problem,
-            $"One moment needs snapshots of {configuration.PrepareQuorum} of the {configuration.Slots} slots. " +
-            CutSlot.Explain(slots));
+            $"One moment needs snapshots of {DescribeQuorum(configuration)}. {CutSlot.Explain(slots)}");
     }
+
+    private static string DescribeQuorum(Configuration configuration) => configuration.Halves is [var before, var after]
+        ? $"{before.ReadQuorum} of the {before.Slots.Count} slots before the change of the members, and " +
+            $"{after.PrepareQuorum} of the {after.Slots.Count} after it"
+        : $"{configuration.PrepareQuorum} of the {configuration.Slots} slots";
 
     private async Task<Cut> TryAsync(Configuration configuration, TimeSpan limit)
     {
-        if (configuration.IsJoint)
-        {
-            throw new CutException(
-                CutProblem.MembersChanging,
-                "The members of the cluster are being changed. Wait until the change has ended, or abort it.");
-        }
-
         var slots = new List<CutSlot>();
         foreach (var number in configuration.All)
         {
@@ -140,7 +137,9 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
                 $"Run the backup nearer to the slots, or when they have less load. {CutSlot.Explain(ready)}".Trim());
         }
 
-        counted.AddRange(ready.Where(slot => attempt.Counted.Contains(slot.Slot)));
+        // A member that joins had to stand still, but is not read.
+        var sources = attempt.Counted.Intersect(configuration.Halves[0].Slots);
+        counted.AddRange(ready.Where(slot => sources.Contains(slot.Slot)));
         return moment;
     }
 

@@ -17,6 +17,10 @@ public sealed class CutAttempt(Configuration configuration)
     public bool IsHeld => configuration.IsPrepareQuorum(_held);
 
     /// <summary>True if the counted slots have every value that was chosen before the moment.</summary>
+    /// <remarks>
+    /// During a change of the members, this needs a quorum of each half. The new half may already have finished the
+    /// change, and would then go on without the old one.
+    /// </remarks>
     public bool IsComplete => configuration.IsPrepareQuorum(Counted);
 
     /// <summary>Records that a slot stands still. After the first release, others may have gone on already.</summary>

@@ -56,6 +56,17 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
         return (rows, damaged, next);
     }
 
+    /// <summary>Returns true if the snapshots of these slots show every register (rule 32).</summary>
+    /// <remarks>
+    /// During a change of the members, only the old half counts. It has chosen all that both halves have, and a new
+    /// member may still lack rows.
+    /// </remarks>
+    internal static bool Suffices(Configuration configuration, SlotSet slots)
+    {
+        var half = configuration.Halves[0];
+        return slots.Intersect(half.Slots).Count >= half.PrepareQuorum;
+    }
+
     /// <summary>A slot without a row has answered too. A damaged row is no answer (rule 21).</summary>
     private static CutRow? Choose(
         Configuration configuration, SlotSet answered, IGrouping<RegisterKey, (int Slot, CutRow Row)> register)
@@ -78,7 +89,7 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
             }
         }
 
-        return configuration.IsPrepareQuorum(answered) && !isAmbiguous ? newest : null;
+        return Suffices(configuration, answered) && !isAmbiguous ? newest : null;
     }
 
     /// <summary>A page that is not complete says nothing about the keys after its last row.</summary>

@@ -48,7 +48,6 @@ public sealed class Hold(long epoch)
         var state = store.Of(row: null);
         return state.Epoch != epoch ? $"its configuration epoch is {state.Epoch}, not {epoch}."
             : state.IsRemoved ? "it is no member of the cluster."
-            : store.Configuration!.IsJoint ? "the members of the cluster are being changed."
             : null;
     }
 

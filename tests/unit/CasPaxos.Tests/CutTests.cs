@@ -45,13 +45,13 @@ public sealed class CutTests
     }
 
     [Fact]
-    public void Only_a_member_in_the_same_stable_epoch_holds()
+    public void Only_a_member_in_the_same_epoch_holds()
     {
         var joint = Three.BeginChange(removed: 0);
 
         Assert.NotNull(new Hold(epoch: 2).Begin(Member));
         Assert.NotNull(new Hold(epoch: 1).Begin(Member.Adopt(Three.Readdress(0, "there"))));
-        Assert.NotNull(new Hold(epoch: 2).Begin(Member.Adopt(joint)));
+        Assert.Null(new Hold(epoch: 2).Begin(Member.Adopt(joint)));
         Assert.NotNull(new Hold(epoch: 3).Begin(Member.Adopt(joint.Finish(default))));
         Assert.NotNull(new Hold(epoch: 0).Begin(new StoreState(Id(7))));
     }
@@ -118,6 +118,22 @@ public sealed class CutTests
         Assert.Empty(two.Rows);
         Assert.Equal([new("a"), new("b")], two.Damaged);
         Assert.Equal([("a", 2), ("b", 4)], Show(three.Rows));
+    }
+
+    [Fact]
+    public void During_a_change_both_halves_stand_still_and_the_old_one_is_read()
+    {
+        var joint = Three.BeginChange(new Member(Id(7)), removed: 2);
+        var attempt = new CutAttempt(joint);
+        Array.ForEach([0, 2], attempt.OnHeld);
+        var (without, with) = (new CutPage([], Complete: true), new CutPage([Row("a", 1)], Complete: true));
+
+        Assert.False(attempt.IsHeld);
+        attempt.OnHeld(3);
+        Assert.True(attempt.IsHeld);
+        var (rows, _, _) = CutPage.Combine(joint, new Dictionary<int, CutPage> { [0] = without, [2] = with });
+        Assert.Equal([("a", 1)], Show(rows));
+        Assert.False(CutPage.Suffices(joint, default(SlotSet).With(0).With(3)));
     }
 
     private static (IReadOnlyList<CutRow> Rows, IReadOnlyList<RegisterKey> Damaged, RegisterKey? Next) Combine(

@@ -1,6 +1,7 @@
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Grpc.Tests.Cuts;
@@ -68,7 +69,7 @@ public sealed class CutFailureTests
     }
 
     [Fact]
-    public async Task Without_a_quorum_and_during_a_change_of_the_members_there_is_no_cut()
+    public async Task Without_a_quorum_of_each_half_there_is_no_cut()
     {
         await using var cluster = await CutCluster.StartAsync("nnn");
         await cluster.PutAsync("a", "1");
@@ -82,8 +83,26 @@ public sealed class CutFailureTests
         await other.Configurations.ExchangeAsync(default);
         var joint = await Assert.ThrowsAsync<CutException>(() => Cut.TakeAsync(cluster.Client, default));
 
-        Assert.Equal((CutProblem.TooFewStores, CutProblem.MembersChanging), (down.Problem, joint.Problem));
+        Assert.Equal((CutProblem.TooFewStores, CutProblem.TooFewStores), (down.Problem, joint.Problem));
         Assert.Matches("2 of the 3 slots. Slot 0.*Slot 1", down.Message);
+        Assert.Contains("and 3 of the 3 after it", joint.Message, StringComparison.Ordinal);
+    }
+
+    [SkippableTheory]
+    [InlineData("nnn")]
+    [InlineData("npp")]
+    public async Task A_cut_during_a_change_of_the_members_keeps_its_moment_when_the_change_ends(string kinds)
+    {
+        await using var cluster = await CutCluster.StartAsync(kinds);
+        var expected = await cluster.FillAsync(50);
+        var changes = new MembershipChanges(cluster.Client, new MembershipOptions());
+        await changes.WriteAsync(record => record.Begin(new(Guid.NewGuid(), "a test"), removed: 2), default);
+
+        await using var cut = await Cut.TakeAsync(cluster.Client, default);
+        await cluster.PutAsync("m/0007", "later");
+        await changes.FinishAsync(progress: null, default);
+
+        Assert.Equal(expected, await CutCluster.ReadAsync(cut, limit: 7, after: new RegisterKey("a")));
     }
 
     [SkippableFact]

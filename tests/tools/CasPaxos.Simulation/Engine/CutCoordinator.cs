@@ -125,11 +125,14 @@ internal sealed class CutCoordinator
 
         void OnPage(int slot, CutPage page)
         {
-            if (pages.Count < wanted && pages.TryAdd(slot, page) && pages.Count == wanted)
+            if (!IsEnough() && pages.TryAdd(slot, page) && IsEnough())
             {
                 Combine(pages);
             }
         }
+
+        bool IsEnough() => pages.Count >= wanted && (!_configuration.IsJoint || CutPage.Suffices(
+            _configuration, pages.Keys.Aggregate(default(SlotSet), static (slots, slot) => slots.With(slot))));
     }
 
     private void Combine(Dictionary<int, CutPage> pages)

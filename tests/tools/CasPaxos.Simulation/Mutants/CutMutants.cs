@@ -39,12 +39,15 @@ internal static class CutMutants
             new Patch(Hold, "state.Epoch != epoch ?", "state.Epoch < epoch ?"))
             with { Reconfigures = true, From = CutJudge.FirstSeed + 800 },
         Of(
-            "cut-while-joint",
-            "During a change of the members, any slots count, also a half-filled new one.",
-            [
-                new Patch(Hold, "store.Configuration!.IsJoint", "false"),
-                .. Quorum("Count >= configuration.PrepareQuorum"),
-            ])
+            "cut-holds-one-half",
+            "During a change of the members, only the old half stands still.",
+            new Patch(Attempt, "configuration.IsPrepareQuorum(_held)", "CutPage.Suffices(configuration, _held)"),
+            new Patch(Attempt, "configuration.IsPrepareQuorum(Counted)", "CutPage.Suffices(configuration, Counted)"))
+            with { Reconfigures = true, From = CutJudge.FirstSeed + 17_900 },
+        Of(
+            "cut-reads-new-half",
+            "During a change of the members, a half-filled new member counts for a register.",
+            new Patch(Page, "var half = configuration.Halves[0];", "var half = configuration.Halves[^1];"))
             with { Reconfigures = true },
         Of(
             "cut-one-short",
@@ -91,6 +94,6 @@ internal static class CutMutants
     [
         new(Attempt, "configuration.IsPrepareQuorum(_held)", $"_held.{test}"),
         new(Attempt, "configuration.IsPrepareQuorum(Counted)", $"Counted.{test}"),
-        new(Page, "configuration.IsPrepareQuorum(answered)", $"answered.{test}"),
+        new(Page, "Suffices(configuration, answered)", $"answered.{test}"),
     ];
 }

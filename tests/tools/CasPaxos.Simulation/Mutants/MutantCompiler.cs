@@ -112,6 +112,7 @@ internal static class MutantCompiler
         var identity = $"""
             [assembly: System.Reflection.AssemblyVersion("{layers[broken].GetName().Version}")]
             [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{simulator.GetName().Name}")]
+            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{layers[1].GetName().Name}")]
             """;
         var library = Libraries.GetOrAdd(folder, _ => Compile($"{folder}/")
             .WithAssemblyName(layers[broken].GetName().Name)
