@@ -26,4 +26,7 @@ internal interface ICampaignCluster : IAsyncDisposable
 
     /// <summary>Undoes <see cref="CutAsync"/>.</summary>
     Task JoinAsync(int silo);
+
+    /// <summary>Waits until a further silo may be killed without the loss of the quorum.</summary>
+    Task RecoverAsync() => Task.CompletedTask;
 }

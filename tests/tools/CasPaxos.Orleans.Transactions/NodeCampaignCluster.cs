@@ -1,5 +1,7 @@
 using System.Net;
+using CasPaxos.Grpc;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Transactions;
@@ -12,6 +14,7 @@ internal sealed class NodeCampaignCluster(TemporaryFolder folder, Action<string>
 {
     private readonly List<SiloUnderTest> _silos = [];
     private SiloNetwork? _network;
+    private GrpcCluster? _stores;
 
     public IReadOnlyList<SiloUnderTest> Silos => _silos;
 
@@ -44,8 +47,25 @@ internal sealed class NodeCampaignCluster(TemporaryFolder folder, Action<string>
 
     public Task JoinAsync(int silo) => _network?.JoinAsync(silo) ?? Task.CompletedTask;
 
+    /// <summary>A killed silo takes its store along, and the transactions can go on long before it is back.</summary>
+    public Task RecoverAsync() => Eventually.HoldsAsync(async () =>
+    {
+        try
+        {
+            _stores ??= await TestNodes.OpenAsync([.. Slots.Select(static slot => new Uri(slot))]);
+            var scan = new ScanRequest(_stores.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
+            await Task.WhenAll(_stores.Acceptors.Select(store => store.ScanAsync(scan, CancellationToken.None)));
+            return true;
+        }
+        catch (Exception failure) when (failure is AcceptorUnavailableException or GrpcClusterException)
+        {
+            return false;
+        }
+    });
+
     public async ValueTask DisposeAsync()
     {
+        _stores?.Dispose();
         foreach (var part in _silos.Append<IAsyncDisposable?>(_network))
         {
             await (part?.DisposeAsync() ?? ValueTask.CompletedTask);

@@ -85,6 +85,7 @@ public static class RecoveryCampaign
         await cluster.JoinAsync(victim);
         cluster.Silos[victim].Start();
         await writing;
+        await cluster.RecoverAsync();
     }
 
     internal static async Task<IHost> ConnectAsync(IReadOnlyList<SiloUnderTest> silos)
