@@ -15,6 +15,7 @@ declare -A campaigns=(
     [model-mutants]="$simulator --model --mutants"
     [coordination]="$simulator --coordination --seeds 50000"
     [cuts]="$simulator --first 1000000000 --seeds 20000"
+    [catch-up]="$simulator --first 2000000000 --seeds 20000"
     [parts]="$simulator --parts --seeds 20000"
     [logs]="$simulator --logs --seeds 20000"
     [streams]="$simulator --streams --seeds 10000"

@@ -188,17 +188,8 @@ public sealed class PromiseMemory
     private Ballot HeldIn(int cell) => Ballot.Max(_opened, _cells[cell]);
 
     /// <summary>
-    /// FNV-1a. All slots use the same hash, so they mostly refuse together. A slot that alone has lost the exemption of
-    /// a register misses a write. Its refusal makes the proposer begin the next one with a prepare.
+    /// All slots use the same hash, so they mostly refuse together. A slot that alone has lost the exemption of a
+    /// register misses a write. Its refusal makes the proposer begin the next one with a prepare.
     /// </summary>
-    private int CellOf(RegisterKey key)
-    {
-        var hash = 14_695_981_039_346_656_037;
-        foreach (var character in key.Text)
-        {
-            hash = unchecked((hash ^ character) * 1_099_511_628_211);
-        }
-
-        return (int)(hash % (ulong)_cells.Length);
-    }
+    private int CellOf(RegisterKey key) => KeyCells.Of(key, _cells.Length);
 }

@@ -103,6 +103,8 @@ internal sealed class ChosenValues(World world, int register)
         }
     }
 
+    public bool IsChosen(Ballot ballot) => _proposals.GetValueOrDefault(ballot)?.IsChosen == true;
+
     public bool IsEverywhere(Ballot ballot) =>
         _proposals[ballot].Slots == _proposals[ballot].Configuration.All;
 

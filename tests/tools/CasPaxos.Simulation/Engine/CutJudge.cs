@@ -25,6 +25,14 @@ internal sealed class CutJudge(World world)
     public void Chosen(int register, Ballot ballot, bool isTombstone) =>
         _chosen.Add((++Now, register, ballot, isTombstone));
 
+    /// <summary>Returns a ballot above the given one that was chosen by some time, and was not deleted since.</summary>
+    public Ballot? FindMissed(int register, Ballot held, long time)
+    {
+        var chosen = _chosen.FindAll(one => one.Register == register);
+        var erasable = chosen.Where(static one => one.IsTombstone).Select(static one => one.Ballot).Append(held).Max();
+        return chosen.Where(one => one.Time <= time && one.Ballot > erasable).Max(static one => (Ballot?)one.Ballot);
+    }
+
     /// <param name="began">The value of <see cref="Now"/> before the first hold was sent.</param>
     /// <param name="rows">The registers of the cut.</param>
     /// <param name="damaged">Those that it reports as damaged.</param>

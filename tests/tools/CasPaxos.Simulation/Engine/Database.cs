@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Copies;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Simulation;
@@ -43,6 +44,7 @@ internal sealed class Database
         _running = new AcceptorRow?[_durable.Length];
         Memory = SlotMemory.Of(world, index);
         Snapshots = world.Cuts is null ? null : new StoreSnapshots(world, this);
+        Copies = world.CatchesUp ? new StoreCopies(world) : null;
         Hosts = [new AcceptorHost(world, this, 0), new AcceptorHost(world, this, 1)];
     }
 
@@ -67,6 +69,9 @@ internal sealed class Database
     /// <summary>Null if the seed takes no cuts.</summary>
     public StoreSnapshots? Snapshots { get; }
 
+    /// <summary>Null if the stores of the seed do not catch up.</summary>
+    public StoreCopies? Copies { get; private set; }
+
     public bool HasLostRows => _lost.Count > 0;
 
     /// <summary>The durable state of a register.</summary>
@@ -88,6 +93,7 @@ internal sealed class Database
         Array.Clear(_durable);
         _lost.Clear();
         Memory = SlotMemory.Of(_world, Index);
+        Copies = Copies is null ? null : new StoreCopies(_world);
         _store = new StoreState(incarnation);
         IsUp = true;
     }
@@ -124,6 +130,7 @@ internal sealed class Database
         _waiting.Clear();
         Memory?.Crash();
         Snapshots?.Crash();
+        Copies?.Crash();
         Hosts[0].Crash();
         Hosts[1].Crash();
     }
@@ -182,6 +189,20 @@ internal sealed class Database
         return true;
     }
 
+    /// <summary>Installs a row between two batches. Does nothing while one is written, or during a hold.</summary>
+    public void TryInstall(int register, long epoch, InstallTicket ticket, CopiedRow copy)
+    {
+        if (IsUp && _batch is null && !Snapshots!.StandsStill(_store)
+            && Copies!.Installs.Decide(Stored(register), epoch, ticket, copy) is { } row)
+        {
+            Copies.Check(register, _lost.Remove(register, out var lost) ? _store.Of(lost) : Stored(register), row);
+            Snapshots.Save(register, _durable[register], row);
+            Copies.Changed(register, _durable[register], row);
+            _durable[register] = row;
+            _world.Statistics.Add(Count.RowsInstalled);
+        }
+    }
+
     /// <summary>Begins the next batch, unless one is under way or the database stands still for a cut.</summary>
     public void RunNext()
     {
@@ -221,6 +242,11 @@ internal sealed class Database
         if (decision.Persist is { } persist)
         {
             _running[request.Register] = persist.Row;
+            if (persist.Row is null)
+            {
+                Copies?.Installs.OnErased(_world.Keys[request.Register]);
+            }
+
             var floors = new Floors(persist.Floor, persist.VersionFloor);
             _next = floors == _next.Floors ? _next : _next with { Floors = floors };
         }
@@ -281,6 +307,11 @@ internal sealed class Database
                 var before = store.Of(_durable[i] != _running[i] && _lost.Remove(i, out var lost) ? lost : _durable[i]);
                 before = _durable[i] != _running[i] ? Memory?.Before(i, before) ?? before : before;
                 Snapshots?.Save(i, _durable[i], _running[i]);
+                if (_durable[i] != _running[i])
+                {
+                    Copies?.Changed(i, _durable[i], _running[i]);
+                }
+
                 _durable[i] = _running[i];
                 _world.Invariants.Stored(Index, i, before, Stored(i));
             }

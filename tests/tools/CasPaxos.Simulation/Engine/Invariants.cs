@@ -79,6 +79,8 @@ internal sealed class Invariants
     public void Answered(IReplyTarget proposer, Position position) =>
         _values[proposer.Register].Answered(proposer, position);
 
+    public bool IsChosen(int register, Ballot ballot) => _values[register].IsChosen(ballot);
+
     /// <summary>Called when a new configuration is decided.</summary>
     public void Decided() => Array.ForEach(_values, static values => values.Decided());
 

@@ -14,7 +14,7 @@ internal static class ScenarioDrawing
         var scenario = (seed % 16) switch
         {
             13 => Distant(random),
-            4 => Restoration.Draw(Contended(random), random),
+            _ when Restores(seed) => Restoration.Draw(Contended(random), random),
             _ when Reconfigures(seed) => Controller.Draw(General(random), random),
             _ => Draw(random) with { DistanceMax = DistanceOf(seed) },
         };
@@ -39,6 +39,9 @@ internal static class ScenarioDrawing
     /// True if the configuration of the cluster is changed. No other seed catches a mutant of such changes.
     /// </summary>
     public static bool Reconfigures(long seed) => seed % 8 == 2;
+
+    /// <summary>True if stores are started from old copies.</summary>
+    public static bool Restores(long seed) => seed % 16 == 4;
 
     /// <summary>In three of every sixteen seeds, bits flip in the rows of one slot.</summary>
     private static long DamageOf(long seed) => seed % 16 is 3 or 8 or 12 ? (1 + (seed / 16 % 10)) * 2 * Millisecond : 0;

@@ -79,6 +79,8 @@ internal enum Count
     DamageFound,
     RequestsFenced,
     RewritesStoppedByDamage,
+    RowsInstalled,
+    StoresWhole,
     SlotNumbersReused,
     ChangesAborted,
     Reconfigurations,

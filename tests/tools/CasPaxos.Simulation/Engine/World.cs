@@ -41,6 +41,7 @@ internal sealed class World
             Random.NextGuid(), 1, incarnations, Scenario.PrepareQuorum, Scenario.AcceptQuorum);
         Invariants = new Invariants(this);
         Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
+        CatchesUp = seed >= CatchUpPass.FirstSeed && !ScenarioDrawing.Restores(seed);
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
 
@@ -75,6 +76,9 @@ internal sealed class World
 
     /// <summary>Null if the seed takes no cuts.</summary>
     public CutJudge? Cuts { get; }
+
+    /// <summary>True if the stores follow each other's journals.</summary>
+    public bool CatchesUp { get; }
 
     /// <summary>The keys of all registers. The last one is the configuration register, which no client uses.</summary>
     public RegisterKey[] Keys { get; }
@@ -173,6 +177,11 @@ internal sealed class World
         {
             CutCoordinator.BeginLater(this, Configuration);
             CutCoordinator.BeginLater(this, Configuration);
+        }
+
+        for (var i = 0; CatchesUp && i < 3; i++)
+        {
+            CatchUpPass.BeginLater(this);
         }
 
         RunUntil(() => Array.TrueForAll(_clients, static client => client.IsDone), "a client waits for ever");

@@ -1,0 +1,45 @@
+namespace CasPaxos.Simulation;
+
+/// <summary>Mutants of installs and of catching up (rules 44 and 45). Only the seeds that catch up find them.</summary>
+internal static class CatchUpMutants
+{
+    private const string Installs = "core/Installs.cs";
+    private const string Choice = "core/CopyChoice.cs";
+    private const string Verdict = "configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Rewrite";
+
+    public static readonly Mutant[] All =
+    [
+        Of(
+            "install-from-a-minority",
+            "A store installs the row of a peer, although no quorum holds it.",
+            new Patch(Choice, Verdict, "CopyStep.Install")),
+        Of(
+            "install-drops-promise",
+            "An install replaces the promise of the row by its own ballot.",
+            new Patch(Installs, "Ballot.Max(state.Promised, copy.Accepted)", "copy.Accepted")),
+        Of(
+            "install-over-newer-row",
+            "An install replaces a row that was accepted meanwhile.",
+            new Patch(Installs, "copy.Accepted > state.Accepted", "copy.Accepted != state.Accepted")),
+        Of(
+            "install-after-erasure",
+            "A slow install brings back a register that was erased since its sources were read.",
+            new Patch(Installs, "> ticket.Erasures", "> long.MaxValue - 1"))
+            with { From = CatchUpPass.FirstSeed + 280 },
+        Of(
+            "install-into-lost-row",
+            "A row that has lost its promise takes an install, and votes again.",
+            new Patch(Installs, " || ReferenceEquals(state.Row, AcceptorRow.Lost)", "")),
+        Of(
+            "lone-row-is-passed",
+            "A store passes a row of a peer that no quorum holds yet.",
+            new Patch(Choice, Verdict, "configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Pass")),
+        Of(
+            "whole-one-short",
+            "A store calls itself whole although an accept quorum has none of the slots that it has passed.",
+            new Patch("core/Wholeness.cs", ".Count > half.Slots.Count", ".Count >= half.Slots.Count")),
+    ];
+
+    private static Mutant Of(string name, string sentence, params Patch[] patches) =>
+        new(name, sentence, patches) { From = CatchUpPass.FirstSeed };
+}
