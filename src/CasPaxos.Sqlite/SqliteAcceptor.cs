@@ -1,8 +1,10 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Snapshots;
 using CasPaxos.Sqlite.Storage;
 
@@ -13,7 +15,7 @@ namespace CasPaxos.Sqlite;
 /// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
 /// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
-public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IAsyncDisposable
+public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource, IDisposable, IAsyncDisposable
 {
     private readonly SqliteAcceptorOptions _options;
     private readonly StoreIdentity _who;
@@ -51,6 +53,8 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IDisposable, IA
     public Guid Incarnation => _who.Incarnation;
 
     ISnapshotStore ISnapshotSource.Snapshots => new AdmittedSnapshots(this);
+
+    IJournaledStore IJournalSource.Journal => new FollowingStore(this, _marks.Written);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>

@@ -10,6 +10,7 @@ public sealed record SqliteAcceptorOptions
     internal const string FileOfNode = "registers.db";
 
     private const long Mebibyte = 1024 * 1024;
+    private const long JournalBytesDefault = 4 * Mebibyte;
 
     /// <summary>
     /// The path of the store's file, such as <c>/var/lib/app/registers.db</c>. The store keeps five more files beside
@@ -66,6 +67,9 @@ public sealed record SqliteAcceptorOptions
     /// values than the default are only for tests.
     /// </summary>
     internal int GenerationBytes { get; init; } = StoreMemory.OfProcess.Generation;
+
+    /// <summary>How much of its journal a small store keeps, in bytes. Other values are only for tests.</summary>
+    internal long JournalBytesMin { get; init; } = JournalBytesDefault;
 
     /// <summary>The limits for promises and for values that wait. Other values are only for tests.</summary>
     internal StoreMemory Memory { get; init; } = StoreMemory.OfProcess;

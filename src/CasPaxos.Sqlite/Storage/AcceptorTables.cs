@@ -13,7 +13,7 @@ namespace CasPaxos.Sqlite.Storage;
 internal sealed class AcceptorTables(Connection connection)
 {
     /// <summary>The format that this library writes.</summary>
-    public const int FormatVersion = 5;
+    public const int FormatVersion = 6;
 
     /// <summary>All tables except those of the registers, without the additions of <see cref="StoreFormat"/>.</summary>
     public const string Schema = """

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using CasPaxos.Acceptors;
+using CasPaxos.Copies;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -28,7 +29,8 @@ internal sealed class RecentTable(Connection connection)
     // The byte after a key.
     private const byte Deleted = 0;
     private const byte Present = 1;
-    private const byte InTable = 2;
+    private const byte InTable = 2; // Only format 5 writes it.
+    private const byte Direct = 3; // The same, followed by the accepted ballot for the journal.
 
     /// <summary>Where the repeated part of a value begins. The bytes before it change with each version.</summary>
     private const int RepeatAt = 128;
@@ -44,14 +46,29 @@ internal sealed class RecentTable(Connection connection)
     /// <summary>Adds an entry.</summary>
     /// <param name="id">Greater than those of all earlier entries.</param>
     /// <param name="rows">The changed rows; null for a deleted one. See <see cref="RecentRows.InTable"/> too.</param>
+    /// <param name="direct">The rows that the same commit writes into their table. Only their keys are added.</param>
     /// <param name="before">The rows of the earlier entries.</param>
     /// <returns>The size of the entry, in bytes.</returns>
-    public int Add(long id, Dictionary<RegisterKey, AcceptorRow?> rows, RecentRows before)
+    public int Add(
+        long id,
+        Dictionary<RegisterKey, AcceptorRow?> rows,
+        List<(RegisterKey Key, AcceptorRow Row)> direct,
+        RecentRows before)
     {
         _entry.ResetWrittenCount();
         foreach (var (key, row) in rows)
         {
-            Write(key, row, before.FindYoungValue(key).Span);
+            if (!ReferenceEquals(row, RecentRows.InTable))
+            {
+                Write(key, row, before.FindYoungValue(key).Span);
+            }
+        }
+
+        foreach (var (key, row) in direct)
+        {
+            WriteKey(key, Direct);
+            RegisterTable.Write(row.Accepted, _entry.GetSpan(BallotBytes));
+            _entry.Advance(BallotBytes);
         }
 
         BinaryPrimitives.WriteUInt64LittleEndian(
@@ -67,8 +84,9 @@ internal sealed class RecentTable(Connection connection)
     /// <summary>
     /// Reads all entries. Returns the last row of each key, and the id of the last entry (0 if there is none).
     /// </summary>
+    /// <param name="changed">Gets the id of each entry, and its keys with their ballots.</param>
     /// <exception cref="StoreException">An entry is damaged.</exception>
-    public (Dictionary<RegisterKey, AcceptorRow?> Rows, long LastId) ReadAll()
+    public (Dictionary<RegisterKey, AcceptorRow?> Rows, long LastId) ReadAll(Action<long, List<CopiedRow>> changed)
     {
         var rows = new Dictionary<RegisterKey, AcceptorRow?>();
         var last = 0L;
@@ -83,11 +101,15 @@ internal sealed class RecentTable(Connection connection)
                     throw AcceptorTables.Damaged("the recent rows");
                 }
 
+                var changes = new List<CopiedRow>();
                 for (entry = entry[..^ChecksumBytes]; !entry.IsEmpty;)
                 {
-                    var (key, row) = Read(ref entry, rows, isSalvage: false);
+                    var (key, row) = Read(ref entry, rows, isSalvage: false, out var accepted);
                     rows[key] = row; // If the last one is InTable, the recent rows ignore the key.
+                    changes.Add(new CopiedRow(key, accepted));
                 }
+
+                changed(last, changes);
             }
         }
         finally
@@ -117,7 +139,7 @@ internal sealed class RecentTable(Connection connection)
         {
             while (entry.Length > ChecksumBytes)
             {
-                rows.Add(Read(ref entry, before, isSalvage: true));
+                rows.Add(Read(ref entry, before, isSalvage: true, out _));
                 before[rows[^1].Key] = rows[^1].Row;
             }
         }
@@ -135,30 +157,37 @@ internal sealed class RecentTable(Connection connection)
     /// </summary>
     private void Write(RegisterKey key, AcceptorRow? row, ReadOnlySpan<byte> previous)
     {
-        var value = row is null ? default : row.Value.Span;
-        var (offset, repeated) = FindRepeated(value, previous);
-        var most = sizeof(ushort) + RegisterKey.BytesMax + 1 + (2 * BallotBytes) + (3 * sizeof(int));
-        var bytes = _entry.GetSpan(most);
-        var keyBytes = System.Text.Encoding.UTF8.GetBytes(key.Text, bytes[sizeof(ushort)..]);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)keyBytes);
-        var end = sizeof(ushort) + keyBytes;
-        var kind = bytes[end++] = row is null ? Deleted : ReferenceEquals(row, RecentRows.InTable) ? InTable : Present;
-        if (row is not null && kind == Present)
+        WriteKey(key, row is null ? Deleted : Present);
+        if (row is null)
         {
-            RegisterTable.Write(row.Promised, bytes[end..]);
-            RegisterTable.Write(row.Accepted, bytes[(end + BallotBytes)..]);
-            end += 2 * BallotBytes;
-            foreach (var number in (ReadOnlySpan<int>)[value.Length, offset, repeated])
-            {
-                BinaryPrimitives.WriteInt32LittleEndian(bytes[end..], number);
-                end += sizeof(int);
-            }
+            return;
+        }
+
+        var value = row.Value.Span;
+        var (offset, repeated) = FindRepeated(value, previous);
+        var bytes = _entry.GetSpan((2 * BallotBytes) + (3 * sizeof(int)));
+        RegisterTable.Write(row.Promised, bytes);
+        RegisterTable.Write(row.Accepted, bytes[BallotBytes..]);
+        var end = 2 * BallotBytes;
+        foreach (var number in (ReadOnlySpan<int>)[value.Length, offset, repeated])
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(bytes[end..], number);
+            end += sizeof(int);
         }
 
         var head = Math.Min(value.Length, RepeatAt);
         _entry.Advance(end);
         _entry.Write(value[..head]);
         _entry.Write(value[(head + repeated)..]);
+    }
+
+    private void WriteKey(RegisterKey key, byte kind)
+    {
+        var bytes = _entry.GetSpan(sizeof(ushort) + RegisterKey.BytesMax + 1);
+        var length = System.Text.Encoding.UTF8.GetBytes(key.Text, bytes[sizeof(ushort)..]);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)length);
+        bytes[sizeof(ushort) + length] = kind;
+        _entry.Advance(sizeof(ushort) + length + 1);
     }
 
     private static (int Offset, int Length) FindRepeated(ReadOnlySpan<byte> value, ReadOnlySpan<byte> previous) =>
@@ -168,16 +197,17 @@ internal sealed class RecentTable(Connection connection)
             : default;
 
     private static (RegisterKey Key, AcceptorRow? Row) Read(
-        ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before, bool isSalvage)
+        ref ReadOnlySpan<byte> entry, Dictionary<RegisterKey, AcceptorRow?> before, bool isSalvage, out Ballot accepted)
     {
         var key = RegisterKey.FromUtf8(Take(ref entry, BinaryPrimitives.ReadUInt16LittleEndian(Take(ref entry, 2))));
-        if (Take(ref entry, 1)[0] is (Deleted or InTable) and var kind)
+        if (Take(ref entry, 1)[0] is (Deleted or InTable or Direct) and var kind)
         {
-            return (key, kind == InTable ? RecentRows.InTable : null);
+            accepted = kind == Direct ? RegisterTable.ReadBallot(Take(ref entry, BallotBytes)) : Ballot.Zero;
+            return (key, kind == Deleted ? null : RecentRows.InTable);
         }
 
-        var promised = ReadBallot(Take(ref entry, BallotBytes));
-        var accepted = ReadBallot(Take(ref entry, BallotBytes));
+        var promised = RegisterTable.ReadBallot(Take(ref entry, BallotBytes));
+        accepted = RegisterTable.ReadBallot(Take(ref entry, BallotBytes));
         var (length, offset, repeated) = (TakeNumber(ref entry), TakeNumber(ref entry), TakeNumber(ref entry));
         var previous = before.GetValueOrDefault(key)?.Value ?? default;
         var head = Take(ref entry, Math.Min(length, RepeatAt));
@@ -202,8 +232,4 @@ internal sealed class RecentTable(Connection connection)
         entry = entry[length..];
         return taken;
     }
-
-    private static Ballot ReadBallot(ReadOnlySpan<byte> bytes) => new(
-        BinaryPrimitives.ReadInt64LittleEndian(bytes),
-        new ProposerId(new Guid(bytes[sizeof(long)..BallotBytes], bigEndian: true)));
 }

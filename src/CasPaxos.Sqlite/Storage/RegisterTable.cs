@@ -208,6 +208,11 @@ internal sealed class RegisterTable(Connection connection)
         ballot.Proposer.Value.TryWriteBytes(bytes[sizeof(long)..], bigEndian: true, out _);
     }
 
+    /// <summary>Reads what <see cref="Write(Ballot, Span{byte})"/> has written.</summary>
+    public static Ballot ReadBallot(ReadOnlySpan<byte> bytes) => new(
+        BinaryPrimitives.ReadInt64LittleEndian(bytes),
+        new ProposerId(new Guid(bytes[sizeof(long)..BallotBytes], bigEndian: true)));
+
     private AcceptorRow Follow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf) =>
         statement.IsNumber(ValueColumn)
             ? _large.Read(statement.Number(ValueColumn), key, valueOnlyOf)

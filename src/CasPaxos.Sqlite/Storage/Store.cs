@@ -1,9 +1,11 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Copies;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Snapshots;
 using SQLitePCL;
 
@@ -49,9 +51,8 @@ internal sealed class Store : IDisposable
             StorePlace.Sync(System.IO.Path.GetDirectoryName(path)!); // For a new log. SQLite ignores a failure of this.
             _log.Recover(connection);
             StoreFormat.Migrate(connection);
-            var transaction = new StoreTransaction(
-                new StoreSession(connection), identity, options.GenerationBytes, options.Memory.Promises);
-            Recent = transaction.Recent;
+            var transaction = new StoreTransaction(new StoreSession(connection), identity, options);
+            (Recent, Journal, Installs) = (transaction.Recent, transaction.Journal, transaction.Installs);
             _readers = new StoreReaders(Open, ReadersMax, options.WaitingMax);
             _scanners = new StoreReaders(Open, most: 1, options.WaitingMax);
             _writer = new StoreWriter(
@@ -98,6 +99,12 @@ internal sealed class Store : IDisposable
 
     /// <summary>The rows that are not in the table of the registers yet.</summary>
     public RecentRows Recent { get; }
+
+    /// <summary>Names the keys that have changed.</summary>
+    public StoreJournal Journal { get; }
+
+    /// <summary>Gives out the tickets for installs.</summary>
+    public Installs Installs { get; }
 
     /// <summary>The snapshots for backups. They end with this opening.</summary>
     public SnapshotSet Snapshots { get; }
@@ -207,6 +214,9 @@ internal sealed class Store : IDisposable
     /// <exception cref="StoreException">The store cannot be read.</exception>
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read) => ReadAsync(_readers, read);
 
+    /// <summary>Does the same on the connection for scans, for a read that may take long.</summary>
+    public Task<T> ScanAsync<T>(Func<StoreSession, T> read) => ReadAsync(_scanners, read);
+
     /// <summary>Reads a page of rows. Only one scan runs at a time, so scans never delay other reads.</summary>
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
     public async Task<ScanPage> ScanAsync(ScanRequest request)
@@ -219,7 +229,7 @@ internal sealed class Store : IDisposable
                 throw new StoreException($"its configuration epoch is {recent.State.Epoch}, not {request.Epoch}.");
             }
 
-            var table = await ReadAsync(_scanners, session => session.Registers.Scan(request));
+            var table = await ScanAsync(session => session.Registers.Scan(request));
             if (!Recent.IsCurrent(recent))
             {
                 continue;
@@ -257,8 +267,9 @@ internal sealed class Store : IDisposable
         }
 
         using var copy = new StoreSession(Connection.OpenCopy(path));
-        new StoreTransaction(copy, Identity, int.MaxValue, promiseBytes: 0).MoveAll();
-        copy.Connection.Execute($"{LargeTable.Dissolution} DROP TABLE recent; DROP TABLE identity");
+        new StoreTransaction(copy, Identity, new() { Path = path, Memory = default }).MoveAll();
+        copy.Connection.Execute(
+            $"{LargeTable.Dissolution} {JournalTable.Removal} DROP TABLE recent; DROP TABLE identity");
     }
 
     /// <summary>Finishes all waiting jobs, moves the log into the database, and releases the file.</summary>

@@ -1,3 +1,5 @@
+using CasPaxos.Sqlite.Journal;
+
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>A connection to the store with its prepared statements. Not safe for concurrent use.</summary>
@@ -36,6 +38,9 @@ internal sealed class StoreSession : IDisposable
 
     /// <summary>The acceptor's identity and its openings.</summary>
     public AcceptorTables Acceptor { get; }
+
+    /// <summary>The journal. Its statements are prepared at the first use, because most sessions need none.</summary>
+    public JournalTable Journal => field ??= new JournalTable(Connection);
 
     /// <summary>Begins a transaction that writes.</summary>
     public void Begin() => _beginToWrite.Run();

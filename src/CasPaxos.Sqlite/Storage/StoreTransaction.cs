@@ -1,7 +1,9 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Copies;
 using CasPaxos.Cuts;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Snapshots;
 
 namespace CasPaxos.Sqlite.Storage;
@@ -40,6 +42,8 @@ internal sealed class StoreTransaction : IDisposable
     private bool _isWriting;
     private long _entry; // The id of the last entry of recent rows.
     private long _oldEntry; // The id of the last entry of the old generation.
+    private long _removedEntry; // The entries up to this id are gone.
+    private long _removingEntry; // The same, with this transaction.
     private long _bytes; // The size of the entries of the young generation.
     private KeyValuePair<RegisterKey, AcceptorRow?>[] _old = []; // The rows of the old generation, to be moved.
     private int _moved; // How many of them are in the table.
@@ -47,22 +51,33 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>Takes over a session, and reads the recent rows that an earlier process has left.</summary>
     /// <param name="session">The connection of the writer.</param>
     /// <param name="identity">The identity that the store contains.</param>
-    /// <param name="generationBytes">When the entries of a generation have this size, the next one begins.</param>
-    /// <param name="promiseBytes">The memory for promises.</param>
+    /// <param name="options">The sizes of the generations, of the journal, and of the memory for promises.</param>
     /// <exception cref="StoreException">The rows or the floors are damaged.</exception>
-    public StoreTransaction(StoreSession session, StoredIdentity identity, int generationBytes, long promiseBytes)
+    public StoreTransaction(StoreSession session, StoredIdentity identity, SqliteAcceptorOptions options)
     {
-        (_session, _generationBytes, _identity) = (session, generationBytes, identity);
+        (_session, _generationBytes, _identity) = (session, options.GenerationBytes, identity);
         (_recent, _floors) = (new RecentTable(session.Connection), new FloorsTable(session.Connection));
         var (floors, ceiling) = _floors.Read();
         _state = new StoreState(identity.Incarnation, identity.Configuration, floors).Of(row: null);
-        _promises = PromiseMemory.Open(ceiling, promiseBytes);
+        _promises = PromiseMemory.Open(ceiling, options.Memory.Promises);
         Mark = new OwnMark(session.Acceptor);
         Recent = new RecentRows(_identity, _state);
-        (var rows, _entry) = _recent.ReadAll();
+        Journal = new StoreJournal(session.Journal.ReadEnd(), options.JournalBytesMin);
+        (var rows, _entry) = _recent.ReadAll(Journal.Add);
         Recent.Add(rows, _identity, _state, ceiling);
         BeginGeneration();
+
+        // The ids are the positions of the journal. With the clock, even a store that was put back repeats none.
+        _entry = Math.Max(Journal.LastCommit, Ballot.CounterAt(TimeProvider.System.GetUtcNow()));
     }
+
+    /// <summary>Names the changed keys. It changes with each commit.</summary>
+    public StoreJournal Journal { get; }
+
+    public JournalTable JournalTable => _session.Journal;
+
+    /// <summary>Decides about copies of rows that this store has missed.</summary>
+    public Installs Installs { get; } = new(Guid.NewGuid(), cells: 16_384);
 
     /// <summary>The recent rows. They change with each commit.</summary>
     public RecentRows Recent { get; }
@@ -120,29 +135,29 @@ internal sealed class StoreTransaction : IDisposable
     /// <param name="now">The clock, as a counter of ballots.</param>
     public AcceptorReply Decide(RegisterKey key, AcceptorRequest request, long now)
     {
-        if (!_changes.TryGetValue(key, out var row) && !Recent.TryFind(key, out row))
-        {
-            // An accept looks at the stored value only to recognise its own repetition.
-            _session.BeginReading();
-            row = _session.Registers.Read(key, valueOnlyOf: (request as AcceptorRequest.Accept)?.Ballot);
-        }
-
+        // An accept looks at the stored value only to recognise its own repetition.
+        var row = Find(key, valueOnlyOf: (request as AcceptorRequest.Accept)?.Ballot);
         var (reply, persist) = _promises.Decide(key, _state with { Row = row }, request, now);
         if (persist is { } next)
         {
-            for (var i = _snapshots.Count - 1; i >= 0 && Hold.MustSave(row, next.Row); i--)
-            {
-                if (!_snapshots[i].Save(key, this))
-                {
-                    _snapshots.RemoveAt(i);
-                }
-            }
-
-            _changes[key] = next.Row is { Value.Length: < DirectBytes } small ? Copy(small) : next.Row;
+            Change(key, row, next.Row);
             Write(new Floors(next.Floor, next.VersionFloor));
         }
 
         return reply;
+    }
+
+    /// <summary>Stores the copy of a chosen row, unless <see cref="Installs"/> refuses it (rule 44).</summary>
+    public bool Install(long epoch, InstallTicket ticket, CopiedRow copy)
+    {
+        var row = Find(copy.Key, valueOnlyOf: Ballot.Zero);
+        if (Installs.Decide(_state with { Row = row }, epoch, ticket, copy) is not { } installed)
+        {
+            return false;
+        }
+
+        Change(copy.Key, row, installed);
+        return true;
     }
 
     /// <summary>Gives a snapshot the old rows of all later changes, until it ends (rule 33).</summary>
@@ -169,12 +184,18 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>Makes all changes durable, and shows them to the readers.</summary>
     public void Commit()
     {
-        var (moved, bytes) = HasChanges ? WriteChanges() : (Move(HurriedRows), 0);
+        var (moved, bytes) = HasChanges ? WriteChanges() : (HurriedRows > 0 ? Move(HurriedRows) : _moved, 0);
         var isHurried = HurriedRows > 0;
         if (_isWriting)
         {
-            _session.Commit();
+            CommitSession();
+
+            // Whoever finds a key in the journal then finds its row too.
             Recent.Add(_changes, _identity, _state, _promises.Ceiling);
+            if (_changes.Count + _direct.Count > 0)
+            {
+                Journal.Add(_entry, ListChanges());
+            }
         }
 
         _promises.Commit();
@@ -192,6 +213,8 @@ internal sealed class StoreTransaction : IDisposable
     {
         (_identity, _state) = (Recent.Identity, Recent.State);
         _promises.RollBack();
+        Journal.RollBack();
+        _removingEntry = _removedEntry;
         Mark.RollBack();
         End();
     }
@@ -203,7 +226,7 @@ internal sealed class StoreTransaction : IDisposable
         {
             _session.Begin();
             _moved = Move(int.MaxValue);
-            _session.Commit();
+            CommitSession();
             BeginGeneration();
         }
     }
@@ -213,6 +236,47 @@ internal sealed class StoreTransaction : IDisposable
 
     /// <summary>The recent rows outlive the request, and so need bytes of their own (rule 23).</summary>
     private static AcceptorRow Copy(AcceptorRow row) => row with { Value = row.Value.ToArray() };
+
+    private AcceptorRow? Find(RegisterKey key, Ballot? valueOnlyOf)
+    {
+        if (_changes.TryGetValue(key, out var row) || Recent.TryFind(key, out row))
+        {
+            return row;
+        }
+
+        _session.BeginReading();
+        return _session.Registers.Read(key, valueOnlyOf);
+    }
+
+    private void Change(RegisterKey key, AcceptorRow? before, AcceptorRow? after)
+    {
+        for (var i = _snapshots.Count - 1; i >= 0 && Hold.MustSave(before, after); i--)
+        {
+            if (!_snapshots[i].Save(key, this))
+            {
+                _snapshots.RemoveAt(i);
+            }
+        }
+
+        _changes[key] = after is { Value.Length: < DirectBytes } small ? Copy(small) : after;
+        if (after is null)
+        {
+            Installs.OnErased(key);
+        }
+    }
+
+    private IEnumerable<CopiedRow> ListChanges() => _changes
+        .Where(static change => !ReferenceEquals(change.Value, RecentRows.InTable))
+        .Select(static change => new CopiedRow(change.Key, change.Value?.Accepted ?? Ballot.Zero))
+        .Concat(_direct.Select(static large => new CopiedRow(large.Key, large.Row.Accepted)));
+
+    private void CommitSession()
+    {
+        Journal.Store(_session.Journal, leaving: _removingEntry);
+        _session.Commit();
+        Journal.Commit();
+        _removedEntry = _removingEntry;
+    }
 
     private void End()
     {
@@ -233,7 +297,8 @@ internal sealed class StoreTransaction : IDisposable
         }
 
         TakeDirectRows();
-        var (moved, bytes) = (_moved, _changes.Count > 0 ? _recent.Add(++_entry, _changes, Recent) : 0);
+        var hasRows = _changes.Count + _direct.Count > 0;
+        var (moved, bytes) = (_moved, hasRows ? _recent.Add(++_entry, _changes, _direct, Recent) : 0);
         bytes += _direct.Sum(static large => large.Row.Value.Length / DirectShare);
 
         // Rows that change again need not move. So the move begins when the young generation is half full. With twice
@@ -302,9 +367,10 @@ internal sealed class StoreTransaction : IDisposable
             }
         }
 
-        if (moved == _old.Length && moved > _moved)
+        // A generation of only large rows has entries, but nothing to move.
+        if (moved == _old.Length && _oldEntry > _removedEntry)
         {
-            _recent.RemoveThrough(_oldEntry);
+            _recent.RemoveThrough(_removingEntry = _oldEntry);
         }
 
         return moved;

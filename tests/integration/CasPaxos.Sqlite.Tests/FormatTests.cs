@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -9,7 +10,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.Sqlite.Tests;
 
 /// <summary>
-/// A store of format 4 is migrated when it is opened. The samples are those of CasPaxos.Migration.Tests.
+/// A store of an earlier format is migrated when it is opened. The samples are those of CasPaxos.Migration.Tests.
 /// </summary>
 public sealed class FormatTests
 {
@@ -29,7 +30,7 @@ public sealed class FormatTests
         stores.Open();
 
         Assert.Equal(rows, await RuleModel.RowsOfAsync(stores.Acceptor));
-        Assert.Equal("5", await AskAsync(stores, "SELECT format_version FROM identity"));
+        Assert.Equal("6", await AskAsync(stores, "SELECT format_version FROM identity"));
         AssertRefused(B(9), await stores.Acceptor.PrepareAsync("old700", B(8)));
         await WriteAsync(stores, "old", B(10));
         await stores.ReopenAsync();
@@ -40,7 +41,9 @@ public sealed class FormatTests
 
     [Theory]
     [InlineData("5e1264c", 0)]
+    [InlineData("ced4377", 0)]
     [InlineData("node-format-5", 9_000)]
+    [InlineData("node-format-6", 9_000)]
     public async Task A_sample_opens_with_all_its_rows(string sample, int largeBytes)
     {
         var folder = TestStores.NewFolder();
@@ -118,7 +121,8 @@ public sealed class FormatTests
         await SharedStore.UseAsync(stores.Options[0], store => store.WriteAsync(transaction =>
         {
             transaction.Connection.Execute(
-                $"{LargeTable.Dissolution} ALTER TABLE floors DROP ceiling; UPDATE identity SET format_version = 4");
+                $"{LargeTable.Dissolution} {JournalTable.Removal} ALTER TABLE floors DROP ceiling; " +
+                "UPDATE identity SET format_version = 4");
             return true;
         }));
         var image = await Image.TakeAsync(stores);

@@ -1,0 +1,62 @@
+using CasPaxos.Copies;
+using CasPaxos.Registers.Acceptors;
+
+namespace CasPaxos.Registers.Copies;
+
+/// <summary>An acceptor whose store has a journal of its changes.</summary>
+internal interface IJournalSource
+{
+    IJournaledStore Journal { get; }
+}
+
+/// <summary>
+/// A store that can say which rows it has changed (rule 43). Each method throws
+/// <see cref="AcceptorUnavailableException"/> if the store does not answer, or has another epoch. For a node of an
+/// earlier release, the inner exception is a <see cref="NotSupportedException"/>. Safe for concurrent use.
+/// </summary>
+internal interface IJournaledStore
+{
+    /// <summary>Returns the next changes after a position; for null, only the present position.</summary>
+    Task<JournalPage> ReadChangesAsync(long epoch, long? position, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Returns the rows of the first keys, in their order: at least one, and about
+    /// <see cref="ScanRequest.ValueBytesMax"/> at most. A key without a row has the ballot zero.
+    /// </summary>
+    /// <param name="epoch">The configuration epoch of the caller.</param>
+    /// <param name="keys">1 to <see cref="JournalPage.KeysMax"/> keys.</param>
+    /// <param name="withValues">False to get only the heads of the values.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
+        long epoch, IReadOnlyList<RegisterKey> keys, bool withValues, CancellationToken cancellationToken);
+}
+
+/// <summary>The store of this process, which takes installs and remembers how far it has followed its peers.</summary>
+internal interface IFollowingStore : IJournaledStore
+{
+    /// <inheritdoc cref="Installs.Begin"/>
+    Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken);
+
+    /// <summary>Stores the rows that <see cref="Installs"/> admits, in one commit.</summary>
+    /// <returns>How many they were.</returns>
+    Task<int> InstallAsync(
+        long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken);
+
+    /// <summary>Returns the stored position in the journal of a peer; null if there is none.</summary>
+    Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken);
+
+    Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken);
+}
+
+/// <summary>A part of a store's journal.</summary>
+/// <param name="Changes">
+/// Each changed key with the ballot that it got, or zero if its row was erased. Null if the journal does not reach back
+/// to the position.
+/// </param>
+/// <param name="Next">The position after these changes. Without changes, the present position.</param>
+/// <param name="Left">About how many changes follow; 0 only if this page ends at the present position.</param>
+internal sealed record JournalPage(IReadOnlyList<CopiedRow>? Changes, long Next, long Left = 0)
+{
+    /// <summary>The most keys in a request for rows.</summary>
+    public const int KeysMax = 1000;
+}
