@@ -98,6 +98,14 @@ internal static class RestoreCommand
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
+        if (options is { Prefix: not "", After: null }
+            && summary.Counts.All(static one => one.Key == ImportResult.Skipped || one.Value == 0))
+        {
+            context.Printer.Note(
+                $"Warning: the file has nothing to import under '{ShellText.Escape(options.Prefix)}'. The keys of " +
+                "grain states begin with 'grains/', and those of logs with 'caspaxos/logs/'.");
+        }
+
         return Report(context, summary);
     }
 
