@@ -148,7 +148,7 @@ internal static class StatusCommand
     {
         var table = new TextTable(
             "SLOT", "FILE (MiB)", "LOG (MiB)", "FREE DISK (MiB)", "LAST SYNC (ms)", "MEMORY (MiB)", "FREE MEMORY (MiB)",
-            "CERTIFICATE (days)");
+            "CERTIFICATE (days)", "WHOLE AS OF", "LACKS (ABOUT)");
         foreach (var slot in slots)
         {
             if (slot.Store is { } store)
@@ -157,7 +157,8 @@ internal static class StatusCommand
                     Text(slot.Slot), Mebibytes(store.FileBytes), Mebibytes(store.LogBytes), Mebibytes(store.FreeBytes),
                     store.LastSync.TotalMilliseconds.ToString("0.0", CultureInfo.InvariantCulture),
                     Mebibytes(store.MemoryUsedBytes), Mebibytes(store.MemoryFreeBytes),
-                    Expiries.DaysLeft(store.CertificateExpiry, TimeProvider.System.GetUtcNow()) ?? "-");
+                    Expiries.DaysLeft(store.CertificateExpiry, TimeProvider.System.GetUtcNow()) ?? "-",
+                    NodeTable.WholeAsOf(store), NodeTable.Lacking(store));
             }
         }
 

@@ -3,6 +3,7 @@ using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 
@@ -12,7 +13,7 @@ namespace CasPaxos.Grpc;
 /// An acceptor on another node. If the node is slow, hangs or cannot be reached, only its own answers are missing,
 /// because no call lasts longer than the timeouts of <see cref="PeerOptions"/>. Safe for concurrent use.
 /// </summary>
-public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource
+public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
 {
     private readonly Peer _peer;
     private readonly PeerOptions _options;
@@ -35,6 +36,8 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource
     public Guid Incarnation { get; }
 
     ISnapshotStore ISnapshotSource.Snapshots => new GrpcSnapshots(_peer, _slot, Incarnation, _options.PageTimeout);
+
+    IJournaledStore IJournalSource.Journal => new GrpcJournal(_peer, _slot, Incarnation, _options.PageTimeout);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>

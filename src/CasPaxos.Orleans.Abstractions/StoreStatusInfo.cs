@@ -37,6 +37,24 @@ public sealed record StoreStatusInfo(
     [Id(9)]
     public DateTimeOffset? CertificateExpiry { get; init; }
 
+    /// <summary>
+    /// True if the node copies the writes that it has missed by itself. False if this is switched off, or if too many
+    /// of the other slots are databases or nodes of an earlier release.
+    /// </summary>
+    [Id(10)]
+    public bool CatchesUp { get; init; }
+
+    /// <summary>
+    /// The store holds every write that was acknowledged before this time, by the node's clock. Null if the node does
+    /// not know such a time.
+    /// </summary>
+    [Id(11)]
+    public DateTimeOffset? WholeAsOf { get; init; }
+
+    /// <summary>About how many registers the store lacks; null if not known.</summary>
+    [Id(12)]
+    public long? Lacking { get; init; }
+
     internal static StoreStatusInfo? Of(StoreFigures? store) => store is null ? null
         : new(store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
         {
@@ -44,5 +62,8 @@ public sealed record StoreStatusInfo(
             MemoryUsedBytes = store.MemoryUsedBytes,
             MemoryFreeBytes = store.MemoryFreeBytes,
             CertificateExpiry = store.CertificateExpiry,
+            CatchesUp = store.CatchesUp,
+            WholeAsOf = store.WholeAsOf,
+            Lacking = store.Lacking,
         };
 }

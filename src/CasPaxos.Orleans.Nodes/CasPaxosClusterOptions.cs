@@ -74,6 +74,12 @@ public sealed class CasPaxosClusterOptions
     public string? ConfirmedCopy { get; set; }
 
     /// <summary>
+    /// How often a node asks the other nodes which registers they have changed, and copies the writes that it has
+    /// missed. With 0 it does not, and so cannot tell whether it is whole. Default 2 s; 0, or 100 ms to 10 minutes.
+    /// </summary>
+    public TimeSpan CatchUpInterval { get; set; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>
     /// For development only: allows several nodes on one machine, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>

@@ -9,13 +9,17 @@ namespace CasPaxos.Orleans;
 /// <summary>What a node reports about its process, together with the figures of its store.</summary>
 internal static class NodeFigures
 {
-    /// <summary>Returns the options of a store whose status has the memory and the certificates too.</summary>
-    public static SqliteAcceptorOptions AddTo(SqliteAcceptorOptions options, IServiceProvider services)
+    /// <summary>Returns the options of a store whose status has these figures too.</summary>
+    public static SqliteAcceptorOptions AddTo(
+        SqliteAcceptorOptions options, IServiceProvider services, NodeCatchUp catchUp)
     {
         // The store may be asked while the services are disposed.
         var certificates = services.GetServices<ICertificateSource>();
         var lifetime = services.GetService<IHostApplicationLifetime>();
-        return options with { CompleteFigures = store => Complete(store, certificates.FindFirst(), lifetime) };
+        return options with
+        {
+            CompleteFigures = store => catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)),
+        };
     }
 
     private static StoreFigures Complete(

@@ -33,6 +33,12 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
             errors.AddError($"{directory} is neither Orleans nor Registers.", nameof(options.GrainDirectory));
         }
 
+        if (options.CatchUpInterval != TimeSpan.Zero)
+        {
+            var (least, most) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10));
+            errors.Within(options.CatchUpInterval, least, most, nameof(options.CatchUpInterval));
+        }
+
         ConnectionGuardOptions.Check(options.ClusterSecrets, nameof(options.ClusterSecrets), errors);
         ConnectionGuardOptions.Check(options.ClientSecrets, nameof(options.ClientSecrets), errors);
         if (options is { ClusterSecrets.Count: 0, Tls: null })

@@ -31,6 +31,7 @@ internal sealed partial class SiloNode
     private readonly ILogger _logger;
     private readonly Func<IReadOnlyList<string>> _clientSecrets;
     private readonly Lazy<PeerOptions> _peers;
+    private readonly NodeCatchUp _catchUp;
     private RegisterHost? _membership;
     private SharedStore? _store;
     private HostedSlot? _hosted;
@@ -45,6 +46,7 @@ internal sealed partial class SiloNode
         _services = services;
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
+        _catchUp = new NodeCatchUp(_cluster.CatchUpInterval, _logger);
         _cluster.Tls?.WatchFiles(loggers);
 
         // Each session reads the current secrets, so that they can be replaced while the silo runs.
@@ -91,7 +93,7 @@ internal sealed partial class SiloNode
 
         var node = NodeAddress.Of(new Uri(address));
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
-            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services), slot, node)
+            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services, _catchUp), slot, node)
             : new GrpcSlotStore(new Uri(node), slot, _peers.Value);
     }
 
@@ -126,6 +128,7 @@ internal sealed partial class SiloNode
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        await _catchUp.DisposeAsync();
         if (Interlocked.Exchange(ref _server, null) is { } server)
         {
             await (_watch?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -163,6 +166,7 @@ internal sealed partial class SiloNode
                 _services.GetService<HealthSources>(),
                 _logger);
             _watch.Start();
+            _catchUp.Start(_membership ?? Service);
             if (_store!.OpenAsync() is { IsCompletedSuccessfully: true } opened)
             {
                 _watch.CheckCeiling((await opened).Recent.Ceiling, TimeProvider.System.GetUtcNow());

@@ -11,7 +11,7 @@ internal static class Versions
     public const int ProtocolMin = 1;
 
     /// <summary>The newest protocol version that this process can use.</summary>
-    public const int Protocol = ProtocolWithParts;
+    public const int Protocol = ProtocolWithJournals;
 
     /// <summary>From this version on, processes hide the <see cref="SystemKeys"/> from applications.</summary>
     public const int ProtocolWithSystemKeys = 2;
@@ -21,6 +21,9 @@ internal static class Versions
 
     /// <summary>From this version on, stores hold for a backup, and silos read values and logs in parts.</summary>
     public const int ProtocolWithParts = 4;
+
+    /// <summary>From this version on, nodes show their journals, and hold during a change of the members.</summary>
+    public const int ProtocolWithJournals = 5;
 
     private const int CommitDigits = 7;
 

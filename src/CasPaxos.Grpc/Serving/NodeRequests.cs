@@ -33,6 +33,10 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
             Request.KindOneofCase.Configure => ConfigureAsync(request.Configure, reply, cancellationToken),
             Request.KindOneofCase.Snapshot =>
                 SnapshotRequests.AnswerAsync(slot, request.Snapshot, reply, cancellationToken),
+            Request.KindOneofCase.ReadJournal =>
+                JournalRequests.AnswerAsync(slot, request.ReadJournal, reply, cancellationToken),
+            Request.KindOneofCase.ReadRows =>
+                JournalRequests.AnswerAsync(slot, request.ReadRows, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };
 

@@ -134,15 +134,7 @@ internal sealed class PeerSession : IDisposable
     public async Task<IReadOnlyList<Reply>> AskAsync(
         Request request, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (request.KindCase == Request.KindOneofCase.Snapshot && _protocol < Versions.ProtocolWithParts)
-        {
-            // The node would end the session, and with it the other requests in flight.
-            var why = $"it has protocol version {_protocol}, but snapshots need {Versions.ProtocolWithParts}. " +
-                "Upgrade the node.";
-            throw new AcceptorUnavailableException(
-                why, mayHaveTakenEffect: false, new CutException(CutProblem.OlderProtocol, why));
-        }
-
+        CheckProtocol(request.KindCase);
         var sent = false;
         var began = TimeProvider.System.GetTimestamp();
         request.Id = Interlocked.Increment(ref _lastId);
@@ -186,6 +178,27 @@ internal sealed class PeerSession : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => Break(new IOException("the session was closed"));
+
+    /// <summary>A node that does not know a request would end the session, and with it the others in flight.</summary>
+    private void CheckProtocol(Request.KindOneofCase kind)
+    {
+        if (kind == Request.KindOneofCase.Snapshot && _protocol < Versions.ProtocolWithParts)
+        {
+            var why = Explain("snapshots", Versions.ProtocolWithParts);
+            throw new AcceptorUnavailableException(
+                why, mayHaveTakenEffect: false, new CutException(CutProblem.OlderProtocol, why));
+        }
+
+        if (kind is Request.KindOneofCase.ReadJournal or Request.KindOneofCase.ReadRows
+            && _protocol < Versions.ProtocolWithJournals)
+        {
+            var why = Explain("journals", Versions.ProtocolWithJournals);
+            throw new AcceptorUnavailableException(why, mayHaveTakenEffect: false, new NotSupportedException(why));
+        }
+
+        string Explain(string what, int needed) =>
+            $"it has protocol version {_protocol}, but {what} need {needed}. Upgrade the node.";
+    }
 
     private async Task GreetAsync(string service, NodeSecurity security)
     {

@@ -16,6 +16,7 @@ internal static class WireFigures
             LastSyncMicroseconds = (long)store.LastSync.TotalMicroseconds,
             Mark = new OpeningMark(store.Opening, store.Mark).ToWire(),
             Warning = store.Warning ?? "",
+            CatchesUp = store.CatchesUp,
         };
         if (store is { MemoryUsedBytes: { } used, MemoryFreeBytes: { } free })
         {
@@ -25,6 +26,16 @@ internal static class WireFigures
         if (store.CertificateExpiry is { } expiry)
         {
             message.CertificateExpiry = expiry.ToUnixTimeSeconds();
+        }
+
+        if (store.WholeAsOf is { } whole)
+        {
+            message.WholeAsOf = whole.ToUnixTimeMilliseconds();
+        }
+
+        if (store.Lacking is { } lacking)
+        {
+            message.Lacking = lacking;
         }
 
         return message;
@@ -46,6 +57,12 @@ internal static class WireFigures
                 ? DateTimeOffset.FromUnixTimeSeconds(
                     Math.Clamp(store.CertificateExpiry, 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds()))
                 : null,
+            CatchesUp = store.CatchesUp,
+            WholeAsOf = store.HasWholeAsOf
+                ? DateTimeOffset.FromUnixTimeMilliseconds(
+                    Math.Clamp(store.WholeAsOf, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+                : null,
+            Lacking = store.HasLacking ? store.Lacking : null,
         }
         : null;
 }

@@ -6,7 +6,10 @@ namespace CasPaxos.Orleans.Health;
 internal static class NodeTable
 {
     public static readonly string[] Columns =
-        ["Slot", "Free disk (MiB)", "Memory used (MiB)", "Memory free (MiB)", "Certificate (days left)"];
+    [
+        "Slot", "Free disk (MiB)", "Memory used (MiB)", "Memory free (MiB)", "Certificate (days left)", "Whole as of",
+        "Lacks (about)",
+    ];
 
     /// <summary>Returns the cells of the <see cref="Columns"/>.</summary>
     public static string[] Row(int slot, StoreStatusInfo store, DateTimeOffset now) =>
@@ -16,7 +19,15 @@ internal static class NodeTable
         Mebibytes(store.MemoryUsedBytes),
         Mebibytes(store.MemoryFreeBytes),
         Expiries.DaysLeft(store.CertificateExpiry, now) ?? "-",
+        WholeAsOf(store),
+        Lacking(store),
     ];
+
+    public static string WholeAsOf(StoreStatusInfo store) =>
+        store.WholeAsOf?.ToString("u", CultureInfo.InvariantCulture) ?? (store.CatchesUp ? "not yet" : "-");
+
+    public static string Lacking(StoreStatusInfo store) =>
+        store.Lacking?.ToString("N0", CultureInfo.InvariantCulture) ?? "-";
 
     /// <summary>Returns what an operator should know about a node; null if there is nothing.</summary>
     public static string? FindWarning(int slot, StoreStatusInfo? store, DateTimeOffset now) =>

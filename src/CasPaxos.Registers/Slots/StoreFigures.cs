@@ -24,4 +24,19 @@ public sealed record StoreFigures(
 
     /// <summary>When the first of the node's certificates expires; null if it reports none.</summary>
     public DateTimeOffset? CertificateExpiry { get; init; }
+
+    /// <summary>
+    /// True if the node copies the writes that it has missed by itself. False if this is switched off, or if too many
+    /// of the other slots are databases or nodes of an earlier release.
+    /// </summary>
+    public bool CatchesUp { get; init; }
+
+    /// <summary>
+    /// The store holds every write that was acknowledged before this time, by the node's clock. Null if the node does
+    /// not know such a time.
+    /// </summary>
+    public DateTimeOffset? WholeAsOf { get; init; }
+
+    /// <summary>About how many registers the store lacks; null if not known.</summary>
+    public long? Lacking { get; init; }
 }

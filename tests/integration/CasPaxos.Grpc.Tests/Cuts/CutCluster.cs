@@ -4,6 +4,7 @@ using CasPaxos.Changes;
 using CasPaxos.Grpc.Serving;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
@@ -104,6 +105,22 @@ internal sealed class CutCluster : IAsyncDisposable
             [.. cluster.Slots.Select(static slot => slot.Acceptor)],
             new ChangeCatalog(32 * 1024 * 1024),
             new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+    }
+
+    /// <summary>Lets a running node catch up, as its silo would.</summary>
+    public async Task<CatchUp> FollowAsync(int slot, Action<int, long>? copied = null)
+    {
+        ISlotStore[] stores = [FindOwn(slot), .. Enumerable.Range(0, 3).Except([slot]).Select(other => Find(other))];
+        var members = new OpenedMembers(new FoundStores(stores, static (_, _, _) => null), new SlotServers(true));
+        members.Know(await stores[0].ProbeAsync(default));
+        _opened.Add(new OpenedCluster(members, Client.Configuration, []));
+        var catchUp = new CatchUp(
+            Client.Configuration, configuration => members.Open(configuration), TimeSpan.FromMilliseconds(100))
+        {
+            Copied = copied,
+        };
+        catchUp.Start();
+        return catchUp;
     }
 
     public async Task ApplyAsync(string key, Change change) =>

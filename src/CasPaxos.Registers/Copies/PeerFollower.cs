@@ -1,0 +1,139 @@
+using CasPaxos.Copies;
+using CasPaxos.Registers.Acceptors;
+
+namespace CasPaxos.Registers.Copies;
+
+/// <summary>
+/// Follows the journal of one peer, and copies what the own store lacks (rule 45). One pass at a time. Any thread may
+/// read the <see cref="State"/>.
+/// </summary>
+/// <param name="incarnation">The store of the peer.</param>
+/// <param name="copier">Shared by the followers of a store.</param>
+/// <param name="time">The clock.</param>
+internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvider time)
+{
+    /// <summary>To store the position costs a commit. After a kill, so much time is compared again.</summary>
+    private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
+
+    private long? _position;
+    private long? _stored;
+    private long? _storedAt;
+    private RegisterKey? _comparedThrough;
+    private volatile FollowerState _state = new();
+
+    public FollowerState State => _state;
+
+    /// <summary>Catches up with all that the peer holds now.</summary>
+    /// <param name="route">The members.</param>
+    /// <param name="peer">The acceptor of the peer. It lists its rows if its journal does not reach far enough.</param>
+    /// <param name="began">A timestamp after which the own store was still in the epoch of the route.</param>
+    /// <param name="stop">Stops the work. The next pass goes on where this one has stopped.</param>
+    /// <returns>How many rows were copied.</returns>
+    /// <exception cref="AcceptorUnavailableException">A store does not answer, or has another epoch.</exception>
+    public async Task<long> PassAsync(CopyRoute route, IAcceptor peer, long began, CancellationToken stop)
+    {
+        _position ??= _stored = await route.Own.ReadPositionAsync(incarnation, stop);
+        for (var copied = 0L; ;)
+        {
+            var page = await ReadChangesAsync(route, stop);
+            if (page.Changes is null)
+            {
+                (_comparedThrough, _storedAt, _state) = (null, null, _state with { Compared = 0 });
+            }
+
+            copied += await CopyAsync(route, page.Changes ?? [], page.Left, stop);
+            _position = page.Next;
+            if (_storedAt is not { } at || time.GetElapsedTime(at) >= StoreInterval)
+            {
+                await StorePositionAsync(route.Own, stop);
+            }
+
+            // The journal goes first. Otherwise it could be trimmed during a long comparison, which would begin again.
+            if (page.Left == 0 && _state.Compared is not null)
+            {
+                copied += await CompareNextAsync(route, peer, stop);
+            }
+            else if (page.Left == 0)
+            {
+                _state = _state with { Passed = (route.Configuration.Epoch, began), Lacking = 0 };
+                return copied;
+            }
+        }
+    }
+
+    /// <summary>Stores the position if it has changed, and if the own store holds all rows before it.</summary>
+    public async Task StorePositionAsync(IFollowingStore own, CancellationToken stop)
+    {
+        if (_position is { } position && position != _stored && _state.Compared is null)
+        {
+            await own.WritePositionAsync(incarnation, position, stop);
+            (_stored, _storedAt) = (position, time.GetTimestamp());
+        }
+    }
+
+    private async Task<JournalPage> ReadChangesAsync(CopyRoute route, CancellationToken stop)
+    {
+        try
+        {
+            var page = await route.Peer.Store.ReadChangesAsync(route.Configuration.Epoch, _position, stop);
+            _state = _state with { Answers = true, HasJournal = true };
+            return page;
+        }
+        catch (AcceptorUnavailableException failure)
+        {
+            var isOlder = failure.InnerException is NotSupportedException;
+            _state = _state with { Answers = false, HasJournal = _state.HasJournal && !isOlder };
+            throw;
+        }
+    }
+
+    /// <summary>Compares the next page of all rows. The journal names what changes behind it.</summary>
+    private async Task<long> CompareNextAsync(CopyRoute route, IAcceptor peer, CancellationToken stop)
+    {
+        var request = new ScanRequest(route.Configuration.Epoch, Prefix: "", _comparedThrough, JournalPage.KeysMax);
+        var page = await peer.ScanAsync(request, stop);
+        List<CopiedRow> rows = [.. page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot))];
+        var copied = await CopyAsync(route, rows, left: 0, stop);
+        _comparedThrough = page.Complete ? null : rows[^1].Key;
+        _state = _state with { Compared = page.Complete ? null : _state.Compared + rows.Count };
+        return copied;
+    }
+
+    private async Task<long> CopyAsync(
+        CopyRoute route, IReadOnlyList<CopiedRow> named, long left, CancellationToken stop)
+    {
+        var (unseen, total) = (named.Count + left, 0L);
+        foreach (var rows in named.Chunk(JournalPage.KeysMax))
+        {
+            var lacking = await RowCopier.FindLackingAsync(route, rows, stop);
+            var (copied, erased) = lacking.Count == 0
+                ? default
+                : await copier.CopyAsync(route, lacking.Select(static pair => pair.Named), stop);
+
+            // The rest of the journal probably has the same share of missed writes.
+            (unseen, total) = (unseen - rows.Length, total + copied);
+            _state = _state with { Lacking = unseen * (lacking.Count - erased) / rows.Length };
+        }
+
+        return total;
+    }
+}
+
+/// <summary>What a follower knows.</summary>
+internal sealed record FollowerState
+{
+    /// <summary>False if the peer has turned out to be of a release without a journal.</summary>
+    public bool HasJournal { get; init; } = true;
+
+    /// <summary>False if the peer has not answered the latest request for its journal.</summary>
+    public bool Answers { get; init; } = true;
+
+    /// <summary>The epoch and the beginning of the latest whole pass; null if there was none.</summary>
+    public (long Epoch, long Began)? Passed { get; init; }
+
+    /// <summary>About how many of the peer's rows the own store lacks.</summary>
+    public long Lacking { get; init; }
+
+    /// <summary>How far a comparison of all rows has come; null if none is under way.</summary>
+    public long? Compared { get; init; }
+}
