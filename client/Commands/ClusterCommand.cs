@@ -173,12 +173,12 @@ internal static class ClusterCommand
             else
             {
                 report.Report(begun);
-                await FinishAsync(context, changes, report);
+                await FinishAsync(context, service, changes, report);
             }
         });
 
     private static Task<int> ResumeAsync(CommandContext context) =>
-        RunAsync(context, (_, changes, report) => FinishAsync(context, changes, report));
+        RunAsync(context, (service, changes, report) => FinishAsync(context, service, changes, report));
 
     private static Task<int> AbortAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
         report.Members(await DecideAsync(
@@ -245,11 +245,13 @@ internal static class ClusterCommand
         }
     }
 
-    private static async Task FinishAsync(CommandContext context, MembershipChanges changes, ClusterReport report)
+    private static async Task FinishAsync(
+        CommandContext context, DirectService service, MembershipChanges changes, ClusterReport report)
     {
+        ConfigurationRecord ended;
         try
         {
-            report.End(await changes.FinishAsync(report, context.Token));
+            ended = await changes.FinishAsync(report, context.Token);
         }
         catch (Exception failure) when (failure is RegisterException or Registers.Acceptors.AcceptorUnavailableException
             or InvalidOperationException or OperationCanceledException)
@@ -260,6 +262,9 @@ internal static class ClusterCommand
                 "The change has begun and is not complete. The cluster remains in use. Continue with 'caspaxos " +
                 $"cluster resume', or take it back with 'caspaxos cluster abort'. {CommandRunner.Sentence(failure)}");
         }
+
+        report.End(ended);
+        await NewMemberWait.RunAsync(context, service, ended);
     }
 
     private static MembershipOptions OptionsOf(CommandContext context) => context.Get(Rate) is not < 1 and var rate

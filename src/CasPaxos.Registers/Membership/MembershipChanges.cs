@@ -64,7 +64,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     public async Task<ConfigurationRecord> FinishAsync(
         IProgress<ConfigurationRecord>? progress, CancellationToken cancellationToken)
     {
-        var (announced, before) = (0L, Acceptors());
+        var (announced, before, failed) = (0L, Acceptors(), default(ETag?));
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
@@ -96,11 +96,14 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             }
             catch (AcceptorUnavailableException)
             {
-                // If another process has ended the step, the slots no longer answer to its epoch.
-                if ((await FindAsync(cancellationToken)).Read == read)
+                // If another process has ended the step, the slots no longer answer to its epoch. And a slot that is
+                // late once must not end a change of hours, so each step gets a second try.
+                if ((await FindAsync(cancellationToken)).Read == read && failed == read)
                 {
                     throw;
                 }
+
+                failed = read;
             }
         }
     }

@@ -103,6 +103,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Directory.Delete(Path.Combine(_folder.FullName, "2"), recursive: true);
         var again = NewHost(2).StartAsync();
         var replaced = await RunAsync("replace", "--slot", "2", "--with", _nodes[2]);
+        var status = await RunAnyAsync("status");
         await again;
         await _hosts[1].StopAsync(); // The others are a majority only with the new store.
         var read = await registers.GetAsync(new RegisterKey("kept"));
@@ -111,6 +112,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         Assert.True(replaced.ExitCode == 0, replaced.ToString());
         Assert.Contains($"3     {_nodes[2]}", replaced.Text, StringComparison.Ordinal);
+        Assert.Matches(@"WHOLE AS OF(.|\n)*\n3 .* \d\d:\d\d:\d\dZ", status.Text);
         Assert.True(read is Outcome.Applied { Current.Exists: true }, read.ToString());
         Assert.True(removed.ExitCode == 0, removed.ToString());
         Assert.True(last.ExitCode == 0, last.ToString());

@@ -15,6 +15,7 @@ public sealed partial class MembershipChangesTests
     private readonly HashSet<Guid> _lost = [];
     private readonly Configuration _first;
     private Guid? _unlisting; // The scans of this member fail.
+    private int _lateScans; // So many scans of that member fail; 0 for all.
     private bool _isHeavy; // An accept of register "r" takes longer than a phase may.
     private Guid? _garbling; // This member lists the row of register "r" with a damaged key.
 
@@ -138,6 +139,18 @@ public sealed partial class MembershipChangesTests
         _lost.Remove(_first.Incarnations[1]);
 
         Assert.Equal(3, (await changes.FinishAsync(progress: null, default)).Configuration.Epoch);
+    }
+
+    [Fact]
+    public async Task A_member_that_is_late_once_fails_no_change()
+    {
+        var changes = new MembershipChanges(NewClient(), new MembershipOptions());
+        await changes.WriteAsync(record => record.Begin(Change(), NewMember(), removed: 0), default);
+        _lost.Add(_first.Incarnations[0]);
+        (_unlisting, _lateScans) = (_first.Incarnations[1], 1);
+
+        Assert.Null((await changes.FinishAsync(progress: null, default)).Change);
+        Assert.Null(_unlisting);
     }
 
     [Fact]
@@ -276,7 +289,9 @@ public sealed partial class MembershipChangesTests
 
         public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
         {
-            var page = test._unlisting == incarnation
+            var fails = test._unlisting == incarnation;
+            test._unlisting = fails && --test._lateScans == 0 ? null : test._unlisting;
+            var page = fails
                 ? throw new AcceptorUnavailableException("It does not list.", mayHaveTakenEffect: false)
                 : await Find().ScanAsync(request, cancellationToken);
             return test._garbling != incarnation ? page : page with
