@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Transactions;
 /// </summary>
 internal sealed class Pairs(IGrainFactory grains, int count)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private readonly Pair[] _pairs = [.. Enumerable.Range(0, count).Select(number => new Pair(number))];
 
@@ -25,7 +25,7 @@ internal sealed class Pairs(IGrainFactory grains, int count)
 
     /// <summary>Reads all notebooks, each in a transaction of its own, and compares them.</summary>
     /// <returns>One message for each pair with a problem.</returns>
-    /// <exception cref="TimeoutException">A notebook could not be read for two minutes.</exception>
+    /// <exception cref="TimeoutException">A notebook could not be read for five minutes.</exception>
     public async Task<IReadOnlyList<string>> FindProblemsAsync() =>
         [.. (await Task.WhenAll(_pairs.Select(FindProblemAsync))).OfType<string>()];
 

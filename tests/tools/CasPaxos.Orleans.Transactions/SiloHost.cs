@@ -23,6 +23,9 @@ internal static class SiloHost
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = ClusterId);
             silo.ConfigureEndpoints(gateway.Address, builder.Configuration.GetValue<int>("SiloPort"), gateway.Port);
 
+            // Orleans deactivates the grains whose directory entry was on a dead silo. Such a grain takes no calls, not
+            // even those of its own transaction, and so waits for several of these timeouts in a row.
+            silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
             AddStores(silo, builder.Configuration);
             AddTransactions(silo);
         });
