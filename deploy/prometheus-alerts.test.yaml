@@ -122,3 +122,21 @@ tests:
               summary: The clock of a differs from that of another silo.
               runbook: docs/runbooks/clocks.md
       - {alertname: CasPaxosClockSkew, eval_time: 5m}
+
+  - name: A node stays behind for more than five minutes, and another one catches up before that.
+    interval: 1m
+    input_series:
+      - series: caspaxos_store_whole_age_seconds{job="caspaxos", instance="a"}
+        values: 0+60x6 2
+      - series: caspaxos_store_whole_age_seconds{job="caspaxos", instance="b"}
+        values: 0+60x4 2x2
+    alert_rule_test:
+      - {alertname: CasPaxosNodeNotWhole, eval_time: 5m}
+      - alertname: CasPaxosNodeNotWhole
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, instance: a}
+            exp_annotations:
+              summary: a was last whole 6m 0s ago. Stop no other node.
+              runbook: docs/runbooks/catch-up.md
+      - {alertname: CasPaxosNodeNotWhole, eval_time: 7m}

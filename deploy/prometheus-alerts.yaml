@@ -70,6 +70,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The store of {{ $labels.instance }} cannot write. Stop no other node. Run caspaxos status."
+      - alert: CasPaxosNodeNotWhole
+        expr: caspaxos_store_whole_age_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} was last whole {{ $value | humanizeDuration }} ago. Stop no other node."
+          runbook: docs/runbooks/catch-up.md
       - alert: CasPaxosMemoryLow
         expr: caspaxos_memory_free_bytes < 128 * 1024 ^ 2
         for: 5m
