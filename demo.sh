@@ -24,6 +24,8 @@ fi
 
 # Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
 export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
+# Silos under load would add threads that the cores cannot serve, and leave little time to a silo that starts.
+export DOTNET_HillClimbing_Disable=1
 
 # The demo needs no analyzers. The next build that has them compiles these projects again.
 echo "Building ..."
