@@ -219,7 +219,9 @@ internal sealed class StreamCursor : IQueueCacheCursor
     /// <remarks>The agent also drops the cursors of a stream that it takes for inactive.</remarks>
     public void Dispose()
     {
-        if (IsPin && (Cache.Lookups.TryRemove(Stream.Id, out _) || !Cache.IsRegistered(Stream.Id)))
+        // A second pin shows that the agent has dropped the stream of the first one, and has registered it again.
+        if (IsPin && (Cache.Lookups.TryRemove(Stream.Id, out _) || !Cache.IsRegistered(Stream.Id)
+            || Stream.Cursors.Exists(other => other != this && other.IsPin)))
         {
             Stream.Owe(Guid.Empty, _next.Index);
         }
