@@ -13,6 +13,9 @@ internal static class InitCommand
     private const string Elsewhere =
         "call services.InitializeCasPaxosAsync() once, in the application that adds the grain storages";
 
+    /// <summary>How long an init waits for a node whose settings would not let it start.</summary>
+    private static readonly TimeSpan DoubtfulWaitMax = TimeSpan.FromSeconds(3);
+
     public static async Task<int> RunAsync(
         bool resume, IReadOnlyList<string> arguments, Action<ISiloBuilder>? configure = null)
     {
@@ -29,6 +32,7 @@ internal static class InitCommand
             }
 
             var registers = SiloSettings.ReadRegisters(configuration);
+            CheckPlaces(registers, configuration);
             foreach (var slot in registers.Slots)
             {
                 slot.ConnectionString = SiloSettings.ConnectionStringOf(slot, configuration);
@@ -106,10 +110,13 @@ internal static class InitCommand
         CancellationToken cancellationToken)
     {
         var tls = SiloTls.Load(host.Tls);
+        var own = builder.Configuration.GetSection(SiloSettings.ClusterSection);
+        var lacksDirectory = !string.IsNullOrWhiteSpace(own[nameof(CasPaxosClusterOptions.Node)])
+            && string.IsNullOrWhiteSpace(own[nameof(CasPaxosClusterOptions.DataDirectory)]);
         builder.Logging.ClearProviders(); // This command prints the errors itself.
         builder.UseOrleans(silo =>
         {
-            silo.UseCasPaxosCluster(builder.Configuration.GetSection(SiloSettings.ClusterSection));
+            silo.UseCasPaxosCluster(own);
             silo.AddCasPaxos(builder.Configuration.GetSection(SiloSettings.RegistersSection));
             silo.Configure<CasPaxosClusterOptions>(cluster =>
             {
@@ -119,13 +126,48 @@ internal static class InitCommand
                 cluster.Tls = SiloSettings.NodeTls(cluster, tls);
             });
 
+            if (lacksDirectory)
+            {
+                silo.Configure<CasPaxosOptions>(static registers => registers.StartTimeout = DoubtfulWaitMax);
+            }
+
             // Grain storages store each state under the service id.
             silo.Configure<ClusterOptions>(names => names.ServiceId = host.ServiceId);
             configure?.Invoke(silo);
         });
         await using var application = builder.Build();
         var options = new CasPaxosStorageInitOptions { Resume = resume };
-        Tell(await application.Services.InitializeCasPaxosAsync(options, cancellationToken), []);
+        try
+        {
+            Tell(await application.Services.InitializeCasPaxosAsync(options, cancellationToken), []);
+        }
+        catch (SlotStoreException absent) when (lacksDirectory && absent.MayPass)
+        {
+            // The init itself needs no directory, so it succeeds if the node runs with other settings.
+            throw new SettingsException(
+            [
+                $"{SiloSettings.ClusterSection}:{nameof(CasPaxosClusterOptions.DataDirectory)}: is missing. A node " +
+                "does not start without its own directory for its store, on a local disk.",
+                absent.Message,
+            ]);
+        }
+    }
+
+    /// <summary>A slot without a connection string would be taken for one in grain storage.</summary>
+    private static void CheckPlaces(CasPaxosOptions registers, IConfiguration configuration)
+    {
+        var errors = registers.Slots.Index()
+            .Where(slot => string.IsNullOrWhiteSpace(SiloSettings.ConnectionStringOf(slot.Item, configuration))
+                && slot.Item is { IsInGrainStorage: false, ServiceKey: null })
+            .Select(static slot => string.IsNullOrWhiteSpace(slot.Item.ConnectionName)
+                ? $"CasPaxos:Slots:{slot.Index}:ConnectionString: is missing. Set it, or a ConnectionName."
+                : $"ConnectionStrings:{slot.Item.ConnectionName}: is missing, but is the ConnectionName of slot " +
+                    $"{slot.Index}.")
+            .ToList();
+        if (errors.Count > 0)
+        {
+            throw new SettingsException(errors);
+        }
     }
 
     private static void Tell(Configuration made, IEnumerable<string> warnings)

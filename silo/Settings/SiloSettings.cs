@@ -148,6 +148,13 @@ internal static class SiloSettings
                 : $"{ClusterSection}:{nameof(CasPaxosClusterOptions.Nodes)}: is missing, but {Clustering} is " +
                     $"{nameof(ClusteringKind.Nodes)}. List the addresses of all nodes.");
         }
+        else if (!hasNodes && cluster[nameof(CasPaxosClusterOptions.Node)] is not null
+            && !configuration.GetSection($"{RegistersSection}:{nameof(CasPaxosOptions.Slots)}").Exists())
+        {
+            errors.Add(
+                $"{ClusterSection}:{nameof(CasPaxosClusterOptions.Nodes)}: is missing. List the addresses of all " +
+                "nodes, such as http://db0:7070.");
+        }
     }
 
     private static T Bind<T>(IConfigurationSection section, List<string> errors)
