@@ -20,7 +20,9 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
 
     public static void AddTo(IServiceCollection services)
     {
+        OrleansCheck.AddTo(services);
         ClockWatch.AddTo(services);
+        EarlyCalls.AddTo(services);
         services.TryAddSingleton<ProviderHosts>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
             static provider => provider.GetRequiredService<ProviderHosts>()));

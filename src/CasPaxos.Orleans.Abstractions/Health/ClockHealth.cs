@@ -2,8 +2,7 @@ namespace CasPaxos.Orleans.Health;
 
 /// <summary>What is wrong with the clock of a silo.</summary>
 /// <param name="Warning">The problem and its remedy. It names no places.</param>
-/// <param name="StopsActivations">True if Orleans cannot activate grains on this silo.</param>
-internal sealed record ClockHealth(string Warning, bool StopsActivations = false)
+internal sealed record ClockHealth(string Warning)
 {
     /// <summary>The name of the entry in the data of the health check, which exists only during a problem.</summary>
     public const string Name = "clock";

@@ -25,9 +25,7 @@ internal sealed class ReadinessCheck(
         }
 
         var (now, certificate) = (_time.GetUtcNow(), certificates.FindFirst());
-        var isReady = look.Found.Values.All(
-            static health => health is { HasQuorum: true, OwnStoreFails: false }
-                && health.Clock?.StopsActivations != true);
+        var isReady = look.Found.Values.All(static health => health is { HasQuorum: true, OwnStoreFails: false });
         var isWell = isReady && !look.Found.Values.Any(static health => health.IsDegraded)
             && !(certificate?.NotAfter <= now);
         string?[] sentences =

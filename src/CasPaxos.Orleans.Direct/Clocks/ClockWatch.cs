@@ -5,8 +5,6 @@ using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Direct.Clocks;
 
@@ -37,19 +35,17 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
     private readonly ILogger _logger;
     private readonly PeriodicSweep _own;
     private readonly PeriodicSweep _peers;
-    private readonly Lazy<CollectionSchedule?> _schedule;
+    private readonly Lazy<CollectionSchedule> _schedule;
     private volatile ImmutableDictionary<SiloAddress, TimeSpan> _offsets =
         ImmutableDictionary<SiloAddress, TimeSpan>.Empty;
-    private volatile ClockHealth? _stuck;
     private (DateTimeOffset Time, long Timestamp)? _last;
-    private DateTimeOffset _latest;
     private long? _warnedAt;
     private int _turn;
 
     public ClockWatch(IServiceProvider services, ILogger<ClockWatch> logger)
     {
         (_services, _logger) = (services, logger);
-        _schedule = new(() => CollectionSchedule.Find(services));
+        _schedule = new(() => CollectionSchedule.Of(services));
         _own = new(OwnInterval, static () => true, _ =>
         {
             LookAtOwn();
@@ -67,11 +63,11 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
     public IReadOnlyDictionary<SiloAddress, TimeSpan> Offsets => _offsets;
 
     /// <summary>Null if nothing is wrong.</summary>
-    public ClockHealth? Health => _stuck ?? (_offsets is var offsets && SkewOf(offsets) > ClockHealth.Tolerance
+    public ClockHealth? Health => _offsets is var offsets && SkewOf(offsets) > ClockHealth.Tolerance
         ? new(
             $"The clock of this silo differs by up to {ClockHealth.Text(SkewOf(offsets))} from that of " +
             $"{offsets.Values.Count(IsSkewed)} of {offsets.Count} other silos. {ClockHealth.Remedy}")
-        : null);
+        : null;
 
     public static void AddTo(IServiceCollection services)
     {
@@ -107,12 +103,8 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
             LogJumped(jump < TimeSpan.Zero ? "back" : "forward", ClockHealth.Text(jump.Duration()));
         }
 
-        (_last, _latest) = ((now, timestamp), now > _latest ? now : _latest);
-        if (_schedule.Value is not { } schedule)
-        {
-            ShowStuck(_latest - now);
-        }
-        else if (schedule.Rewind() is { } lead)
+        _last = (now, timestamp);
+        if (_schedule.Value.Rewind() is { } lead)
         {
             LogRewound(ClockHealth.Text(lead));
         }
@@ -149,23 +141,6 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
             : theirs > after ? theirs - after
             : theirs < before ? theirs - before
             : TimeSpan.Zero;
-    }
-
-    private void ShowStuck(TimeSpan setBack)
-    {
-        var ages = _services.GetRequiredService<IOptions<GrainCollectionOptions>>().Value;
-        var left = setBack - ages.ClassSpecificCollectionAge.Values.Append(ages.CollectionAge).Min();
-        var stuck = left <= TimeSpan.Zero ? null : new ClockHealth(
-            $"The clock of this silo was set back, so Orleans cannot activate grains here for " +
-            $"{ClockHealth.Text(left)}. Restart this silo.",
-            StopsActivations: true);
-        if (_stuck is null && stuck is not null)
-        {
-            LogStuck(stuck.Warning);
-        }
-
-        _stuck = stuck;
-        Show();
     }
 
     private void Show()
@@ -216,9 +191,6 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
         "Orleans' collection of idle grains was {Lead} ahead of the clock. It is set back, so that grains can " +
         "activate. Grains that are active now may stay so much longer.")]
     private partial void LogRewound(string lead);
-
-    [LoggerMessage(2154, LogLevel.Error, "{Problem}")]
-    private partial void LogStuck(string problem);
 }
 
 /// <summary>The metric of the clocks. It belongs to the meter of <see cref="Telemetry"/>.</summary>

@@ -16,18 +16,16 @@ namespace CasPaxos.Orleans.Direct.Clocks;
 /// </remarks>
 internal sealed class CollectionSchedule(object collector, FieldInfo position, TimeProvider time, long quantum)
 {
-    /// <returns>Null if this version of Orleans has other private names.</returns>
-    public static CollectionSchedule? Find(IServiceProvider services) =>
-        typeof(ISiloLifecycle).Assembly.GetType("Orleans.Runtime.ActivationCollector") is { } type
-        && services.GetService(type) is { } collector
-        && type.GetField("_nextTicketTicks", BindingFlags.Instance | BindingFlags.NonPublic) is { } position
-        && position.FieldType == typeof(long)
-            ? new(
-                collector,
-                position,
-                services.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.ActivationManagement),
-                services.GetRequiredService<IOptions<GrainCollectionOptions>>().Value.CollectionQuantum.Ticks)
-            : null;
+    /// <summary><see cref="OrleansCheck"/> has found the private names before.</summary>
+    public static CollectionSchedule Of(IServiceProvider services)
+    {
+        var type = typeof(ISiloLifecycle).Assembly.GetType(OrleansInternals.Collector.TypeName, throwOnError: true)!;
+        return new(
+            services.GetRequiredService(type),
+            type.GetField(OrleansInternals.Collector.PositionField, BindingFlags.Instance | BindingFlags.NonPublic)!,
+            services.GetRequiredKeyedService<TimeProvider>(TimeProviderNames.ActivationManagement),
+            services.GetRequiredService<IOptions<GrainCollectionOptions>>().Value.CollectionQuantum.Ticks);
+    }
 
     /// <summary>
     /// Moves the position back to the clock, if it is ahead. Orleans does not change it meanwhile. Grains that were

@@ -102,10 +102,6 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
         DescriptorReserve.AddTo(services);
-        services.AddSingleton<EarlyCalls>();
-        services.AddSingleton<IOutgoingGrainCallFilter>(provider => provider.GetRequiredService<EarlyCalls>());
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            provider => provider.GetRequiredService<EarlyCalls>());
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

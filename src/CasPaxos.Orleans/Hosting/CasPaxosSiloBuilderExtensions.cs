@@ -63,6 +63,7 @@ public static class CasPaxosSiloBuilderExtensions
 
         ServiceSettings.AddDefaults(builder);
         ServiceHost.AddTo(services);
+        EarlyCalls.AddTo(services);
         services.AddSingleton<SlotLabels>();
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();
@@ -160,8 +161,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<IClientConnections>(provider => provider.GetRequiredService<ClientConnections>());
         services.AddSingleton<GatewayGuard>();
         services.AddSingleton<OrleansWire>();
-        services.AddSingleton<LoadedOrleans>();
-        services.AddTransient<IConfigurationValidator, OrleansCheck>();
+        OrleansCheck.AddTo(services);
         services.AddTransient<IConfigurationValidator, WireFormatCheck>();
         ClientCallRelay.AddTo(services);
         services.AddSingleton<SiloHandshake>();

@@ -65,22 +65,15 @@ public sealed class ClockTests(RegisterDatabases databases)
     }
 
     [Fact]
-    public async Task A_silo_that_cannot_set_the_collection_back_is_unhealthy_until_the_clock_has_caught_up()
+    public async Task A_silo_with_only_the_membership_does_not_start_if_Orleans_has_another_collector()
     {
-        var (clock, collection) = (new ShiftedClock { Shift = Skew }, new ServiceCollection());
-        collection.AddLogging().AddSingleton<IHealthSource, WellSource>().AddHealthChecks().AddCasPaxos();
-        await using var services = collection.BuildServiceProvider();
-        using var watch = new ClockWatch(services, NullLogger<ClockWatch>.Instance) { Time = clock };
-        watch.LookAtOwn();
+        using var silo = OptionsTests.Silo([], static builder => builder
+            .UseCasPaxosClustering(static options => options.ConnectionStrings.Add("Host=127.0.0.1;Port=1"))
+            .Services.AddSingleton<LoadedOrleans, WithoutCollector>());
 
-        clock.Shift = TimeSpan.Zero;
-        watch.LookAtOwn();
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
 
-        await Eventually.ReachedAsync(
-            () => UntilAsync(services, HealthStatus.Unhealthy), static text => text.Contains("Restart this silo"));
-        clock.Shift = Skew - TimeSpan.FromMinutes(10);
-        watch.LookAtOwn();
-        await UntilAsync(services, HealthStatus.Healthy);
+        Assert.Contains("ActivationCollector, which it needs to activate grains", refusal.Message);
     }
 
     [SkippableFact]
@@ -215,12 +208,10 @@ public sealed class ClockTests(RegisterDatabases databases)
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Shift;
     }
 
-    private sealed class WellSource : IHealthSource
+    private sealed class WithoutCollector : LoadedOrleans
     {
-        public string Name => "well";
-
-        public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
-            Task.FromResult(new RegisterHealth(HasQuorum: true, []));
+        public override Type? Find(string assembly, string type) =>
+            type == OrleansInternals.Collector.TypeName ? typeof(object) : base.Find(assembly, type);
     }
 }
 

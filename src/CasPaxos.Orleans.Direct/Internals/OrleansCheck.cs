@@ -1,4 +1,6 @@
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans;
@@ -13,6 +15,12 @@ internal sealed partial class OrleansCheck(LoadedOrleans orleans, ILogger<Orlean
     /// <summary>The major and minor version of Orleans with which this library was built and tested.</summary>
     public static string Tested { get; } = MinorOf(typeof(OrleansCheck).Assembly
         .GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "OrleansVersion").Value!);
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton<LoadedOrleans>();
+        services.TryAddEnumerable(ServiceDescriptor.Transient<IConfigurationValidator, OrleansCheck>());
+    }
 
     /// <exception cref="OrleansConfigurationException">An assumption does not hold.</exception>
     public void ValidateConfiguration()

@@ -1,20 +1,36 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
-namespace CasPaxos.Orleans;
+namespace CasPaxos.Orleans.Direct;
 
 /// <summary>
 /// Holds the grain calls of hosted services and requests that come while the silo waits for its slots, until it is
 /// active. Orleans would lose their answers, because it has not started the client that receives them.
 /// </summary>
 /// <remarks>Later calls pass, because the start of the silo may itself depend on them.</remarks>
-internal sealed class EarlyCalls(IOptions<SiloMessagingOptions> messaging, IHostApplicationLifetime? application = null)
+internal sealed class EarlyCalls(
+    IOptions<SiloMessagingOptions> messaging,
+    IServiceProviderIsService services,
+    IHostApplicationLifetime? application = null)
     : IOutgoingGrainCallFilter, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _active = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile bool _isEarly = true;
+
+    /// <summary>A grain storage can also be added to a client, which has no such start.</summary>
+    private volatile bool _isEarly = services.IsService(typeof(ISiloLifecycle));
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton<EarlyCalls>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, EarlyCalls>(
+            static provider => provider.GetRequiredService<EarlyCalls>()));
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, EarlyCalls>(
+            static provider => provider.GetRequiredService<EarlyCalls>()));
+    }
 
     public void Participate(ISiloLifecycle lifecycle)
     {

@@ -1,5 +1,7 @@
+using System.Collections;
 using System.Net;
 using System.Reflection;
+using Orleans.Core;
 using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans;
@@ -21,7 +23,10 @@ internal static class OrleansAssumptions
 
     private const string Constants = "Orleans.Runtime.Constants";
 
-    public static IReadOnlyList<OrleansAssumption> All { get; } = [.. OfGuards(), .. OfStreams(), .. OfOthers()];
+    private const string Service = "CasPaxos.Orleans";
+
+    public static IReadOnlyList<OrleansAssumption> All { get; } =
+        [.. OfGuards().Select(static one => one with { OnlyWith = Service }), .. OfStreams(), .. OfOthers()];
 
     private static OrleansAssumption[] OfGuards() =>
     [
@@ -75,11 +80,12 @@ internal static class OrleansAssumptions
                 (Subscriptions.SubscriberArgument, nameof(GrainId)))
             && Takes(type, Subscriptions.Unsubscribe, (0, nameof(GuidId)))
             && Takes(type, Subscriptions.LookUp, (0, "QualifiedStreamId"))
-            && Takes(type, $"Unregister{Subscriptions.AgentSuffix}"));
+            && Takes(type, Subscriptions.Leave));
         yield return Streaming(Subscriptions.StateName, "find the subscriptions of a stream", static type =>
             type.GetCustomAttribute<GrainTypeAttribute>()?.GetGrainType(null!, type).ToString()
                 == Subscriptions.GrainType
-            && type.Assembly.GetType(Subscriptions.StateType) is not null);
+            && type.Assembly.GetType(Subscriptions.StateType) is not null
+            && Has<IStorage>(type, Subscriptions.StorageField));
 
         static OrleansAssumption Streaming(string type, string purpose, Func<Type, bool> holds) =>
             new("Orleans.Streaming", $"Orleans.Streams.{type}", purpose, holds, "CasPaxos.Orleans.Streams");
@@ -87,6 +93,8 @@ internal static class OrleansAssumptions
 
     private static OrleansAssumption[] OfOthers() =>
     [
+        new("Orleans.Runtime", Collector.TypeName, "activate grains after the clock was set back", static type =>
+            Has<long>(type, Collector.PositionField)),
         new(
             "Orleans.DurableJobs",
             "Orleans.DurableJobs.JobShardId",
@@ -95,14 +103,21 @@ internal static class OrleansAssumptions
             "CasPaxos.Orleans.Journaling"),
         new(
             "Orleans.DurableJobs",
-            "Orleans.DurableJobs.JournaledJobShardManager",
+            Jobs.ShardManager,
             "read the state of the shards of jobs",
             static type => Value(type, "OwnerProperty") is Jobs.OwnerProperty
                 && Value(type, "ClosedProperty") is Jobs.ClosedProperty
                 && Value(type, "MembershipVersionProperty") is Jobs.MembershipVersionProperty
-                && Value(type, "PoisonedProperty") is Jobs.PoisonedProperty,
+                && Value(type, "PoisonedProperty") is Jobs.PoisonedProperty
+                && Has<IDictionary>(type, Jobs.LoadedField)
+                && Has<IDictionary>(type, Jobs.OwnedField),
             "CasPaxos.Orleans.Journaling"),
-        new("Orleans.Persistence.AdoNet", AdoNetStorage, "refuse slots in unsafe tables", static type => type.IsClass),
+        new(
+            "Orleans.Persistence.AdoNet",
+            AdoNetStorage,
+            "refuse slots in unsafe tables",
+            static type => type.IsClass,
+            Service),
         new(
             "Orleans.TestingHost",
             TestHost.DirectoryConfigurator,
@@ -121,6 +136,9 @@ internal static class OrleansAssumptions
     }
 
     private static object? Value(Type type, string field) => type.GetField(field, Any)?.GetValue(null);
+
+    private static bool Has<TField>(Type type, string field) =>
+        type.GetField(field, Any)?.FieldType.IsAssignableTo(typeof(TField)) == true;
 
     private static object? Call(Type type, string method, object argument) =>
         type.GetMethod(method, Any)!.Invoke(null, [argument]);

@@ -2,8 +2,7 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// The private names of Orleans on which the libraries rely. <see cref="OrleansAssumptions"/> compares them with the
-/// loaded Orleans when a silo starts. The wire format has its own check. So has <c>CollectionSchedule</c>,
-/// which is in a lower layer, and falls back to an unhealthy state if Orleans' collector of activations has changed.
+/// loaded Orleans when a silo starts. The wire format has its own check.
 /// </summary>
 /// <remarks>
 /// No check can see in which order Orleans makes its calls. So the packages accept only the tested minor version, and
@@ -18,6 +17,9 @@ namespace CasPaxos.Orleans;
 /// <item>Outgoing call filters run in the order of their registration.</item>
 /// <item>A journaled grain submits the same events again after a write that returns 0 or throws.</item>
 /// <item>Durable jobs can open a new shard twice, and use either copy.</item>
+/// <item>They read the owner of a shard again once they have forgotten it, and drop a shard that is another's.</item>
+/// <item>A shard refuses a call because of its disposal before it looks at the cancellation token.</item>
+/// <item>The reminder service ignores the rows of a read that ends after its stop.</item>
 /// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
 /// <item>The resolvers of grain directories are asked in their order, and once for each grain type.</item>
 /// </list>
@@ -44,6 +46,13 @@ internal static class OrleansInternals
     public static GrainType Reminders { get; } = GrainType.Create(
         GrainTypePrefix.GrainServicePrefix +
         $"{StableHash.ComputeHash("Orleans.IReminderService,Orleans.Reminders"):X8}");
+
+    /// <summary>Collects idle grains. The field has the time of its next collection, in ticks.</summary>
+    public static class Collector
+    {
+        public const string TypeName = "Orleans.Runtime.ActivationCollector";
+        public const string PositionField = "_nextTicketTicks";
+    }
 
     /// <summary>Where a pulling agent keeps its streams. A stream provider checks these when it is created.</summary>
     public static class Agent
@@ -100,6 +109,12 @@ internal static class OrleansInternals
         /// <summary>An agent asks for the subscribers. The first argument is the stream.</summary>
         public const string LookUp = "RegisterProducer";
 
+        /// <summary>An agent that stops tells each of its streams.</summary>
+        public const string Leave = "UnregisterProducer";
+
+        /// <summary>The field with the grain's state and its storage.</summary>
+        public const string StorageField = "_storage";
+
         /// <summary>Ends the names of the calls that only pulling agents may make.</summary>
         public const string AgentSuffix = "Producer";
     }
@@ -112,6 +127,12 @@ internal static class OrleansInternals
         public const string ClosedProperty = "DurableJobsClosed";
         public const string MembershipVersionProperty = "DurableJobsMembershipVersion";
         public const string PoisonedProperty = "DurableJobsPoisoned";
+
+        public const string ShardManager = "Orleans.DurableJobs.JournaledJobShardManager";
+
+        /// <summary>Dictionaries of the shard manager, by the last segment of the journal's id.</summary>
+        public const string LoadedField = "_jobShardCache";
+        public const string OwnedField = "_ownedShards";
 
         /// <summary>The field of the job manager that makes it look for shards. A silo warns if it is gone.</summary>
         public const string ShardCheckSignal = "_shardCheckSignal";
