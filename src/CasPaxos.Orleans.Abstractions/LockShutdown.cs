@@ -15,8 +15,21 @@ internal sealed class LockShutdown(IServiceProvider services) : ILifecyclePartic
         nameof(LockShutdown),
         ServiceLifecycleStage.GrainDeactivation - 1,
         onStart: static _ => Task.CompletedTask,
-        onStop: _ => Task.WhenAll(
-            services.GetServices<Coordinator>()
-                .Concat(services.GetKeyedServices<Coordinator>(CoordinationKeys.Reserved))
-                .Select(static coordinator => coordinator.CloseLocksAsync())));
+        onStop: _ => Task.WhenAll(Find(services).Select(static coordinator => coordinator.CloseLocksAsync())));
+
+    private static Coordinator[] Find(IServiceProvider services)
+    {
+        try
+        {
+            return
+            [
+                .. services.GetServices<Coordinator>(),
+                .. services.GetKeyedServices<Coordinator>(CoordinationKeys.Reserved),
+            ];
+        }
+        catch (ObjectDisposedException)
+        {
+            return []; // The host is disposed without a stop. So are its coordinators, which then free their locks.
+        }
+    }
 }

@@ -15,7 +15,6 @@ namespace CasPaxos.Orleans.Direct;
 internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _opening = new(1);
@@ -23,10 +22,10 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
 #pragma warning restore CA2213
     private readonly Lazy<HostedRegisters> _registers;
     private readonly PeriodicSweep _erasing;
+    private readonly WaitReasons _reasons = new(TimeProvider.System);
     private readonly ILogger _logger;
     private OpenedCluster? _cluster;
     private volatile SlotView? _view;
-    private long _loggedAt;
 
     public RegisterHost(RegisterHostOptions options, IServiceProvider services, ILogger logger)
     {
@@ -190,15 +189,14 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
         LogOpened(configuration.ClusterId, configuration.Epoch, configuration.Slots);
     }
 
-    /// <summary>Logs the reason of the wait when it changes, and otherwise now and then.</summary>
     private void Report(string problem)
     {
-        if (problem == Problem && TimeProvider.System.GetElapsedTime(_loggedAt) < LogAgainAfter)
+        Problem = problem;
+        if (!_reasons.IsDue(problem))
         {
             return;
         }
 
-        (Problem, _loggedAt) = (problem, TimeProvider.System.GetTimestamp());
         if (Options.StartTimeout == Timeout.InfiniteTimeSpan)
         {
             LogWaits(problem);

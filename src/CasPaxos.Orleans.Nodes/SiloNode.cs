@@ -176,14 +176,26 @@ internal sealed partial class SiloNode
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_server is { } server)
+        if (_server is { } server && FindMembership() is { } membership)
         {
-            var membership = _services.GetRequiredService<IMembershipTable>();
             await new StopGate(membership, HaveQuorum, TimeProvider.System, _logger).WaitAsync(cancellationToken);
             await server.StopAsync(cancellationToken);
         }
 
         await DisposeAsync();
+    }
+
+    /// <returns>Null if the host is disposed without a stop. The node then waits for nobody.</returns>
+    private IMembershipTable? FindMembership()
+    {
+        try
+        {
+            return _services.GetRequiredService<IMembershipTable>();
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
     }
 
     /// <summary>True if a quorum is left when only these silos run. Databases do not stop with silos.</summary>

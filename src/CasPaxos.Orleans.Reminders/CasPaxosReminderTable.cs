@@ -25,6 +25,8 @@ internal sealed partial class CasPaxosReminderTable(
     /// </summary>
     public bool LeavesMarkers { get; init; }
 
+    public RangeReads RangeReads { get; init; } = new(services: null);
+
     public Task StartAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <summary>Cancels the calls in flight, and all later ones.</summary>
@@ -44,7 +46,7 @@ internal sealed partial class CasPaxosReminderTable(
     public Task<ReminderTableData> ReadRows(uint begin, uint end) => ReadRows(begin, end, CancellationToken.None);
 
     public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken) =>
-        _calls.RunAsync(
+        RangeReads.RunAsync(() => _calls.RunAsync(
             async stop =>
             {
                 var found = new List<ReminderEntry>();
@@ -64,7 +66,7 @@ internal sealed partial class CasPaxosReminderTable(
 
                 return new ReminderTableData(found);
             },
-            cancellationToken);
+            cancellationToken));
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
         ReadRow(grainId, reminderName, CancellationToken.None);

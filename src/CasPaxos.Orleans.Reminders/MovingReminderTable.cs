@@ -37,7 +37,8 @@ internal sealed class MovingReminderTable(Lazy<IReminderTable> source, CasPaxosR
     public Task<ReminderTableData> ReadRows(uint begin, uint end) => ReadRows(begin, end, CancellationToken.None);
 
     public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken) =>
-        ReadAsync(table => table.ReadRows(begin, end, cancellationToken), cancellationToken);
+        target.RangeReads.RunAsync(
+            () => ReadAsync(table => table.ReadRows(begin, end, cancellationToken), cancellationToken));
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
         ReadRow(grainId, reminderName, CancellationToken.None);

@@ -25,6 +25,7 @@ internal sealed class ReminderMove : SiloMove, ILifecycleParticipant<ISiloLifecy
             Registers, serviceId, options.TimeLimit, services.GetRequiredService<ILogger<CasPaxosReminderTable>>())
         {
             LeavesMarkers = Gate.Phase != MovePhase.None,
+            RangeReads = new(services),
         };
         var moving = HasSource ? new MovingReminderTable(_source, _plain, Gate) : null;
         Table = moving ?? (IReminderTable)_plain;

@@ -1,7 +1,9 @@
+using System.Reflection;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Access;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Core;
 using Rendezvous = CasPaxos.Orleans.OrleansInternals.Subscriptions;
 
 namespace CasPaxos.Orleans.Streaming;
@@ -73,6 +75,13 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         }
     }
 
+    /// <summary>After an import of the subscriptions, their write would fail, and Orleans log an error.</summary>
+    private static Task ReloadAsync(IIncomingGrainCallContext context) => context.Grain.GetType()
+        .GetField(Rendezvous.StorageField, BindingFlags.Instance | BindingFlags.NonPublic)
+        ?.GetValue(context.Grain) is IStorage state
+        ? state.ReadStateAsync()
+        : Task.CompletedTask;
+
     private async Task PublishAsync(IIncomingGrainCallContext context)
     {
         if (context.MethodName is not (nameof(IQueueGrain.AppendAsync) or nameof(IQueueGrain.DescribeAsync)))
@@ -93,6 +102,7 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
             AdmitSubscriber(context, stream, isOurs: host is not null);
         }
 
+        await (host is not null && context.MethodName == Rendezvous.Leave ? ReloadAsync(context) : Task.CompletedTask);
         await InvokeWithMarkAsync(context, host?.NewSubscriptions);
         if (host is not null && context.MethodName == Rendezvous.Subscribe
             && context.Request.GetArgument(Rendezvous.StreamArgument) is QualifiedStreamId subscribed

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Grpc;
 using CasPaxos.Registers.Acceptors;
@@ -17,13 +16,13 @@ public sealed class EarlyCallTests : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-early-");
     private readonly Uri _node = new($"http://127.0.0.1:{FreePorts.Next()}");
-    private readonly ConcurrentQueue<string> _errors = new();
+    private readonly ErrorLog _log = new();
     private readonly IHost _host;
 
     public EarlyCallTests()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(new ErrorLog(_errors));
+        builder.Logging.AddProvider(_log);
         builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
             .UseCasPaxosCluster(options =>
@@ -45,6 +44,7 @@ public sealed class EarlyCallTests : IDisposable
     public void Dispose()
     {
         _host.Dispose();
+        _log.Dispose();
         _folder.Delete(recursive: true);
     }
 
@@ -91,9 +91,9 @@ public sealed class EarlyCallTests : IDisposable
         var stopped = await health.CheckHealthAsync(static check => check.Name != "own");
 
         Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Unhealthy), (starting.Status, stopped.Status));
-        Assert.Equal("", string.Join('\n', _errors));
+        _log.RequireNone();
         await health.CheckHealthAsync(static check => check.Name == "own");
-        Assert.Contains("Health check own", Assert.Single(_errors));
+        Assert.Contains("Health check own", Assert.Single(_log.Errors));
     }
 
     /// <summary>Waits until the node answers that it cannot tell them yet.</summary>
@@ -128,32 +128,6 @@ public sealed class EarlyCallTests : IDisposable
         {
             Call.SetResult(grains.GetGrain<INoteGrain>("n").WriteAsync("warm"));
             return Task.CompletedTask;
-        }
-    }
-
-    private sealed class ErrorLog(ConcurrentQueue<string> errors) : ILoggerProvider, ILogger
-    {
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
-
-        public void Dispose()
-        {
-        }
-
-        IDisposable? ILogger.BeginScope<TState>(TState state) => null;
-
-        void ILogger.Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter)
-        {
-            if (IsEnabled(logLevel))
-            {
-                errors.Enqueue($"{formatter(state, exception)} {exception?.Message}");
-            }
         }
     }
 }

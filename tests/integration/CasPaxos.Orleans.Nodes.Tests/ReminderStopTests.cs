@@ -1,0 +1,58 @@
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>When silos stop together, each reads the reminders of those that have left before it.</summary>
+public sealed class ReminderStopTests
+{
+    [Fact]
+    public async Task A_stop_during_a_read_of_the_reminders_logs_no_error()
+    {
+        using var log = new ErrorLog();
+        var registers = new SlowReminders(
+            new RegisterClient(Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]), [new MemoryAcceptor()]));
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(log);
+        builder.Services.AddSingleton<IRegisterClient>(registers);
+        builder.UseOrleans(static silo => silo
+            .UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0)
+            .Configure<ReminderOptions>(static options => options.RefreshReminderListPeriod = TimeSpan.FromSeconds(1))
+            .UseCasPaxosReminders());
+        using var host = builder.Build();
+        await host.StartAsync();
+        var table = host.Services.GetRequiredService<IReminderTable>();
+        await table.ReadRows(0, 1);
+        registers.Hangs = true;
+        await registers.Asked.Task;
+        var other = table.ReadRows(0, 1);
+
+        await host.StopAsync();
+
+        log.RequireNone();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => other);
+    }
+
+    private sealed class SlowReminders(IRegisterClient inner) : DelegatingRegisterClient(inner)
+    {
+        public bool Hangs { get; set; }
+
+        public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override async Task<RegisterPage> ListAsync(
+            ListQuery query, CancellationToken cancellationToken = default)
+        {
+            if (Hangs && query.Prefix.StartsWith(ReservedKeys.Reminders, StringComparison.Ordinal))
+            {
+                Asked.TrySetResult();
+                await Task.Delay(Timeout.Infinite, cancellationToken);
+            }
+
+            return await base.ListAsync(query, cancellationToken);
+        }
+    }
+}
