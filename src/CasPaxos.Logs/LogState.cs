@@ -51,6 +51,9 @@ public sealed class LogState
 
     internal LogRoot Root { get; }
 
+    /// <summary>True until somebody sets the metadata after the log's creation or import.</summary>
+    internal bool HasFirstMetadata => Root.MetadataTag == Root.Id;
+
     /// <summary>
     /// True if this state has all the history of an earlier one, so that a position in that one is still valid. False
     /// after a deletion, an import, or a restore to a time before it, even if the log has reached the same index again.

@@ -89,6 +89,7 @@ public static class CasPaxosJournalExtensions
             services,
             services.GetRequiredService<ILogger<OtherClusters>>());
         others.Participate(services.GetRequiredService<ISiloLifecycle>());
-        return new JobShards(journals, clusterId, new(services.GetRequiredService<IClusterMembershipService>), others);
+        var membership = new Lazy<IClusterMembershipService>(services.GetRequiredService<IClusterMembershipService>);
+        return new JobShards(journals, clusterId, membership, others, new LoadedShards(services, others));
     }
 }

@@ -13,8 +13,11 @@ namespace CasPaxos.Orleans.Jobs;
 /// </summary>
 /// <remarks>A mistake here loses no job, because whoever opens a shard fences its former writer.</remarks>
 internal sealed class JobShards(
-    JournalProvider journals, string clusterId, Lazy<IClusterMembershipService> membership, OtherClusters others)
-    : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+    JournalProvider journals,
+    string clusterId,
+    Lazy<IClusterMembershipService> membership,
+    OtherClusters others,
+    LoadedShards loaded) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
 {
     private const string Prefix = OrleansInternals.Jobs.JournalPrefix;
     private const string Owner = OrleansInternals.Jobs.OwnerProperty;
@@ -24,9 +27,13 @@ internal sealed class JobShards(
     /// <summary>Release 0.3 neither writes nor reads this property.</summary>
     private const string Cluster = "CasPaxosClusterId";
 
-    public IJournalStorage CreateStorage(JournalId journalId) => IsShard(journalId)
-        ? new ShardStorage(journals.CreateStorage(journalId), this)
-        : journals.CreateStorage(journalId);
+    public IJournalStorage CreateStorage(JournalId journalId)
+    {
+        var journal = journals.Open(journalId);
+        return IsShard(journalId)
+            ? new ShardStorage(journalId, journal, new ShardWriter(journalId, journal, loaded), this)
+            : journal;
+    }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
         JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -37,6 +44,19 @@ internal sealed class JobShards(
             if (!IsShard(entry.Id) || entry.Metadata is not { } shard || !shard.Properties.ContainsKey(Version))
             {
                 yield return entry;
+            }
+            else if (IsDisputed(entry.Id, shard) && !await loaded.RemoveIfDisposedAsync(entry.Id))
+            {
+                // Orleans must drop its copy before it claims the shard again, and does so only while it runs the copy.
+                // It starts only those that it finds to be its own, and reads the true owner before each job.
+                if (!await new ShardWriter(entry.Id, journals.Open(entry.Id), loaded).ReclaimAsync(cancellationToken))
+                {
+                    loaded.Doubt(entry.Id);
+                }
+
+                var properties = new Dictionary<string, string>(shard.Properties) { [Owner] = loaded.Self };
+                properties.Remove(Version);
+                yield return new(entry.Id, new JournalMetadata(shard.FormatKey, shard.ETag, properties));
             }
             else if (await IsOursAsync(shard.Properties, cancellationToken))
             {
@@ -61,6 +81,10 @@ internal sealed class JobShards(
         others.Dispose();
         journals.Dispose();
     }
+
+    /// <summary>True if Orleans has the shard in this silo, although it has another owner or none.</summary>
+    public bool IsDisputed(JournalId id, IJournalMetadata shard) =>
+        shard.Properties.GetValueOrDefault(Owner) != loaded.Self && loaded.Contains(id);
 
     /// <summary>Returns the metadata of a shard without the version for which Orleans would wait.</summary>
     public async Task<IJournalMetadata?> ShowAsync(IJournalMetadata? shard, CancellationToken cancellationToken)

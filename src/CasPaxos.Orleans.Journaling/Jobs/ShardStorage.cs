@@ -4,7 +4,8 @@ using Orleans.Journaling;
 namespace CasPaxos.Orleans.Jobs;
 
 /// <summary>The journal of a shard of jobs. Its metadata passes through <see cref="JobShards"/>.</summary>
-internal sealed class ShardStorage(IJournalStorage journal, JobShards shards) : IJournalStorage
+internal sealed class ShardStorage(JournalId id, IJournalStorage journal, ShardWriter writer, JobShards shards)
+    : IJournalStorage
 {
     public bool IsCompactionRequested => journal.IsCompactionRequested;
 
@@ -12,19 +13,27 @@ internal sealed class ShardStorage(IJournalStorage journal, JobShards shards) : 
         journal.ReadAsync(consumer, cancellationToken);
 
     public ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken) =>
-        journal.AppendAsync(value, cancellationToken);
+        new(writer.WriteAsync(() => journal.AppendAsync(value, cancellationToken), cancellationToken));
 
     public ValueTask ReplaceAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken) =>
-        journal.ReplaceAsync(value, cancellationToken);
+        new(writer.WriteAsync(() => journal.ReplaceAsync(value, cancellationToken), cancellationToken));
 
-    public ValueTask DeleteAsync(CancellationToken cancellationToken) => journal.DeleteAsync(cancellationToken);
+    public ValueTask DeleteAsync(CancellationToken cancellationToken) => new(writer.DeleteAsync(cancellationToken));
 
     public async ValueTask<bool> CreateIfNotExistsAsync(
         IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default) =>
         await journal.CreateIfNotExistsAsync(await shards.SignAsync(metadata, cancellationToken), cancellationToken);
 
-    public async ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default) =>
-        await shards.ShowAsync(await journal.GetMetadataAsync(cancellationToken), cancellationToken);
+    public async ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default)
+    {
+        var shard = await journal.GetMetadataAsync(cancellationToken);
+        if (shard is not null && shards.IsDisputed(id, shard) && await writer.ReclaimAsync(cancellationToken))
+        {
+            shard = await journal.GetMetadataAsync(cancellationToken);
+        }
+
+        return await shards.ShowAsync(shard, cancellationToken);
+    }
 
     public async ValueTask<IJournalMetadata?> UpdateMetadataAsync(
         IReadOnlyDictionary<string, string>? set = null,

@@ -23,7 +23,9 @@ internal sealed class JournalProvider(
     private readonly JournalCalls _calls = new(logger);
     private readonly JournalOwners _owners = new();
 
-    public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
+    public IJournalStorage CreateStorage(JournalId journalId) => Open(journalId);
+
+    public JournalStorage Open(JournalId journalId) => journalId.IsDefault
         ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
         : new JournalStorage(
             _logs.Client.GetLog(prefix + journalId.Value),

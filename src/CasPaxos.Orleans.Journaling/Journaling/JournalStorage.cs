@@ -17,11 +17,19 @@ namespace CasPaxos.Orleans.Journaling;
 internal sealed class JournalStorage(
     Log log, Lazy<JournalOwner> owner, string format, int compactionBytes, JournalCalls calls) : IJournalStorage
 {
-    private const string ShardOwner = OrleansInternals.Jobs.OwnerProperty;
-
     /// <summary>The journal after the last read or write of this object; null if it was absent.</summary>
     private LogState? _seen;
     private bool _hasTakenOver;
+
+    public Log Log => log;
+
+    public JournalCalls Calls => calls;
+
+    /// <inheritdoc cref="_seen"/>
+    public LogState? Seen => _seen;
+
+    /// <summary>The same for all objects that share the writer.</summary>
+    public LogState? SeenByWriter => owner.Value.Writer?.State;
 
     /// <summary>Waiting for the size of the snapshot keeps the cost of an append the same as the state grows.</summary>
     public bool IsCompactionRequested =>
@@ -52,22 +60,14 @@ internal sealed class JournalStorage(
 
     public async ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
     {
-        var record = RecordOf(value);
-        await OutlastImportsAsync(
-            () =>
-            {
-                var batch = new LogBatch(record);
-                return WriteAsync(writer => writer.AppendAsync(batch, cancellationToken), cancellationToken);
-            },
-            cancellationToken);
+        var batch = new LogBatch(RecordOf(value));
+        await WriteAsync(writer => writer.AppendAsync(batch, cancellationToken), cancellationToken);
     }
 
     public async ValueTask ReplaceAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
     {
         var snapshot = RecordOf(value);
-        await OutlastImportsAsync(
-            () => WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken),
-            cancellationToken);
+        await WriteAsync(writer => writer.ReplaceAsync(snapshot, cancellationToken), cancellationToken);
     }
 
     public async ValueTask DeleteAsync(CancellationToken cancellationToken) =>
@@ -101,49 +101,6 @@ internal sealed class JournalStorage(
         var state = await JournalCalls.OnceAsync(
             () => JournalProperties.UpdateAsync(log, properties, names, expectedETag, cancellationToken));
         return state is null ? null : JournalProperties.Of(state);
-    }
-
-    /// <summary>
-    /// A grain is activated again after a failed write, but Orleans never loads a shard of jobs again while its silo
-    /// lives. So a shard that an import has replaced is continued, unless another silo has claimed it since. Its
-    /// records add and remove single jobs, so they fit an earlier state too.
-    /// </summary>
-    private async Task OutlastImportsAsync(Func<Task> write, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            try
-            {
-                await write();
-                return;
-            }
-            catch (OrleansException) when (_seen is { } own && own.Metadata.ContainsKey(ShardOwner))
-            {
-                var isOurs = false;
-                await calls.InsistAsync(
-                    async () => isOurs = await TryReclaimAsync(own, cancellationToken), cancellationToken);
-                if (!isOurs)
-                {
-                    throw;
-                }
-
-                await TakeOverAsync(cancellationToken);
-                calls.LogContinued(log.Name);
-            }
-        }
-    }
-
-    private async Task<bool> TryReclaimAsync(LogState own, CancellationToken cancellationToken)
-    {
-        // An empty journal lacks the record that names the shard's state, which all later ones refer to.
-        if (await log.GetStateAsync(cancellationToken) is not { Version: > 0 } now || now.Continues(own))
-        {
-            return false;
-        }
-
-        // The file may name a former owner. The tag of the metadata is the log's id until somebody claims the shard.
-        return now.Metadata.GetValueOrDefault(ShardOwner) == own.Metadata[ShardOwner]
-            || (await log.SetMetadataAsync(own.Metadata, now.Id.ToString("N"), cancellationToken)).Applied;
     }
 
     private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)
@@ -185,7 +142,8 @@ internal sealed class JournalStorage(
             cancellationToken);
     }
 
-    private async Task TakeOverAsync(CancellationToken cancellationToken)
+    /// <summary>Becomes the writer. The next write follows whatever the journal has now.</summary>
+    public async Task TakeOverAsync(CancellationToken cancellationToken)
     {
         await InTurnAsync(
             () => calls.InsistAsync(
