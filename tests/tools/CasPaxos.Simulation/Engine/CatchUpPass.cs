@@ -1,4 +1,3 @@
-using CasPaxos.Acceptors;
 using CasPaxos.Copies;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
