@@ -69,6 +69,23 @@ public sealed class BrokenConsumerTests
         Task PassAsync(long index) => Eventually.HoldsAsync(async () => (await ReadProgressAsync()).Passed == index);
     }
 
+    [Fact, Trait("Category", "Slow")]
+    public async Task Each_event_of_a_grain_that_cannot_activate_becomes_a_dead_letter()
+    {
+        await using var silo = await new SingleSilo(_store)
+        {
+            Agents = static agents => agents.MaxEventDeliveryTime = TimeSpan.FromSeconds(1),
+        }.StartAsync();
+
+        await silo.PublishAsync(Broken(1), 0, 2);
+        await silo.DrainAsync();
+
+        var letters = await silo.Admin.ListDeadLettersAsync().ToListAsync();
+        Assert.Equal(2, letters.Count);
+        Assert.Equal([0], await silo.Admin.ReadDeadLetterAsync(letters[0].Id));
+        Assert.Equal([1], await silo.Admin.ReadDeadLetterAsync(letters[1].Id));
+    }
+
     private StreamId Broken(int number) => StreamId.Create(BrokenReaderGrain.Namespace, $"{_test}-{number}");
 
     private Task<SingleSilo> StartAsync(Action<CasPaxosStreamOptions> options) => new SingleSilo(_store)

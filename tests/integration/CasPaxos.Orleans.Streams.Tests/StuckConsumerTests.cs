@@ -33,6 +33,7 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
 
         Assert.Equal([0, 2, 3], await broken.WaitForAsync(3));
         Assert.Equal([0, 1, 2, 3], await healthy.WaitForAsync(3));
+        Assert.Empty(broken.Errors);
         Assert.Equal(healthy.TokenOf(1).SequenceNumber, stuck.Position);
         var letter = await admin.ListDeadLettersAsync().SingleAsync(one => one.Stream == stuck.Stream);
         Assert.Equal("Skipped by an operator. FormatException: 1 is bad", letter.Error);
