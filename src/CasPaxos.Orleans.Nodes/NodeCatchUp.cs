@@ -1,9 +1,10 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Diagnostics.Metrics;
+using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans;
@@ -18,36 +19,29 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    private readonly Meter _meter = new(Telemetry.Name);
     private volatile CatchUp? _catchUp;
     private ITimer? _timer;
     private long _startedAt;
 
-    public void Start(RegisterHost host)
+    /// <summary>Until the store has been whole once, the time since the start. Null if nothing can be known.</summary>
+    public TimeSpan? WholeAge =>
+        _catchUp?.Measure() is { } progress ? progress.WholeAge ?? Stopwatch.GetElapsedTime(_startedAt) : null;
+
+    public long? Lacking => _catchUp?.Measure()?.Lacking;
+
+    public void Start(RegisterHost host, HostedSlot hosted)
     {
         if (interval == TimeSpan.Zero)
         {
             return;
         }
 
-        var copied = _meter.CreateCounter<long>(
-            "caspaxos.store.copied", "{register}", "Missed writes that this node has copied from other nodes.");
-        _meter.CreateObservableGauge(
-            "caspaxos.store.whole.age",
-            () => Observe(progress => (progress.WholeAge ?? Stopwatch.GetElapsedTime(_startedAt)).TotalSeconds),
-            "s",
-            "How long ago this node last held every acknowledged write. Until it knows, the time since its start.");
-        _meter.CreateObservableGauge(
-            "caspaxos.store.lacking",
-            () => Observe(static progress => progress.Lacking),
-            "{register}",
-            "About how many registers this node lacks.");
         _startedAt = Stopwatch.GetTimestamp();
-        _catchUp = new CatchUp(host.View.Configuration, configuration => host.Use(configuration), interval)
+        _catchUp = new CatchUp(host.View.Configuration, members => WithOwn(host.Use(members), hosted), interval)
         {
             Copied = (slot, rows) =>
             {
-                copied.Add(rows);
+                CatchUpTelemetry.Copied(rows);
                 if (rows >= LoggedMin)
                 {
                     LogCopied(rows, slot);
@@ -55,6 +49,7 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
             },
         };
         _catchUp.Start();
+        CatchUpTelemetry.Add(this);
         _timer = TimeProvider.System.CreateTimer(_ => Report(), state: null, LogInterval, LogInterval);
     }
 
@@ -73,13 +68,20 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     public async ValueTask DisposeAsync()
     {
-        _meter.Dispose();
+        CatchUpTelemetry.Remove(this);
         await (_timer?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_catchUp?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    private Measurement<double>[] Observe(Func<CopyProgress, double?> figure) =>
-        _catchUp?.Measure() is { } progress && figure(progress) is { } value ? [new(value)] : [];
+    /// <summary>
+    /// After a readdress to a name that its settings do not have yet, the silo reaches its own store over the network.
+    /// Only the store itself takes copies.
+    /// </summary>
+    private static ImmutableArray<OpenedSlot?> WithOwn(ImmutableArray<OpenedSlot?> slots, HostedSlot hosted) =>
+        hosted.Slot is { } own
+        && slots.FirstOrDefault(slot => slot?.Incarnation == own.Incarnation) is { Acceptor: not SqliteAcceptor } remote
+            ? slots.Replace(remote, own)
+            : slots;
 
     private void Report()
     {

@@ -166,7 +166,7 @@ internal sealed partial class SiloNode
                 _services.GetService<HealthSources>(),
                 _logger);
             _watch.Start();
-            _catchUp.Start(_membership ?? Service);
+            _catchUp.Start(_membership ?? Service, hosted);
             if (_store!.OpenAsync() is { IsCompletedSuccessfully: true } opened)
             {
                 _watch.CheckCeiling((await opened).Recent.Ceiling, TimeProvider.System.GetUtcNow());

@@ -21,6 +21,9 @@ internal sealed class HostedSlot(ISlotStore store, OpenedMembers members) : IAsy
     /// <summary>The store, for the initialisation.</summary>
     public ISlotStore Store => store;
 
+    /// <summary>The slot that this node serves; null until a request has opened it.</summary>
+    public OpenedSlot? Slot => _opened?.Slot;
+
     /// <summary>Returns the acceptor with an incarnation.</summary>
     /// <exception cref="AcceptorUnavailableException">
     /// The store has another incarnation, or is not initialised (rule 5).

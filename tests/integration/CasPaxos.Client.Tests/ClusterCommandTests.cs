@@ -118,6 +118,26 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.True(last.ExitCode == 0, last.ToString());
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_node_that_has_joined_stays_whole_after_it_gets_another_address()
+    {
+        var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();
+        await RunAsync("add", "--with", _nodes[1]);
+        await RunAsync("add", "--with", _nodes[2]);
+        await Task.WhenAll(starting);
+        var client = (GrainRegisterClient)_hosts[0].Services.GetRequiredService<IGrainFactory>().GetRegisterClient();
+
+        var moved = await RunAsync("readdress", "--slot", "2", "--to", _nodes[2].Replace("127.0.0.1", "localhost"));
+        var after = DateTimeOffset.UtcNow;
+
+        Assert.True(moved.ExitCode == 0, moved.ToString());
+        await Eventually.ReachedAsync(
+            () => client.StatusAsync(), status => status.Slots.All(slot => slot.Store?.WholeAsOf > after));
+        CliResult[] removals = [await RunAsync("remove", "--slot", "1"), await RunAsync("remove", "--slot", "2")];
+        Assert.All(removals, done => Assert.True(done.ExitCode == 0, done.ToString()));
+    }
+
     // Rule M15
     [Fact]
     [Trait("Category", "Slow")]
