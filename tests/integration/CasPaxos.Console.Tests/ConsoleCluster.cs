@@ -65,7 +65,8 @@ public sealed class ConsoleCluster : IAsyncLifetime
         {
             SettingsOf = static silo => new Dictionary<string, string>(silo == 0 ? Rules : [])
             {
-                ["CasPaxos:VerifyRepairs"] = "false", // A test repairs a copy itself.
+                ["CasPaxos:VerifyRepairs"] = "false", // A test repairs a copy of the last node itself.
+                ["CasPaxos:Cluster:CatchUpInterval"] = silo < 2 ? "00:00:02" : "00:00:00",
                 ["AllowedHosts"] = "rebound.example", // The console itself must refuse this name.
                 ["Silo:Console"] = $"{silo < 2}",
                 ["Silo:Prometheus"] = $"{silo < 2}",
