@@ -26,6 +26,7 @@ internal static class CapacityLoad
             Path = Path.Combine(folder.FullName, "registers.db"),
             AllowAnyFileSystem = true,
             GenerationBytes = 16 * 1024, // Otherwise the rows of this small test would all be recent ones.
+            JournalBytesMin = 0, // The page counts the least size of the journal by itself.
         };
         var (configuration, _) = await ClusterSlots.InitializeAsync(
             [new SqliteSlotStore(options, 0)], new ClusterInit(null, null, false, true), default);

@@ -49,7 +49,7 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     {
         (string Part, Func<Task> Cause)[] causes =
         [
-            ("verify --repair", MissRegistersAsync),
+            ("--may-stop; do sleep 2", MissRegistersAsync),
             ("replace --slot 1 --with http", () => EmptyNodeAsync(1)),
             ("replace --slot 1 --with \"Host", LoseDatabaseAsync),
             ("move-to embedded", () => EmptyNodeAsync(2)),
