@@ -26,6 +26,13 @@ internal static class NewMemberWait
             return;
         }
 
+        // A database has no journal, and this process may have no connection to it that it could ask.
+        if (!NodeAccess.IsAddress(configuration.Members[slot].Address ?? ""))
+        {
+            NoteUnknown(context, slot);
+            return;
+        }
+
         var (unchanged, printed, said) = (Stopwatch.StartNew(), Stopwatch.StartNew(), "");
         while (await FindObstacleAsync(context, service, slot) is { } state)
         {
@@ -59,9 +66,11 @@ internal static class NewMemberWait
             case SlotStatusInfo { Store: { CatchesUp: true } store }:
                 return store.WholeAsOf is null ? store.Warning ?? "It is catching up." : null;
             default:
-                context.Printer.Note(
-                    $"Slot {slot} cannot tell whether it has every register. Run 'caspaxos verify --repair'.");
+                NoteUnknown(context, slot);
                 return null;
         }
     }
+
+    private static void NoteUnknown(CommandContext context, int slot) =>
+        context.Printer.Note($"Slot {slot} cannot tell whether it has every register. Run 'caspaxos verify --repair'.");
 }
