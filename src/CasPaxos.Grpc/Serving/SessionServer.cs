@@ -90,6 +90,11 @@ internal sealed class SessionServer(
         {
             throw Ended(StatusCode.Unavailable, stopping.IsCancellationRequested ? "The node stops." : step);
         }
+        catch (IOException)
+        {
+            // The server can report this before it cancels the call. gRPC would log it as an error.
+            throw Ended(StatusCode.Unavailable, "The connection has broken.");
+        }
     }
 
     private static RpcException Ended(StatusCode code, string why) => new(new Status(code, why));
