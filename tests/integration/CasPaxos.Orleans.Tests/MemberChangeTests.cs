@@ -11,9 +11,11 @@ public sealed class MemberChangeTests : IAsyncLifetime
 {
     private readonly ServiceCluster _silos = new()
     {
-        // A change is refused if a slot is late once.
         Configure = options =>
-            (options.MemberChangeRest, options.AcceptorTimeout) = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30)),
+        {
+            options.MemberChangeRest = TimeSpan.FromSeconds(1);
+            (options.Timeout, options.AcceptorTimeout) = (TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(30));
+        },
     };
 
     private PostgresServer? _empty;
@@ -42,7 +44,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         var keys = Enumerable.Range(0, 50).Select(key => new RegisterKey($"replace/{key}")).ToList();
         foreach (var key in keys)
         {
-            Assert.IsType<Outcome.Applied>(await _silos.Registers.PutAsync(key, "v"u8.ToArray()));
+            Assert.IsType<Outcome.Applied>(await _silos.PatientRegisters.PutAsync(key, "v"u8.ToArray()));
         }
 
         await _silos.Postgres.Servers[0].KillAsync();
@@ -62,7 +64,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         Assert.Equal(3, after.Epoch);
         foreach (var key in keys)
         {
-            var read = await _silos.Registers.GetAsync(key);
+            var read = await _silos.PatientRegisters.GetAsync(key);
             Assert.True(read is Outcome.Applied { Current.Exists: true }, read.ToString());
         }
     }

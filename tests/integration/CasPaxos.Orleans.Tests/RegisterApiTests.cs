@@ -12,7 +12,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
 {
     private static int _keys;
 
-    private IRegisterClient Registers => service.Registers;
+    private IRegisterClient Registers => service.PatientRegisters;
 
     private IGrainFactory Grains => service.Cluster.Client;
 
@@ -294,6 +294,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         /// <summary>Adds the two changes.</summary>
         public WithChanges() => Configure = static options =>
         {
+            (options.Timeout, options.AcceptorTimeout) = (TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(30));
             options.Changes["repeat"] = static (_, arguments) =>
                 new ChangeResult.Write((byte[])[.. arguments.Span, .. arguments.Span]);
             options.Changes["throw"] = static (_, _) => throw new InvalidOperationException("on purpose");

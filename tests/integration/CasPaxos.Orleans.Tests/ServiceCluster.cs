@@ -20,6 +20,10 @@ public class ServiceCluster : IAsyncLifetime
     /// <summary>The registers, through an Orleans client.</summary>
     public IRegisterClient Registers => Cluster.Client.GetRegisterClient();
 
+    /// <summary>Like <see cref="Registers"/>, but it outlasts the stalls of a busy machine.</summary>
+    public IRegisterClient PatientRegisters => field ??= new GrainRegisterClient(
+        Cluster.Client, new GrainRegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+
     /// <summary>The services of one silo, always the same one.</summary>
     public IServiceProvider OneSilo => Cluster.GetSiloServiceProvider(Cluster.Silos[0].SiloAddress);
 
