@@ -37,7 +37,7 @@ public sealed class CostTests
     public async Task The_file_is_little_larger_than_the_values_also_after_they_were_deleted(int bytes, int registers)
     {
         await using var stores = await TestStores.CreateAsync(
-            configure: options => options with { GenerationBytes = 16 * 1024 }, inMemory: true);
+            configure: options => options with { GenerationBytes = 16 * 1024, JournalBytesMin = 0 }, inMemory: true);
         async Task AskAsync(string prefix, Func<string, AcceptorCall> call)
         {
             foreach (var keys in Enumerable.Range(0, registers).Select(i => $"{prefix}/{i * 389 % 2003}").Chunk(20))

@@ -76,7 +76,7 @@ public sealed class MinorityTests
             RandomAccess.SetLength(file, RandomAccess.GetLength(file) - 10);
         }
 
-        Assert.Throws<StoreException>(() => connection.Execute("SELECT * FROM large")); // The last page.
+        Assert.Throws<StoreException>(() => connection.Execute("SELECT * FROM followed")); // The last page.
         Assert.Contains("fail their checksum", files.Damage, StringComparison.Ordinal);
     }
 
