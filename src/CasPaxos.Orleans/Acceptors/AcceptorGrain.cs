@@ -37,7 +37,7 @@ internal abstract class AcceptorGrain(
         }
 
         // If the slot's own silo has returned, this activation ends, and the next call activates the acceptor there.
-        // It also ends if the slot has left the cluster.
+        // It also ends if the slot has left the cluster, or if no silo may host it.
         this.RegisterGrainTimer(
             static self => self.GoHome(),
             this,
@@ -148,8 +148,7 @@ internal abstract class AcceptorGrain(
 
     private Task GoHome()
     {
-        if (!stores.View.Configuration.All.Contains(_address.Slot)
-            || (map.Place(_address) is { } home && !home.Equals(silo.SiloAddress)))
+        if (!stores.View.Configuration.All.Contains(_address.Slot) || !silo.SiloAddress.Equals(map.Place(_address)))
         {
             // The deactivation waits for all calls, and meanwhile the slot does not answer.
             _isLeaving = true;

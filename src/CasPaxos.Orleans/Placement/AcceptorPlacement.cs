@@ -22,9 +22,11 @@ internal sealed class AcceptorPlacementDirector(AcceptorMap map) : IPlacementDir
         PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
         var address = AcceptorAddress.Parse(target.GrainIdentity.Key.ToString()!);
-        return map.Place(address) is { } silo
+
+        // A call can be under way when the silo of its slot leaves, and Orleans logs a failed placement as an error.
+        // This silo then asks the store, as the next calls do without the grain.
+        return (map.Place(address) ?? (map.MayBypass(address.Slot) ? context.LocalSilo : null)) is { } silo
             ? Task.FromResult(silo)
-            : throw new OrleansException(
-                $"No silo of slot {address.Slot} is active. The placement is strict, or the slot is a node.");
+            : throw new OrleansException($"No silo of slot {address.Slot} is active, and the placement is strict.");
     }
 }
