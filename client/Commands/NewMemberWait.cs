@@ -33,13 +33,13 @@ internal static class NewMemberWait
             return;
         }
 
-        var (unchanged, printed, said) = (Stopwatch.StartNew(), Stopwatch.StartNew(), "");
+        var (unchanged, printed, said, shown) = (Stopwatch.StartNew(), Stopwatch.StartNew(), "", "");
         while (await FindObstacleAsync(context, service, slot) is { } state)
         {
-            if (printed.Elapsed >= ClusterReport.Interval)
+            if (printed.Elapsed >= ClusterReport.Interval && state != shown)
             {
                 context.Printer.Progress($"Waiting for slot {slot}: {state}", share: null);
-                printed.Restart();
+                (printed, shown) = (Stopwatch.StartNew(), state);
             }
 
             unchanged = state == said ? unchanged : Stopwatch.StartNew();

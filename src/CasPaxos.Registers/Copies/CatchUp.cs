@@ -173,7 +173,8 @@ internal sealed class CatchUp : IAsyncDisposable
     private async Task PassAsync(PeerFollower follower, CopyRoute route, OpenedSlot peer, long began)
     {
         var copied = 0L;
-        if (await TryAsync(async () => copied = await follower.PassAsync(route, peer.Acceptor, began, _end.Token)))
+        route = route with { Copied = rows => copied += rows };
+        if (await TryAsync(() => follower.PassAsync(route, peer.Acceptor, began, _end.Token)))
         {
             _problem = null;
         }

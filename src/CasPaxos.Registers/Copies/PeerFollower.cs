@@ -28,12 +28,11 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     /// <param name="peer">The acceptor of the peer. It lists its rows if its journal does not reach far enough.</param>
     /// <param name="began">A timestamp after which the own store was still in the epoch of the route.</param>
     /// <param name="stop">Stops the work. The next pass goes on where this one has stopped.</param>
-    /// <returns>How many rows were copied.</returns>
     /// <exception cref="AcceptorUnavailableException">A store does not answer, or has another epoch.</exception>
-    public async Task<long> PassAsync(CopyRoute route, IAcceptor peer, long began, CancellationToken stop)
+    public async Task PassAsync(CopyRoute route, IAcceptor peer, long began, CancellationToken stop)
     {
         _position ??= _stored = await route.Own.ReadPositionAsync(incarnation, stop);
-        for (var copied = 0L; ;)
+        while (true)
         {
             var page = await ReadChangesAsync(route, stop);
             if (page.Changes is null)
@@ -41,7 +40,7 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
                 (_comparedThrough, _storedAt, _state) = (null, null, _state with { Compared = 0 });
             }
 
-            copied += await CopyAsync(route, page.Changes ?? [], page.Left, stop);
+            await CopyAsync(route, page.Changes ?? [], page.Left, stop);
             _position = page.Next;
             if (_storedAt is not { } at || time.GetElapsedTime(at) >= StoreInterval)
             {
@@ -51,12 +50,12 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
             // The journal goes first. Otherwise it could be trimmed during a long comparison, which would begin again.
             if (page.Left == 0 && _state.Compared is not null)
             {
-                copied += await CompareNextAsync(route, peer, stop);
+                await CompareNextAsync(route, peer, stop);
             }
             else if (page.Left == 0)
             {
                 _state = _state with { Passed = (route.Configuration.Epoch, began), Lacking = 0 };
-                return copied;
+                return;
             }
         }
     }
@@ -88,34 +87,30 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     }
 
     /// <summary>Compares the next page of all rows. The journal names what changes behind it.</summary>
-    private async Task<long> CompareNextAsync(CopyRoute route, IAcceptor peer, CancellationToken stop)
+    private async Task CompareNextAsync(CopyRoute route, IAcceptor peer, CancellationToken stop)
     {
         var request = new ScanRequest(route.Configuration.Epoch, Prefix: "", _comparedThrough, JournalPage.KeysMax);
         var page = await peer.ScanAsync(request, stop);
         List<CopiedRow> rows = [.. page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot))];
-        var copied = await CopyAsync(route, rows, left: 0, stop);
+        await CopyAsync(route, rows, left: 0, stop);
         _comparedThrough = page.Complete ? null : rows[^1].Key;
         _state = _state with { Compared = page.Complete ? null : _state.Compared + rows.Count };
-        return copied;
     }
 
-    private async Task<long> CopyAsync(
-        CopyRoute route, IReadOnlyList<CopiedRow> named, long left, CancellationToken stop)
+    private async Task CopyAsync(CopyRoute route, IReadOnlyList<CopiedRow> named, long left, CancellationToken stop)
     {
-        var (unseen, total) = (named.Count + left, 0L);
+        var unseen = named.Count + left;
         foreach (var rows in named.Chunk(JournalPage.KeysMax))
         {
             var lacking = await RowCopier.FindLackingAsync(route, rows, stop);
-            var (copied, erased) = lacking.Count == 0
-                ? default
+            var erased = lacking.Count == 0
+                ? 0
                 : await copier.CopyAsync(route, lacking.Select(static pair => pair.Named), stop);
 
             // The rest of the journal probably has the same share of missed writes.
-            (unseen, total) = (unseen - rows.Length, total + copied);
+            unseen -= rows.Length;
             _state = _state with { Lacking = unseen * (lacking.Count - erased) / rows.Length };
         }
-
-        return total;
     }
 }
 

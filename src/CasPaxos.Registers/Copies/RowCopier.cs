@@ -16,7 +16,11 @@ internal sealed record CopySource(int Slot, IJournaledStore Store);
 /// <param name="Peer">The store that gives the values.</param>
 /// <param name="FindOthers">Returns the further stores that answer at present. They confirm the values.</param>
 internal sealed record CopyRoute(
-    Configuration Configuration, IFollowingStore Own, CopySource Peer, Func<IReadOnlyList<CopySource>> FindOthers);
+    Configuration Configuration, IFollowingStore Own, CopySource Peer, Func<IReadOnlyList<CopySource>> FindOthers)
+{
+    /// <summary>Gets the number of rows after each copy, so a pass that fails later is counted too.</summary>
+    public Action<int>? Copied { get; init; }
+}
 
 /// <summary>Carries out the steps of <see cref="CopyChoice"/>, until a store holds the rows of a peer.</summary>
 #pragma warning disable CA1001 // The semaphore needs no disposal, because its wait handle is never used.
@@ -58,9 +62,9 @@ internal sealed class RowCopier(RegisterClient registers)
     /// <param name="route">The members.</param>
     /// <param name="named">At most <see cref="JournalPage.KeysMax"/> rows of the peer.</param>
     /// <param name="cancellationToken">Stops the work.</param>
-    /// <returns>How many rows were copied, and how many the peer has erased since it named them.</returns>
+    /// <returns>How many rows the peer has erased since it named them.</returns>
     /// <exception cref="AcceptorUnavailableException">Too few members answer.</exception>
-    public async Task<(int Copied, int Erased)> CopyAsync(
+    public async Task<int> CopyAsync(
         CopyRoute route, IEnumerable<CopiedRow> named, CancellationToken cancellationToken)
     {
         await _turn.WaitAsync(cancellationToken);
@@ -82,7 +86,7 @@ internal sealed class RowCopier(RegisterClient registers)
                 named = [.. lacking.Select(static pair => pair.Named).Where(row => !tally.Done.Contains(row.Key))];
             }
 
-            return (tally.Copied, tally.Erased);
+            return tally.Erased;
         }
         finally
         {
@@ -151,12 +155,12 @@ internal sealed class RowCopier(RegisterClient registers)
             {
                 var installed = await route.Own.InstallAsync(epoch, ticket, chosen, stop);
                 tally.Done.UnionWith(installed == chosen.Count ? chosen.Select(static row => row.Key) : []);
-                tally.Copied += installed;
+                route.Copied?.Invoke(installed);
             }
 
             foreach (var batch in (rewrites ? steps[CopyStep.Rewrite] : []).Chunk(RewritesAtOnce))
             {
-                await RewriteAsync(route.Configuration, batch, tally, stop);
+                await RewriteAsync(route, batch, tally, stop);
             }
 
             first += rows.Count;
@@ -164,19 +168,19 @@ internal sealed class RowCopier(RegisterClient registers)
     }
 
     /// <summary>A register that nobody can read must not stop all others. The verification reports it.</summary>
-    private async Task RewriteAsync(Configuration configuration, CopiedRow[] rows, Tally tally, CancellationToken stop)
+    private async Task RewriteAsync(CopyRoute route, CopiedRow[] rows, Tally tally, CancellationToken stop)
     {
         var results = await Task.WhenAll(rows.Select(RewriteOneAsync));
         tally.Done.UnionWith(rows.Where((_, i) => results[i] is RewriteResult.Damaged or RewriteResult.Unreadable)
             .Select(static row => row.Key));
-        tally.Copied += results.Count(static result => result == RewriteResult.Rewritten);
+        route.Copied?.Invoke(results.Count(static result => result == RewriteResult.Rewritten));
 
         Task<RewriteResult> RewriteOneAsync(CopiedRow row)
         {
             // A large value needs longer than the usual phase: one more for each MiB.
             var usual = registers.Options.Proposer.PhaseTimeout * (1 + (row.Value.Length >> 20));
             return registers.Slots.RewriteAsync(
-                row.Key, configuration, acceptsLoss: false, new GrowingTimeout(usual, registers.Time), stop);
+                row.Key, route.Configuration, acceptsLoss: false, new GrowingTimeout(usual, registers.Time), stop);
         }
     }
 
@@ -184,8 +188,6 @@ internal sealed class RowCopier(RegisterClient registers)
     {
         /// <summary>The keys that need no further look.</summary>
         public HashSet<RegisterKey> Done { get; } = [];
-
-        public int Copied { get; set; }
 
         public int Erased { get; set; }
     }

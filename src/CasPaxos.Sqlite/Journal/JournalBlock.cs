@@ -21,11 +21,9 @@ internal static class JournalBlock
         var block = new ArrayBufferWriter<byte>();
         foreach (var change in changes)
         {
-            var bytes = block.GetSpan(Overhead + RegisterKey.BytesMax);
-            var length = Encoding.UTF8.GetBytes(change.Key.Text, bytes[sizeof(ushort)..]);
-            BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)length);
-            RegisterTable.Write(change.Accepted, bytes[(sizeof(ushort) + length)..]);
-            block.Advance(Overhead + length);
+            RecentTable.WriteKey(block, change.Key);
+            RegisterTable.Write(change.Accepted, block.GetSpan(RegisterTable.BallotBytes));
+            block.Advance(RegisterTable.BallotBytes);
         }
 
         return block.WrittenMemory;

@@ -181,13 +181,19 @@ internal sealed class RecentTable(Connection connection)
         _entry.Write(value[(head + repeated)..]);
     }
 
-    private void WriteKey(RegisterKey key, byte kind)
+    /// <summary>Writes the length of a key, and then the key.</summary>
+    public static void WriteKey(ArrayBufferWriter<byte> target, RegisterKey key)
     {
-        var bytes = _entry.GetSpan(sizeof(ushort) + RegisterKey.BytesMax + 1);
+        var bytes = target.GetSpan(sizeof(ushort) + RegisterKey.BytesMax);
         var length = System.Text.Encoding.UTF8.GetBytes(key.Text, bytes[sizeof(ushort)..]);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)length);
-        bytes[sizeof(ushort) + length] = kind;
-        _entry.Advance(sizeof(ushort) + length + 1);
+        target.Advance(sizeof(ushort) + length);
+    }
+
+    private void WriteKey(RegisterKey key, byte kind)
+    {
+        WriteKey(_entry, key);
+        _entry.Write([kind]);
     }
 
     private static (int Offset, int Length) FindRepeated(ReadOnlySpan<byte> value, ReadOnlySpan<byte> previous) =>

@@ -24,8 +24,7 @@ public sealed class CatchUpTests
         await cluster.StartAsync(2);
         var copied = await WholeAsync(cluster, slot: 2);
 
-        // The count lacks the rows of a second pass that was still under way when the node became whole.
-        Assert.True(copied <= 42, $"{copied} rows were copied.");
+        Assert.Equal(42, copied);
         Assert.Equal(expected, await BallotsAsync(cluster, slot: 2));
         Assert.Equal(expected, await BallotsAsync(cluster, slot: 0));
     }
