@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Healing;
 
 namespace CasPaxos.Reconfiguration;
 
@@ -50,6 +51,14 @@ public sealed class ChangeStep
 
     /// <summary>The registers that are still to be rewritten. Complete once <see cref="IsListed"/> is true.</summary>
     public IReadOnlyCollection<RegisterKey> Left => _left;
+
+    /// <summary>
+    /// The slots that must hold each rewritten register. If nobody has asked for the change, the member that leaves may
+    /// be alive, and its copy must not be traded for an empty one (rule M12).
+    /// </summary>
+    internal SlotSet MustHold => _record.Change!.By == HealingPlanner.Name
+        ? Configuration.Halves[^1].Slots.Except(Configuration.Halves[0].Slots)
+        : default;
 
     private bool IsFirst => _record.Change!.Rewritten == 0;
 

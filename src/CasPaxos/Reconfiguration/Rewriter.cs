@@ -43,6 +43,9 @@ public sealed class Rewriter : RegisterTask
     /// <summary>A record with a lower version gets this one, and so a new ETag (rule 30). Default 0.</summary>
     public long VersionMin { get; init; }
 
+    /// <summary>Slots that must accept the record, even if a quorum is reached without them (rule M12).</summary>
+    internal SlotSet MustHold { get; init; }
+
     private protected override void OnTimeout() => Proceed();
 
     private protected override void GiveUp() => End(RewriteResult.Incomplete);
@@ -71,7 +74,7 @@ public sealed class Rewriter : RegisterTask
         {
             Proceed();
         }
-        else if (HasQuorum && !ReferenceEquals(_hurried, Request))
+        else if (HasQuorum && !LacksHolder && !ReferenceEquals(_hurried, Request))
         {
             // The register is safe. The slots that are still silent get some time, so that they hold the record too.
             _hurried = Request;
@@ -82,6 +85,8 @@ public sealed class Rewriter : RegisterTask
     private bool HasQuorum => Request is AcceptorRequest.Prepare
         ? Configuration.IsPrepareQuorum(Promises.Slots)
         : Configuration.IsAcceptQuorum(_accepted) || IsSalvaged;
+
+    private bool LacksHolder => Request is AcceptorRequest.Accept && MustHold.Except(_accepted).Count > 0;
 
     /// <summary>A row that has lost its promise accepts nothing. But it is in no later quorum either.</summary>
     private bool IsSalvaged => AcceptsLoss
@@ -110,7 +115,7 @@ public sealed class Rewriter : RegisterTask
         {
             Salvage();
         }
-        else if (!HasQuorum)
+        else if (!HasQuorum || LacksHolder)
         {
             End(IsHiddenByDamage ? RewriteResult.Damaged : RewriteResult.Incomplete);
         }
