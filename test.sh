@@ -90,13 +90,14 @@ declare -A commands=(
     [parts]="$simulator --parts --seeds $((SEEDS / 50 + 1))"
     [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
     [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
+    [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
-    all) programs=(locks events bank audit) simulations=(mutants seeds model coordination logs parts streams) ;;
-    slow) programs=(locks events) simulations=(mutants seeds model coordination logs parts streams) ;;
+    all) programs=(locks events bank audit) simulations=(mutants seeds model coordination logs parts streams healing) ;;
+    slow) programs=(locks events) simulations=(mutants seeds model coordination logs parts streams healing) ;;
     timing) programs=() simulations=() ;;
 esac
 

@@ -86,6 +86,11 @@ internal static class SimulationCommand
         Description = "Simulate starts of a node from copies of its directory. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Healing = new("--healing")
+    {
+        Description = "Simulate a cluster that replaces lost nodes by itself. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -94,7 +99,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies,
+            Parts, Streams, Copies, Healing,
         };
         command.Validators.Add(static result =>
         {
@@ -105,11 +110,11 @@ internal static class SimulationCommand
 
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
-                    || result.GetValue(Streams) || result.GetValue(Copies)))
+                    || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams and --copies.");
+                    "--streams, --copies and --healing.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -138,7 +143,8 @@ internal static class SimulationCommand
             (Logs, LogMutants.All, LogReport.Run),
             (Parts, PartMutants.All, PartReport.Run),
             (Streams, QueueMutants.All, QueueReport.Run),
-            (Copies, CopyMutants.All, CopyReport.Run),
+            (Copies, CopyMutants.All, NodeReport.Copies.Run),
+            (Healing, HealingMutants.All, NodeReport.Healing.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
             is { Option: not null } layer)

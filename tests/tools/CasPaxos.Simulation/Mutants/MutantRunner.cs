@@ -46,7 +46,12 @@ internal static class MutantRunner
 
         if (CopyMutants.All.Contains(mutant))
         {
-            return CopyReport.Hunt(mutant, first);
+            return NodeReport.Copies.Hunt(mutant, first);
+        }
+
+        if (HealingMutants.All.Contains(mutant))
+        {
+            return NodeReport.Healing.Hunt(mutant, first);
         }
 
         var clock = Stopwatch.StartNew();
