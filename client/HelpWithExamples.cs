@@ -127,6 +127,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         ["cluster"] =
             """
               caspaxos cluster show
+              caspaxos cluster auto pause --for 2h
               caspaxos cluster replace --slot 1 --with http://db3:7070 --dry-run
               caspaxos cluster move-to embedded --slot 0 --with http://node0:7070
             """,

@@ -87,6 +87,7 @@ internal static class ClusterCommand
             "connection string of a database.")
         {
             ShowCommand.Create(),
+            AutoCommand.Create(),
             Of("history", "Shows who has changed the members, when and why.", HistoryAsync),
             Of("watch", "Shows the progress of the change under way until it has ended.", WatchAsync),
             Of(
@@ -162,11 +163,16 @@ internal static class ClusterCommand
             };
             var begun = await DecideAsync(
                 changes.Commands.BeginAsync(change, joining, context.Get(DryRun), context.Token));
-            if (context.Get(DryRun))
+            if (begun.Change is null)
+            {
+                context.Printer.Note("The cluster has made this replacement by itself.");
+            }
+
+            if (context.Get(DryRun) && begun.Change is not null)
             {
                 report.Plan(begun);
             }
-            else if (context.Get(Detach))
+            else if (context.Get(Detach) || context.Get(DryRun))
             {
                 report.Members(begun);
             }
@@ -223,8 +229,8 @@ internal static class ClusterCommand
         return await silos.ProbeAsync(address, stop);
     }
 
-    /// <summary>Waits for a write of the configuration register, and gives its failures their exit codes.</summary>
-    internal static async Task<ConfigurationRecord> DecideAsync(Task<ConfigurationRecord> write)
+    /// <summary>Waits for a write of the cluster's own registers, and gives its failures their exit codes.</summary>
+    internal static async Task<T> DecideAsync<T>(Task<T> write)
     {
         try
         {

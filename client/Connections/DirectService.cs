@@ -45,6 +45,13 @@ internal sealed class DirectService : IRegisterService
             "secret's file with --secret-file."),
         _cluster.Members.Servers);
 
+    /// <summary>Returns the store of a node; null if there are no credentials for nodes.</summary>
+    public NewMember? FindNode(string address) =>
+        FindStore(_settings, address, slot: 0) is { } store ? new(store, _cluster.Members.Servers) : null;
+
+    public Task<SlotStatus> StatusOfAsync(Configuration configuration, int slot, CancellationToken cancellationToken) =>
+        _cluster.Open(configuration)[slot]!.StatusAsync(cancellationToken);
+
     /// <summary>Opens the slots: databases, nodes, or some of each.</summary>
     /// <param name="settings">The slots.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

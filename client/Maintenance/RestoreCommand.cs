@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Orleans;
+using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -83,6 +84,11 @@ internal static class RestoreCommand
         var summary = importer.Summary;
         try
         {
+            if (options is { IsRestore: true, DryRun: false })
+            {
+                await HealingRecord.StartAsync(service.Client, context.Token); // Its silos will not find it empty.
+            }
+
             await foreach (var problem in importer.RunAsync(pace, context.Token).SelectMany(static page => page))
             {
                 context.Printer.Detail($"{Job.NameOf(problem.Result)}\t{ShellText.Escape(problem.Key)}");

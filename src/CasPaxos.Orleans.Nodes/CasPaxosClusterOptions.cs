@@ -19,7 +19,8 @@ public sealed class CasPaxosClusterOptions
     public IList<string> Nodes { get; } = [];
 
     /// <summary>
-    /// The address of this silo, written exactly as in <see cref="Nodes"/>. Default null: the silo has no slot.
+    /// The address of this silo, written exactly as in <see cref="Nodes"/>. With <see cref="CanBeSpare"/>, it need not
+    /// be one of them. Default null: the silo has no slot.
     /// </summary>
     public string? Node { get; set; }
 
@@ -80,6 +81,25 @@ public sealed class CasPaxosClusterOptions
     public TimeSpan CatchUpInterval { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
+    /// True to make this node a spare whenever it is no member. A spare runs grains like any silo, and its store stays
+    /// empty until it takes the place of a dead node. If the node returns after it was replaced, it sets its old files
+    /// aside and is a spare again. Default false.
+    /// </summary>
+    public bool CanBeSpare { get; set; }
+
+    /// <summary>
+    /// The zone of this node, such as a rack or an availability zone. Self-healing keeps the members in different zones
+    /// as far as the spares allow. Up to 63 characters. Default null: each machine is a zone of its own.
+    /// </summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
+    /// How long a node may be down before a spare takes its place. Use the same value on every silo, and make it longer
+    /// than a restart of a machine. Default 10 minutes; 5 s to 30 days.
+    /// </summary>
+    public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>
     /// For development only: allows several nodes on one machine, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>
@@ -100,8 +120,21 @@ public sealed class CasPaxosClusterOptions
         ConfirmedCopy = ConfirmedCopy,
     };
 
+    /// <summary>True if <see cref="Node"/> is in <see cref="Nodes"/> only because this node can be a spare.</summary>
+    internal bool IsUnlisted { get; private set; }
+
     /// <summary>The address on which this node listens.</summary>
     internal EndPoint EndPoint => Listen is null ? ListenAddress.Of(new Uri(Node!)) : ListenAddress.Read(Listen)!;
+
+    /// <summary>Adds a spare to its own nodes, so that all silos can have the same list in their settings.</summary>
+    internal void ListSpare()
+    {
+        if (CanBeSpare && Nodes.Count > 0 && Node is { } own && IsAddress(own) && !Nodes.Contains(own))
+        {
+            Nodes.Add(own);
+            IsUnlisted = true;
+        }
+    }
 
     /// <summary>Copies these settings to the options of the register service, unless they are set there.</summary>
     internal void ApplyTo(CasPaxosOptions registers, bool guardsSilos = true)

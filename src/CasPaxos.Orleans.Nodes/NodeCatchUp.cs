@@ -29,9 +29,10 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     public long? Lacking => _catchUp?.Measure()?.Lacking;
 
+    /// <summary>Does nothing if it runs already. It may be started again after a disposal.</summary>
     public void Start(RegisterHost host, HostedSlot hosted)
     {
-        if (interval == TimeSpan.Zero)
+        if (interval == TimeSpan.Zero || _catchUp is not null)
         {
             return;
         }
@@ -70,7 +71,7 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
     {
         CatchUpTelemetry.Remove(this);
         await (_timer?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_catchUp?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (Interlocked.Exchange(ref _catchUp, null)?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     /// <summary>
@@ -85,9 +86,9 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     private void Report()
     {
-        if (_catchUp!.Measure()?.Warning is { } warning)
+        if (_catchUp is { } running && running.Measure()?.Warning is { } warning)
         {
-            LogBehind(warning, _catchUp.Problem ?? "none");
+            LogBehind(warning, running.Problem ?? "none");
         }
     }
 

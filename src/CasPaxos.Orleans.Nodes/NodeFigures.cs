@@ -11,7 +11,7 @@ internal static class NodeFigures
 {
     /// <summary>Returns the options of a store whose status has these figures too.</summary>
     public static SqliteAcceptorOptions AddTo(
-        SqliteAcceptorOptions options, IServiceProvider services, NodeCatchUp catchUp)
+        SqliteAcceptorOptions options, IServiceProvider services, NodeCatchUp catchUp, NodeOffer offer)
     {
         // The store may be asked while the services are disposed.
         var certificates = services.GetServices<ICertificateSource>();
@@ -19,6 +19,7 @@ internal static class NodeFigures
         return options with
         {
             CompleteFigures = store => catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)),
+            CompleteFacts = offer.AddTo,
         };
     }
 

@@ -20,7 +20,16 @@ internal sealed partial class NodeInitStores(
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    public void Validate() => EarlySettings.ThrowIfInvalid(services);
+    public void Validate()
+    {
+        EarlySettings.ThrowIfInvalid(services);
+        if (options.Value.IsUnlisted)
+        {
+            throw new OrleansConfigurationException(
+                $"These are the settings of the spare {options.Value.Node}, which the init would make a member. Run " +
+                "the init with the settings of one of the Nodes.");
+        }
+    }
 
     public async Task<ISlotStore> ChooseAsync(ISlotStore store, int slot, CancellationToken cancellationToken)
     {

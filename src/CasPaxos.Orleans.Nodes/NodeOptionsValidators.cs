@@ -28,6 +28,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
 
         errors.CheckNodes(options.Nodes.Where(CasPaxosClusterOptions.IsAddress), options.Nodes, options.Tls);
         CheckNode(options, registers.Value, errors);
+        CheckHealing(options, errors);
         if (options.GrainDirectory is { } directory && !Enum.IsDefined(directory))
         {
             errors.AddError($"{directory} is neither Orleans nor Registers.", nameof(options.GrainDirectory));
@@ -74,6 +75,38 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
 
     private static IEnumerable<string> Bare(IList<string> secrets) => secrets.OfType<string>().Select(SecretForms.Bare);
 
+    private static void CheckHealing(CasPaxosClusterOptions options, ValidateOptionsResultBuilder errors)
+    {
+        const int ZoneMax = 63;
+        errors.Within(
+            options.ReplaceAfter, TimeSpan.FromSeconds(5), TimeSpan.FromDays(30), nameof(options.ReplaceAfter));
+        if (options.Zone is { } zone && (zone.Trim().Length > ZoneMax || zone.Trim().Any(char.IsControl)))
+        {
+            errors.AddError(
+                $"has {zone.Trim().Length} characters, but must be one line of at most {ZoneMax}. Use a name such as " +
+                "eu-west-1a.",
+                nameof(options.Zone));
+        }
+
+        if (options is { CanBeSpare: true, Node: null })
+        {
+            errors.AddError(
+                $"is true, but a spare needs {nameof(options.Node)} and {nameof(options.DataDirectory)}. Set them, " +
+                "or remove this setting from a silo without a store.",
+                nameof(options.CanBeSpare));
+        }
+
+        // Otherwise a member would count as a spare, and would be in its own list twice.
+        if (options.IsUnlisted && options.Nodes.SkipLast(1).FirstOrDefault(IsOwn) is { } listed)
+        {
+            errors.AddError(
+                $"'{options.Node}' is '{listed}' in the nodes. Write it exactly as there.", nameof(options.Node));
+        }
+
+        bool IsOwn(string node) => Uri.TryCreate(node, UriKind.Absolute, out var one)
+            && Uri.TryCreate(options.Node, UriKind.Absolute, out var own) && NodeAddress.Of(one) == NodeAddress.Of(own);
+    }
+
     private static void CheckNode(
         CasPaxosClusterOptions options, CasPaxosOptions registers, ValidateOptionsResultBuilder errors)
     {
@@ -99,7 +132,8 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
         if (!options.Nodes.Contains(options.Node) || !CasPaxosClusterOptions.IsAddress(options.Node))
         {
             errors.AddError(
-                $"'{options.Node}' is not one of the addresses in {nameof(options.Nodes)}. Write it exactly as there.",
+                $"'{options.Node}' is not one of the addresses in {nameof(options.Nodes)}. Write it exactly as " +
+                $"there. For a spare, set {nameof(options.CanBeSpare)}.",
                 nameof(options.Node));
         }
         else if (options.SlotIn(registers) is null)

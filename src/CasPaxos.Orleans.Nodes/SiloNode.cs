@@ -32,10 +32,10 @@ internal sealed partial class SiloNode
     private readonly Func<IReadOnlyList<string>> _clientSecrets;
     private readonly Lazy<PeerOptions> _peers;
     private readonly NodeCatchUp _catchUp;
+    private readonly NodeOffer _offer;
     private RegisterHost? _membership;
-    private SharedStore? _store;
-    private HostedSlot? _hosted;
-    private AcceptorServer? _server;
+    private NodeServer? _server;
+    private PeriodicSweep? _role;
     private StoreWatch? _watch;
 
     public SiloNode(
@@ -47,6 +47,7 @@ internal sealed partial class SiloNode
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
         _catchUp = new NodeCatchUp(_cluster.CatchUpInterval, _logger);
+        _offer = new NodeOffer(_cluster);
         _cluster.Tls?.WatchFiles(loggers);
 
         // Each session reads the current secrets, so that they can be replaced while the silo runs.
@@ -93,13 +94,13 @@ internal sealed partial class SiloNode
 
         var node = NodeAddress.Of(new Uri(address));
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
-            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services, _catchUp), slot, node)
+            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services, _catchUp, _offer), slot, node)
             : new GrpcSlotStore(new Uri(node), slot, _peers.Value);
     }
 
     /// <inheritdoc/>
     public Task<OpenedCluster> OpenAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken cancellationToken) =>
-        new StartGate(_cluster, Registers).OpenAsync(openAsync, cancellationToken);
+        new StartGate(_cluster, Registers, _offer).OpenAsync(openAsync, cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>
@@ -128,13 +129,12 @@ internal sealed partial class SiloNode
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        await (_role?.StopAsync(CancellationToken.None) ?? Task.CompletedTask);
         await _catchUp.DisposeAsync();
         if (Interlocked.Exchange(ref _server, null) is { } server)
         {
             await (_watch?.DisposeAsync() ?? ValueTask.CompletedTask);
             await server.DisposeAsync();
-            await _hosted!.DisposeAsync();
-            await _store!.ReleaseAsync();
         }
     }
 
@@ -142,10 +142,8 @@ internal sealed partial class SiloNode
     {
         if (_cluster.Node is { } node)
         {
-            _store = SharedStore.Rent(_cluster.Store); // Keeps the store open until this node stops.
             var own = Find(node, _cluster.SlotIn(Registers)!.Value);
-            _hosted = new HostedSlot(own, FindMembers(own));
-            _server = new AcceptorServer(_hosted, ServerOptions(), _loggers);
+            _server = new NodeServer(_cluster.Store, () => new(own, FindMembers(own)), ServerOptions(), _loggers);
             await _server.StartAsync(cancellationToken);
             LogServes(node, ListenAddress.Describe(_cluster.EndPoint), _cluster.Store.Path);
             if (!_cluster.AllowAnyFileSystem && PodFolder.FindProblem(_cluster.DataDirectory!) is { } problem)
@@ -157,25 +155,48 @@ internal sealed partial class SiloNode
         await (_membership ?? Service).StartAsync(cancellationToken);
         IsWaiting = false;
         await (_services.GetService<DefaultDirectory>()?.ChooseAsync(cancellationToken) ?? Task.CompletedTask);
-        if (_hosted is { } hosted)
+        var host = _membership ?? Service;
+
+        // It asks the stores themselves, because no grain can be called yet.
+        var registers = new RegisterClient(
+            host.View.Configuration,
+            shards: 1,
+            (members, _) => [.. host.Use(members).Select(static slot => slot?.Acceptor)],
+            static _ => 0);
+        if (host.View is { Configuration.Epoch: 1, Nodes.Count: > 0, CanList: true })
         {
-            _watch = new StoreWatch(
-                _cluster.SlotIn(Registers)!.Value,
-                _cluster.Store,
-                hosted.StatusAsync,
-                _services.GetService<HealthSources>(),
-                _logger);
-            _watch.Start();
-            _catchUp.Start(_membership ?? Service, hosted);
-            if (_store!.OpenAsync() is { IsCompletedSuccessfully: true } opened)
-            {
-                _watch.CheckCeiling((await opened).Recent.Ceiling, TimeProvider.System.GetUtcNow());
-            }
+            var ownsMembership = _services.GetService<DefaultDirectory>() is not null;
+            await FirstStart.DecideAsync(registers, ownsMembership ? ReservedKeys.Membership : "", cancellationToken);
         }
+
+        if (_server is { } server)
+        {
+            await WatchAsync(server, new NodeRole(_cluster, server, _catchUp, host, registers, _logger));
+        }
+    }
+
+    private async Task WatchAsync(NodeServer server, NodeRole role)
+    {
+        _watch = new StoreWatch(
+            _cluster.SlotIn(Registers)!.Value,
+            _cluster.Store,
+            role.StatusAsync,
+            _services.GetService<HealthSources>(),
+            _logger);
+        _watch.Start();
+        role.FollowCatchUp();
+        if (await server.FindCeilingAsync() is { } ceiling)
+        {
+            _watch.CheckCeiling(ceiling, TimeProvider.System.GetUtcNow());
+        }
+
+        _role = new PeriodicSweep(NodeRole.Interval, isMine: static () => true, role.LookAsync);
+        await _role.Start(CancellationToken.None);
     }
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
+        await (_role?.StopAsync(CancellationToken.None) ?? Task.CompletedTask);
         if (_server is { } server && FindMembership() is { } membership)
         {
             await new StopGate(membership, HaveQuorum, TimeProvider.System, _logger).WaitAsync(cancellationToken);

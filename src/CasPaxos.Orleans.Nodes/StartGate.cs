@@ -5,7 +5,7 @@ using CasPaxos.Sqlite;
 namespace CasPaxos.Orleans;
 
 /// <summary>Lets a silo open the slots only if its own store, if it has one, can be opened and belongs to it.</summary>
-internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions registers)
+internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions registers, NodeOffer offer)
 {
     private string Address => NodeAddress.Of(new Uri(cluster.Node!));
 
@@ -29,7 +29,8 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
             : null;
         if (own is { Identity: null })
         {
-            throw new ClusterException(ExplainClosed(own, isAlone: registers.Slots.Count == 1), mayPass: true);
+            return (own.Problem is null ? await OpenAsSpareAsync(openAsync) : null)
+                ?? throw new ClusterException(ExplainClosed(own, isAlone: registers.Slots.Count == 1), mayPass: true);
         }
 
         var opened = await openAsync();
@@ -44,8 +45,29 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
                 mayPass: true);
         }
 
-        return opened;
+        offer.Make(opened);
+        return WithoutOwnWarning(opened);
     }
+
+    /// <summary>Offers the empty store. A spare then starts, and any other node waits until it is filled.</summary>
+    private async Task<OpenedCluster?> OpenAsSpareAsync(Func<Task<OpenedCluster>> openAsync)
+    {
+        var opened = await offer.LookAsync(openAsync);
+        if (opened is not null && cluster.CanBeSpare && offer.IsMade
+            && opened.Configuration.Members.All(member => member.Address != Address))
+        {
+            return WithoutOwnWarning(opened);
+        }
+
+        opened?.Dispose();
+        return null;
+    }
+
+    /// <summary>A spare is in its own options, and is no member.</summary>
+    private OpenedCluster WithoutOwnWarning(OpenedCluster opened) => !cluster.CanBeSpare ? opened : opened with
+    {
+        Warnings = opened.Warnings.RemoveAll(warning => warning.StartsWith($"{Address} ", StringComparison.Ordinal)),
+    };
 
     /// <summary>
     /// Says what to do about an own store that cannot be opened. The node keeps running if there are others, so that
@@ -54,6 +76,12 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
     /// <exception cref="SlotStoreException">Waiting does not help.</exception>
     private string ExplainClosed(SlotFacts own, bool isAlone) => own switch
     {
+        { Problem: null } when offer.IsMade =>
+            $"{own.Place} holds no acceptor. If this is the address of a member and self-healing is on, the cluster " +
+            "fills the store by itself; 'caspaxos cluster auto' shows this. Otherwise 'caspaxos cluster replace' " +
+            "puts it in the place of a lost one, 'caspaxos cluster add' adds it, and the setting CanBeSpare makes " +
+            "it a spare. Do not put old files back: they lack the latest promises.",
+        { Problem: null } when offer.Problem is { } problem => $"{own.Place} holds no acceptor. {problem}",
         { Problem: null } =>
             $"{own.Place} holds no acceptor. If the cluster is new, initialise it once, while all nodes run. " +
             "To fill a new cluster from a backup, use 'caspaxos restore --init' instead. " +

@@ -60,8 +60,14 @@ internal sealed class SlotAccess(RegisterClient client)
 
     /// <summary>Writes the record of a register again, under a joint configuration (rule 18).</summary>
     public Task<RewriteResult> RewriteAsync(
-        RegisterKey key, Configuration joint, bool acceptsLoss, GrowingTimeout timeout, CancellationToken stop) =>
-        timeout.TryAsync(phaseTimeout => RunAsync(key, NewRewriter(key, joint, phaseTimeout, acceptsLoss), stop));
+        RegisterKey key,
+        Configuration joint,
+        bool acceptsLoss,
+        GrowingTimeout timeout,
+        CancellationToken stop,
+        SlotSet mustHold = default) =>
+        timeout.TryAsync(phaseTimeout =>
+            RunAsync(key, NewRewriter(key, joint, phaseTimeout, acceptsLoss, mustHold: mustHold), stop));
 
     /// <summary>Gives the record of a register at least this version (rule 30).</summary>
     public Task<RewriteResult> RaiseVersionAsync(
@@ -74,7 +80,8 @@ internal sealed class SlotAccess(RegisterClient client)
         Configuration configuration,
         TimeSpan? phaseTimeout = null,
         bool acceptsLoss = false,
-        long versionMin = 0)
+        long versionMin = 0,
+        SlotSet mustHold = default)
     {
         var settings = client.Options.Proposer with
         {
@@ -84,6 +91,7 @@ internal sealed class SlotAccess(RegisterClient client)
         {
             AcceptsLoss = acceptsLoss,
             VersionMin = versionMin,
+            MustHold = mustHold,
         };
     }
 

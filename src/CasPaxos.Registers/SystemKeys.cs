@@ -18,6 +18,9 @@ internal static class SystemKeys
     /// <summary>The reasons why the collector of parts rests.</summary>
     public static RegisterKey Rests { get; } = new($"{ConfigurationRecord.Key.Text}/collector");
 
+    /// <summary>Whether the cluster heals itself, and where its spares are.</summary>
+    public static RegisterKey Healing { get; } = new($"{ConfigurationRecord.Key.Text}/healing");
+
     /// <summary>True if a register describes this cluster. Parts do not: they hold the data of applications.</summary>
     public static bool IsOwn(RegisterKey key) => IsOwn(key.Text);
 

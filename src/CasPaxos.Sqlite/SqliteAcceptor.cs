@@ -40,7 +40,11 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
             () => servers.Witnesses.Where(other => other.Key != _who.Incarnation).ToDictionary(),
             use => _who.ExplainAsync(async () =>
             {
-                await use(MarksOf(await _shared.OpenAsync()));
+                // The node may have been emptied, and filled again. The marks of this store say nothing about that one.
+                var store = await _shared.OpenAsync();
+                await use(store.Identity.Incarnation == _who.Incarnation
+                    ? MarksOf(store)
+                    : throw new StoreException("its node has another store now."));
                 return true;
             }),
             options.AnswerTimeout / 2);

@@ -86,6 +86,9 @@ public sealed record SqliteAcceptorOptions
     /// <summary>Adds the figures of the process to those of the store, in its status.</summary>
     internal Func<Registers.Slots.StoreFigures, Registers.Slots.StoreFigures>? CompleteFigures { get; init; }
 
+    /// <summary>Adds what the node says about itself to the facts about its store.</summary>
+    internal Func<Registers.Slots.SlotFacts, Registers.Slots.SlotFacts>? CompleteFacts { get; init; }
+
     /// <summary>The names in <see cref="ConfirmedCopy"/>.</summary>
     internal string[] ConfirmedCopies => ReadCopies(ConfirmedCopy);
 

@@ -38,6 +38,7 @@ internal sealed class SqliteSlotStore : ISlotStore
             Store = FileLocation.Of(path),
             HowToClear = $"delete {path} and the files beside it whose names begin with its name",
         };
+        facts = _options.CompleteFacts?.Invoke(facts) ?? facts;
         try
         {
             if (!StoreFiles.Exist(path))

@@ -39,6 +39,10 @@ internal static class WireSlots
         Store = facts.Store ?? "",
         HowToClear = facts.HowToClear,
         Identity = facts.Identity?.ToWire(),
+        Zone = facts.Zone ?? "",
+        Offer = facts.Offer is { } offer
+            ? new Offer { ClusterId = offer.ClusterId.ToWire(), IsSpare = offer.IsSpare, FreeBytes = offer.FreeBytes }
+            : null,
     };
 
     /// <summary>Converts the description that a node has returned.</summary>
@@ -53,6 +57,10 @@ internal static class WireSlots
         Store = NullIfEmpty(description.Store),
         HowToClear = description.HowToClear,
         Identity = description.Identity?.ToIdentity(),
+        Zone = NullIfEmpty(description.Zone),
+        Offer = description.Offer is { } offer
+            ? new StoreOffer(offer.ClusterId.ToGuid("The cluster's id"), offer.IsSpare, offer.FreeBytes)
+            : null,
     };
 
     public static Status ToWire(this SlotStatus status)

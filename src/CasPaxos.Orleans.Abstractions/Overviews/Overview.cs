@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Health;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
 
 namespace CasPaxos.Orleans.Overviews;
@@ -33,6 +34,12 @@ internal sealed record Overview(
 
     /// <summary>What is wrong with the clock of the silo that answered; null if nothing is.</summary>
     public string? ClockWarning { get; init; }
+
+    /// <summary>Says whether the cluster heals itself; null if it has no nodes, or if that is not known.</summary>
+    public string? Healing { get; init; }
+
+    /// <summary>The latest events of the members, the newest first; null if they are not known.</summary>
+    public IReadOnlyList<ConfigurationEvent>? History { get; init; }
 
     public bool IsHealthy => ClockWarning is null
         && Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
@@ -74,6 +81,7 @@ internal sealed record Overview(
                 slot with { Address = null, Problem = slot.Problem is null ? null : PublicProblems.NotServing }),
         ],
         Change = Change is null ? null : Change with { By = "an admin" },
+        History = null,
     };
 }
 

@@ -26,7 +26,7 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             <div>{(cluster.Backup is { } backup ? Notice($"{backup}", !backup.NeedsAttention) : (Html?)null)}</div>
             <div>{Progress(visit, cluster.Change)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
-            {Slots(cluster)}{Nodes(cluster)}{Silos(cluster)}
+            {Slots(cluster)}{Nodes(cluster)}{Silos(cluster)}{History(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
                 static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
@@ -111,6 +111,14 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             .. cluster.Slots.Select(slot => silo.FindWay(slot.Slot)),
             silo.Version,
         ]));
+
+    private static Html History(Overview cluster) => H($"""
+        <div>{(cluster.History is not [_, ..] events ? (Html?)null : Table(
+            "Changes of the members",
+            ["Time", "By", "What", "Why"],
+            events.Select(static object?[] (one) => [$"{one.At:u}", one.By, one.What, one.Reason])))}
+        <p class="hint">{cluster.Healing}</p></div>
+        """);
 
     private static Html? Progress(Visit visit, MemberChangeProgress? change) => change is null ? null : H($"""
         <div class="card"><label>{Overview.Describe(change)}

@@ -98,7 +98,9 @@ public static class CasPaxosClusterExtensions
         }
 
         services.PostConfigure<CasPaxosClusterOptions>(EarlySettings.ReplaceNulls);
+        services.PostConfigure<CasPaxosClusterOptions>(static options => options.ListSpare());
         services.AddSingleton<SiloNode>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Healer>();
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
         DescriptorReserve.AddTo(services);

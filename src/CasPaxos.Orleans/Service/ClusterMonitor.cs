@@ -6,6 +6,7 @@ using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 
@@ -35,6 +36,8 @@ internal sealed class ClusterMonitor(
     // For admins, the lag of a small cluster is measured anew. Otherwise it is that of the background verification.
     private const int SmallRows = 5000;
     private const int SmallBytes = 8 * 1024 * 1024;
+
+    private const int EventsShown = 10;
 
     private static readonly TimeSpan SlotTimeout = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromMilliseconds(850);
@@ -99,6 +102,7 @@ internal sealed class ClusterMonitor(
     {
         var (configuration, second) = (registers.Configuration, _clock.Elapsed.TotalSeconds);
         var record = TryAsync(new MembershipChanges(registers.Client, new()).ReadAsync(default), SiloTimeout);
+        var healing = TryAsync(HealingRecord.ReadAsync(registers.Client, default), SiloTimeout);
         var silos = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
             .Where(member => member.Status != SiloStatus.Dead && versions.HasService(member.SiloAddress))
             .OrderBy(static member => member.Name, StringComparer.Ordinal)
@@ -136,6 +140,10 @@ internal sealed class ClusterMonitor(
             StopObstacle = obstacle,
             Backup = backups.Health,
             ClockWarning = clocks.Health?.Warning,
+            Healing = slots.Any(static slot => HealingSurvey.IsNode(slot.Address))
+                ? (await healing)?.Describe(clocks.Time.GetUtcNow())
+                : null,
+            History = (await record)?.History.Reverse().Take(EventsShown).ToList(),
         };
     }
 

@@ -1,5 +1,7 @@
+using CasPaxos.Healing;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 
@@ -13,7 +15,10 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
 
     private const int NoteMax = 200;
 
-    /// <summary>Checks a change, and begins it, unless the same one is under way.</summary>
+    /// <summary>Otherwise self-healing would begin again at once what an operator has just taken back.</summary>
+    private static readonly TimeSpan PauseAfterAbort = TimeSpan.FromHours(1);
+
+    /// <summary>Checks a change, and begins it, unless it is under way or self-healing has just made it.</summary>
     /// <param name="change">The change.</param>
     /// <param name="joining">The store of the new member; null for none.</param>
     /// <param name="onlyCheck">True to write nothing.</param>
@@ -34,7 +39,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         try
         {
             var now = await changes.ReadAsync(cancellationToken);
-            if (IsUnderWay(now, change, joining?.Address))
+            if (IsUnderWay(now, change, joining?.Address) || IsHealed(now, change, joining?.Address))
             {
                 return now;
             }
@@ -106,8 +111,25 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
 
     /// <summary>Takes the change under way back.</summary>
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
-    public Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken) =>
-        changes.WriteAsync(record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
+    public async Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken)
+    {
+        if ((await changes.ReadAsync(cancellationToken)).Change?.By == HealingPlanner.Name)
+        {
+            await new HealingCommands(registers).PauseAtLeastAsync(PauseAfterAbort, by, cancellationToken);
+        }
+
+        return await changes.WriteAsync(
+            record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
+    }
+
+    /// <summary>Takes a change of self-healing back, if it is still under way.</summary>
+    /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
+    public Task<ConfigurationRecord> GiveUpAsync(Guid change, string reason, CancellationToken cancellationToken) =>
+        changes.WriteAsync(
+            record => record.Change?.Id == change
+                ? Note(record, record.Abort(), HealingPlanner.Name, TakenBack, reason)
+                : throw new InvalidOperationException("That change is no longer under way."),
+            cancellationToken);
 
     /// <summary>Changes the configuration register, and adds an event to its history.</summary>
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
@@ -135,6 +157,17 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             && cluster.PrepareQuorum == (change.PrepareQuorum ?? majority)
             && cluster.AcceptQuorum == (change.AcceptQuorum ?? majority);
     }
+
+    /// <summary>True if the latest change was this replacement, and self-healing has made it.</summary>
+    private static bool IsHealed(ConfigurationRecord record, MemberChange change, string? added) =>
+        record is { Change: null, Configuration: var now }
+        && (change.IfEpoch is null || change.IfEpoch == now.Epoch - 2)
+        && (change.PrepareQuorum ?? now.PrepareQuorum, change.AcceptQuorum ?? now.AcceptQuorum)
+            == (now.PrepareQuorum, now.AcceptQuorum)
+        && now.Members.Any(member => member.Since == now.Epoch - 1 && member.Address == added)
+        && change.Removed is { } removed && !now.All.Contains(removed)
+        && record.History.Any(one => one.Epoch == now.Epoch - 1 && one.By == HealingPlanner.Name
+            && one.What.Contains($"slot {removed} (", StringComparison.Ordinal));
 
     private static void CheckEpoch(ConfigurationRecord record, long expected)
     {

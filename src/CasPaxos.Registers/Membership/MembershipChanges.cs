@@ -235,7 +235,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         // Users wait behind a batch, so only high rates get large ones.
         foreach (var batch in step.Left.ToArray().Chunk(Math.Min(options.Parallel, Math.Max(64, rate / 32))))
         {
-            await Task.WhenAll(batch.Select(key => RewriteAsync(key, step.Configuration, cancellationToken)));
+            await Task.WhenAll(batch.Select(key => RewriteAsync(key, step, cancellationToken)));
             foreach (var key in batch)
             {
                 step.Rewritten(key);
@@ -252,9 +252,9 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         }
     }
 
-    private async Task RewriteAsync(RegisterKey key, Configuration joint, CancellationToken cancellationToken)
+    private async Task RewriteAsync(RegisterKey key, ChangeStep step, CancellationToken cancellationToken)
     {
-        var result = await TryRewriteAsync(key, joint, acceptsLoss: false, cancellationToken);
+        var result = await TryRewriteAsync(key, step, acceptsLoss: false, cancellationToken);
 
         // An older value of the configuration register could give an epoch a second configuration (rule M1).
         var mayLose = key != ConfigurationRecord.Key;
@@ -268,7 +268,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
                 await registers.Parts.RestAsync(PartStore.Loss, cancellationToken);
             }
 
-            result = await TryRewriteAsync(key, joint, acceptsLoss: true, cancellationToken);
+            result = await TryRewriteAsync(key, step, acceptsLoss: true, cancellationToken);
         }
 
         switch (result)
@@ -289,12 +289,13 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
 
     /// <summary>A damaged register is tried again too, because a slot with an intact copy may only be slow.</summary>
     private async Task<RewriteResult> TryRewriteAsync(
-        RegisterKey key, Configuration joint, bool acceptsLoss, CancellationToken cancellationToken)
+        RegisterKey key, ChangeStep step, bool acceptsLoss, CancellationToken cancellationToken)
     {
         var timeout = new GrowingTimeout(registers.Options.Proposer.PhaseTimeout, registers.Time);
         for (var damaged = 0; ;)
         {
-            var result = await registers.Slots.RewriteAsync(key, joint, acceptsLoss, timeout, cancellationToken);
+            var result = await registers.Slots.RewriteAsync(
+                key, step.Configuration, acceptsLoss, timeout, cancellationToken, step.MustHold);
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
                 || timeout.Tries >= options.TriesMax

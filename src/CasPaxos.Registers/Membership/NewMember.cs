@@ -13,6 +13,9 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// <summary>See <see cref="Member.Address"/>.</summary>
     public string Address => store.Address;
 
+    /// <inheritdoc cref="ISlotStore.ProbeAsync"/>
+    public Task<SlotFacts> ProbeAsync(CancellationToken cancellationToken) => store.ProbeAsync(cancellationToken);
+
     /// <summary>Says why this process cannot use the store; null if it can.</summary>
     public async Task<string?> FindProblemAsync(CancellationToken cancellationToken) =>
         (await store.ProbeAsync(cancellationToken)).Named("The new member").Problem;

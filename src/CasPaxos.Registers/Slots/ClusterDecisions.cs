@@ -44,6 +44,14 @@ internal static class ClusterDecisions
             };
         }
 
+        // Spares are empty, but an init would make a second cluster beside the one that they serve.
+        if (slots.FirstOrDefault(slot => slot is { Identity: null, Offer.IsSpare: true }) is { } spare)
+        {
+            throw new ClusterException(
+                $"{spare.Place} is a spare of cluster {spare.Offer!.ClusterId}. If that cluster is lost for good, " +
+                "restart this node, and then repeat the init.");
+        }
+
         var found = slots.Where(slot => slot.Identity is not null).ToList();
         if (found.Count == 0)
         {

@@ -111,7 +111,11 @@ internal static class ClusterSlots
         return new OpenedCluster(
             opened,
             configuration,
-            [.. members.Select(ProblemOf).OfType<string>(), .. shared, .. stores.FindUnused(configuration)]);
+            [.. members.Select(ProblemOf).OfType<string>(), .. shared, .. stores.FindUnused(configuration)])
+        {
+            HasMetOtherCluster = stores.Facts.Any(
+                store => store.Identity is { } identity && identity.ClusterId != configuration.ClusterId),
+        };
 
         string? ProblemOf(KeyValuePair<int, SlotFacts> member) =>
             member.Value.FindProblem(configuration.ClusterId, configuration.Incarnations[member.Key]);

@@ -141,7 +141,7 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
         // Before the first change of the members, its position in the options is its slot.
         if (configuration.Epoch == 1
             && slot < given.Count
-            && _facts.ElementAtOrDefault(slot) is null or { Incarnation: null, Identity: null })
+            && _facts.ElementAtOrDefault(slot) is null or { Incarnation: null, Identity: null, MayBeSpare: false })
         {
             return slot;
         }

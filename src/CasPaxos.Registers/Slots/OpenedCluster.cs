@@ -12,6 +12,9 @@ namespace CasPaxos.Registers.Slots;
 internal sealed record OpenedCluster(
     OpenedMembers Members, Configuration Configuration, ImmutableArray<string> Warnings) : IDisposable
 {
+    /// <summary>True if a store in the options belongs to another cluster.</summary>
+    public bool HasMetOtherCluster { get; init; }
+
     /// <summary>The slots of <see cref="Configuration"/>, in their order.</summary>
     public ImmutableArray<OpenedSlot> Slots => [.. Open(Configuration).OfType<OpenedSlot>()];
 

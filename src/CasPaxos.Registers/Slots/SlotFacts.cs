@@ -46,6 +46,15 @@ internal sealed record SlotFacts(int Slot, string Place)
     /// <summary>The identity that the store contains; null if it holds no acceptor.</summary>
     public StoredIdentity? Identity { get; init; }
 
+    /// <summary>The zone in the settings of a node; null for none.</summary>
+    public string? Zone { get; init; }
+
+    /// <summary>True for the store of this process if it is in the options although it may be no member.</summary>
+    public bool MayBeSpare { get; init; }
+
+    /// <summary>Null unless the store is of a node that lets a cluster fill it without an operator.</summary>
+    public StoreOffer? Offer { get; init; }
+
     /// <summary>How to clear a slot that an interrupted init has left incomplete.</summary>
     public string HowToClear { get; init; } = "";
 

@@ -96,6 +96,21 @@ internal sealed class SharedStore
         }
     }
 
+    /// <summary>
+    /// Closes the store although it has users, and changes its files before anybody can open it again. Each user checks
+    /// the identity of the store that it finds then.
+    /// </summary>
+    public Task CloseForAsync(Action change)
+    {
+        lock (Registry)
+        {
+            var closed = _opening is { } opened ? CloseAsync(opened) : _closing;
+            var changed = closed.ContinueWith(_ => change(), TaskScheduler.Default);
+            (_opening, _closing) = (null, changed.ContinueWith(static _ => { }, TaskScheduler.Default));
+            return changed;
+        }
+    }
+
     private bool IsRecentDamage(Task opening) =>
         opening.Exception?.InnerException is StoreException { IsDamage: true }
         && Stopwatch.GetElapsedTime(_openedAt) < DamageAge;

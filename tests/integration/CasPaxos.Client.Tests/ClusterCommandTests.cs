@@ -197,6 +197,10 @@ public sealed class ClusterCommandTests : IAsyncLifetime
             (["quorums", "--if-epoch", "7"], 2, "in epoch 1, not 7"),
             (["show", "--expect-cluster", $"{Guid.NewGuid()}"], 6, "No listed store knows cluster"),
             (["abort"], 2, "No change is under way"),
+            (["auto", "pause"], 1, "--for is missing"),
+            (["auto", "pause", "--for", "2"], 1, "--for is '2', but must be a time with a unit"),
+            (["auto", "pause", "--for", "8d"], 1, "at most 7 days"),
+            (["auto", "off", "--for", "2h"], 1, "--for belongs to"),
         ];
 
         foreach (var (arguments, exitCode, message) in wrong)
@@ -224,6 +228,18 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Matches(@"\n2 .* begun: .* ticket 7\s+3 .* finished: ", (await RunAsync("history")).Text);
     }
 
+    [Fact]
+    public async Task A_new_cluster_heals_itself_until_an_operator_pauses_that_or_turns_it_off()
+    {
+        var (shown, paused) = (await RunAsync("auto"), await RunAsync("auto", "pause", "--for", "2 hours"));
+        var off = await RunAsync("auto", "off", "--json");
+
+        Assert.Matches($@"^Self-healing is on\.\s+ADDRESS.*\s+{_nodes[0]} +slot 0 +serves .*\s+No spare", shown.Text);
+        Assert.StartsWith("Self-healing is paused until 2", paused.Text, StringComparison.Ordinal);
+        Assert.Contains("\"on\":false,\"pausedUntil\":null", off.Text, StringComparison.Ordinal);
+        Assert.Matches(@"self-healing paused until .*\s+1 .* turned off", (await RunAsync("history")).Text);
+    }
+
     private static async Task<long> CountAsync(IRegisterClient registers, CancellationToken stop)
     {
         long counted = 0;
@@ -242,6 +258,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
+            .Configure<CasPaxosOptions>(options => options.Timeout = TimeSpan.FromMinutes(1)) // For a busy machine.
             .UseCasPaxosCluster(options =>
             {
                 options.Nodes.Add(_nodes[0]);

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using CasPaxos.Records;
+using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 
@@ -33,6 +34,20 @@ public sealed class FormatTests
         // A constant that was renamed would escape the check above.
         Assert.Equal([], File.ReadLines(Sample.PathOf(Sample.Second, "formats.txt")).Select(line => line.Split(' ')[0])
             .Except(formats.Select(format => format.Split(' ')[0])));
+    }
+
+    [Fact]
+    public void The_settings_of_self_healing_are_read_and_those_of_a_later_format_are_refused()
+    {
+        var stored = File.ReadAllBytes(Sample.PathOf("healing-format-1", "record.json"));
+        var end = new DateTimeOffset(2026, 12, 1, 10, 0, 0, TimeSpan.Zero);
+
+        var record = HealingRecord.Decode(stored);
+
+        Assert.Equal(["http://db3:7070"], record.Spares);
+        Assert.Equal((false, true), (record.IsActive(end.AddSeconds(-1)), record.IsActive(end)));
+        Assert.Equal(stored, Documents.Write(record));
+        Assert.Throws<InvalidOperationException>(() => HealingRecord.Decode("""{"format":2,"on":true}"""u8));
     }
 
     [Fact]

@@ -10,7 +10,8 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>Silos in this process that store their own state, and can be stopped and started again.</summary>
 /// <param name="nodes">How many of the first silos are nodes.</param>
-internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
+/// <param name="spares">How many of the next silos are spares.</param>
+internal sealed class InProcessCluster(int nodes, int spares = 0) : IAsyncDisposable
 {
     public const string Secret = "a secret of nodes that are only tests";
 
@@ -18,7 +19,7 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-in-process-");
     private readonly string[] _nodes =
-        [.. Enumerable.Range(0, nodes).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
+        [.. Enumerable.Range(0, nodes + spares).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
 
     private readonly Dictionary<int, IHost> _silos = [];
     private bool _isInitialized;
@@ -28,6 +29,10 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
 
     /// <summary>The services of a running silo.</summary>
     public IServiceProvider this[int silo] => _silos[silo].Services;
+
+    public string AddressOf(int node) => _nodes[node];
+
+    public string DataOf(int node) => Path.Combine(_folder.FullName, $"{node}");
 
     /// <summary>Returns the grains, as a silo calls them.</summary>
     public IGrainFactory GrainsOf(int silo) => this[silo].GetRequiredService<IGrainFactory>();
@@ -98,9 +103,11 @@ internal sealed class InProcessCluster(int nodes) : IAsyncDisposable
             silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = "in-process");
             silo.UseCasPaxosCluster(options =>
             {
-                Array.ForEach(_nodes, options.Nodes.Add);
+                // A spare needs to know only one member.
+                Array.ForEach(_nodes[..(number >= nodes && spares > 0 ? 1 : nodes)], options.Nodes.Add);
                 options.Node = _nodes.ElementAtOrDefault(number);
-                options.DataDirectory = number < nodes ? Path.Combine(_folder.FullName, $"{number}") : null;
+                options.DataDirectory = number < _nodes.Length ? DataOf(number) : null;
+                options.CanBeSpare = spares > 0 && number < _nodes.Length;
                 options.ClusterSecrets.Add(Secret);
                 options.AllowSharedServer = options.AllowAnyFileSystem = true;
             });

@@ -1,0 +1,100 @@
+using System.CommandLine;
+using CasPaxos.Healing;
+using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Client;
+
+/// <summary>Shows whether a cluster heals itself, and turns this on or off.</summary>
+internal static class AutoCommand
+{
+    private static readonly Argument<string> Action = new Argument<string>("ACTION")
+    {
+        Description = "What to do. 'on' also ends a pause.",
+        DefaultValueFactory = static _ => "show",
+    }.AcceptOnlyFromAmong("show", "on", "off", "pause");
+
+    private static readonly Option<string?> For = new("--for")
+    {
+        Description = "How long a pause lasts, such as 30m or 2h; at most 7 days.",
+        HelpName = "TIME",
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "auto",
+        "Shows whether the cluster replaces lost nodes by itself, with its zones and spares. Or changes this.",
+        RunAsync,
+        Action,
+        For);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        var (action, pause) = (context.Get(Action), ReadPause(context));
+        await using var service = await context.ConnectDirectAsync();
+        var commands = new HealingCommands(service.Client);
+        var healing = await ClusterCommand.DecideAsync(action switch
+        {
+            "show" => HealingRecord.ReadAsync(service.Client, context.Token),
+            "pause" => commands.PauseAsync(pause, Job.Operator, context.Token),
+            _ => commands.SwitchAsync(on: action == "on", Job.Operator, context.Token),
+        });
+        var record = await new MembershipChanges(service.Client, new()).ReadAsync(context.Token);
+        var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
+            .TakeAsync(record, healing.Spares, context.Token);
+        var (now, nodes) = (TimeProvider.System.GetUtcNow(), Describe(view, healing).ToList());
+        var pausedUntil = healing.PausedUntil > now ? healing.PausedUntil : null;
+        var table = new TextTable("ADDRESS", "ROLE", "STATE", "ZONE");
+        nodes.ForEach(node => table.Add(node.Address, node.Role, node.State, node.Zone ?? "-"));
+        return context.Finish(
+            ExitCodes.Applied,
+            new { on = healing.On == true, pausedUntil, nodes },
+            [healing.Describe(now), .. table.Lines(), .. Advise(view, healing)]);
+    }
+
+    private static TimeSpan ReadPause(CommandContext context) => (context.Get(Action), context.Get(For)) switch
+    {
+        ("pause", null) => throw CommandFailedException.Usage("--for is missing. Say how long, as in --for 2h."),
+        ("pause", { } text) => DurationText.Read(text) is { Ticks: > 0 } time && time <= HealingCommands.PauseMax
+            ? time
+            : throw CommandFailedException.Usage(
+                $"--for is '{ShellText.Escape(text)}', but must be a time with a unit, such as 30m or 2h, " +
+                "above 0 and at most 7 days. For longer, use 'caspaxos cluster auto off'."),
+        (_, null) => TimeSpan.Zero,
+        _ => throw CommandFailedException.Usage("--for belongs to 'caspaxos cluster auto pause'."),
+    };
+
+    private static IEnumerable<NodeLine> Describe(HealingView view, HealingRecord healing)
+    {
+        var (members, empty) = (view.Record.Configuration.Members, view.Empty.ToDictionary(static one => one.Address));
+        foreach (var member in view.Members)
+        {
+            var address = members[member.Slot].Address ?? "-";
+            var state = member.Serves ? "serves" : empty.ContainsKey(address) ? "empty" : "down";
+            yield return new(address, $"slot {member.Slot}", state, member.Zone);
+        }
+
+        foreach (var spare in healing.Spares.Where(spare => members.All(member => member.Address != spare)))
+        {
+            var node = empty.GetValueOrDefault(spare);
+            var state = node is not { IsSpare: true } ? "down"
+                : node.FreeBytes > view.Members.Max(static member => member.Bytes) ? "ready"
+                : "too small";
+            yield return new(spare, "spare", state, node?.Zone);
+        }
+    }
+
+    private static IEnumerable<string> Advise(HealingView view, HealingRecord healing)
+    {
+        if (!view.Members.All(static member => member.IsNode))
+        {
+            yield return "Only nodes are replaced without a command. A lost database needs 'caspaxos cluster replace'.";
+        }
+
+        if (healing.On == true && !Describe(view, healing).Any(static node => node.State == "ready"))
+        {
+            yield return "No spare is ready, so a dead node is not replaced. One that returns empty is filled again.";
+        }
+    }
+
+    private sealed record NodeLine(string Address, string Role, string State, string? Zone);
+}

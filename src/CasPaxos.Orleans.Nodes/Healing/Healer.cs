@@ -1,0 +1,173 @@
+using System.Diagnostics;
+using CasPaxos.Healing;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Slots;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>Watches the members from one silo, and carries out the steps of the planner (rule M12).</summary>
+internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>The pause while all members serve. Each look makes every store write once.</summary>
+    private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>A spare that has not answered for so long leaves the list, until it returns.</summary>
+    private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(1);
+
+    private readonly SiloRegisters _registers;
+    private readonly SiloCluster _members;
+    private readonly RegisterHost _stores;
+    private readonly HealingPlanner _planner;
+    private readonly PeriodicSweep _looks;
+    private readonly ILogger _logger;
+    private readonly WaitReasons _reasons = new(TimeProvider.System);
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private Dictionary<string, TimeSpan> _offeredAt = [];
+    private TimeSpan _due;
+
+    public Healer(
+        SiloRegisters registers,
+        SiloCluster members,
+        RegisterHost stores,
+        AcceptorMap map,
+        ILocalSiloDetails silo,
+        IOptions<CasPaxosClusterOptions> options,
+        IOptions<CasPaxosOptions> service,
+        ILogger<Healer> logger)
+    {
+        (_registers, _members, _stores, _logger) = (registers, members, stores, logger);
+        _planner = new HealingPlanner(options.Value.ReplaceAfter, service.Value.AllowSharedServer);
+        _looks = new PeriodicSweep(
+            Interval,
+            isMine: () => _clock.Elapsed >= _due && stores.View.Nodes.Count > 0
+                && silo.SiloAddress.Equals(map.FindCaretaker()),
+            LookAsync);
+    }
+
+    private MembershipChanges Changes => new(_registers.Client, new MembershipOptions());
+
+    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(Healer));
+
+    public void Dispose() => _looks.Dispose();
+
+    private async Task LookAsync(CancellationToken stop)
+    {
+        try
+        {
+            _due = _clock.Elapsed + QuietInterval;
+            var healing = await HealingRecord.ReadAsync(_registers.Client, stop);
+            if (!healing.IsActive(TimeProvider.System.GetUtcNow()))
+            {
+                _planner.Forget(); // After maintenance, a node gets the full time to return.
+                return;
+            }
+
+            var survey = new HealingSurvey(StatusAsync, _stores.FindNewMember);
+            var view = await survey.TakeAsync(await Changes.ReadAsync(stop), healing.Spares, stop);
+            _due = view.Members.All(static member => member.Serves) ? _due : TimeSpan.Zero;
+            await TakeAsync(_planner.Plan(view, _clock.Elapsed), view, stop);
+            await PruneAsync(healing, view, stop);
+        }
+        catch (Exception failure) when (failure is RegisterException || stop.IsCancellationRequested)
+        {
+            _planner.Forget();
+        }
+#pragma warning disable CA1031 // Whatever has failed, the next look must run.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            Warn(failure.Message);
+        }
+    }
+
+    /// <summary>A member that only this silo cannot reach is not dead, so its own silo is asked too.</summary>
+    private async Task<SlotStatus> StatusAsync(Configuration configuration, int slot, CancellationToken stop)
+    {
+        var status = await _stores.Use(configuration)[slot]!.StatusAsync(stop);
+        return status.Serves
+            || (await _registers.FindAcceptor(configuration, slot, shard: 0).DescribeAsync(stop)).Problem is not null
+            ? status
+            : new SlotStatus(Problem: null);
+    }
+
+    private async Task TakeAsync(HealingStep? step, HealingView view, CancellationToken stop)
+    {
+        switch (step)
+        {
+            case HealingStep.Replace replace:
+                await ReplaceAsync(replace, view.Record.Configuration, stop);
+                break;
+            case HealingStep.TakeBack:
+                await Changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop);
+                LogTakenBack(step.Why);
+                break;
+            case HealingStep.Warn:
+                Warn($"{step.Why} Start that node again, or start a spare.");
+                break;
+        }
+    }
+
+    private async Task ReplaceAsync(HealingStep.Replace step, Configuration configuration, CancellationToken stop)
+    {
+        var change = new MemberChange(step.Slot, step.Address)
+        {
+            PrepareQuorum = configuration.PrepareQuorum,
+            AcceptQuorum = configuration.AcceptQuorum,
+            AllowDegraded = true, // Of five members, a second one may be waiting for its turn.
+            By = HealingPlanner.Name,
+            Reason = step.Why,
+            IfEpoch = configuration.Epoch,
+        };
+        try
+        {
+            await _members.BeginAsync(change, stop);
+            LogReplaces(step.Slot, step.Address, step.Why);
+        }
+        catch (MemberRefusedException refused)
+        {
+            _planner.Postpone(step.Address);
+            Warn($"{step.Why} But {step.Address} cannot take its place. {refused.Message}");
+        }
+    }
+
+    private async Task PruneAsync(HealingRecord healing, HealingView view, CancellationToken stop)
+    {
+        var (now, members) = (_clock.Elapsed, view.Record.Configuration.Members);
+        _offeredAt = healing.Spares.Distinct().ToDictionary(
+            static spare => spare,
+            spare => view.Empty.Any(node => node.Address == spare) ? now : _offeredAt.GetValueOrDefault(spare, now));
+        var gone = _offeredAt.Where(spare => now - spare.Value > ForgetAfter
+            || members.Any(member => member.Address == spare.Key)).Select(static spare => spare.Key).ToList();
+        if (gone.Count > 0)
+        {
+            await HealingRecord.ChangeAsync(
+                _registers.Client, record => record with { Spares = [.. record.Spares.Except(gone)] }, stop);
+        }
+    }
+
+    private void Warn(string reason)
+    {
+        if (_reasons.IsDue(reason))
+        {
+            LogCannot(reason);
+        }
+    }
+
+    [LoggerMessage(2053, LogLevel.Warning, "Self-healing replaces slot {Slot} by the node {Node}. {Reason}")]
+    private partial void LogReplaces(int slot, string node, string reason);
+
+    [LoggerMessage(2054, LogLevel.Warning, "Self-healing has taken its change of the members back. {Reason}")]
+    private partial void LogTakenBack(string reason);
+
+    [LoggerMessage(2055, LogLevel.Warning, "The cluster cannot heal itself. {Reason}")]
+    private partial void LogCannot(string reason);
+}

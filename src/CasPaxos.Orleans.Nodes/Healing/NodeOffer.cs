@@ -1,0 +1,76 @@
+using System.Diagnostics;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Sqlite.Storage;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// Offers the store of this node to the cluster that its settings lead to. No other cluster fills it by itself, even if
+/// it has the same secret and a member at this address.
+/// </summary>
+internal sealed class NodeOffer(CasPaxosClusterOptions options)
+{
+    /// <summary>Each look connects to all nodes. A node of a new cluster may wait long for its init.</summary>
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
+
+    private volatile Configuration? _cluster;
+    private long _lookedAt = Stopwatch.GetTimestamp();
+
+    /// <summary>Why the node offers nothing although it has found a cluster; null if there is no such reason.</summary>
+    public string? Problem { get; private set; }
+
+    /// <summary>True if the node has found its cluster.</summary>
+    public bool IsMade => _cluster is not null;
+
+    /// <summary>Takes the cluster that the node has opened.</summary>
+    public void Make(OpenedCluster cluster)
+    {
+        _cluster = cluster.HasMetOtherCluster ? null : cluster.Configuration;
+        Problem = IsMade ? null : "Its Nodes belong to two clusters, so neither fills it. Correct the setting.";
+    }
+
+    /// <summary>Looks for the cluster of a node with an empty store.</summary>
+    /// <returns>Null if no look is due, or if no cluster has a quorum.</returns>
+    public async Task<OpenedCluster?> LookAsync(Func<Task<OpenedCluster>> openAsync)
+    {
+        if (Stopwatch.GetElapsedTime(_lookedAt) < LookInterval)
+        {
+            return null;
+        }
+
+        try
+        {
+            var opened = await openAsync();
+            Make(opened);
+            return opened;
+        }
+        catch (ClusterException)
+        {
+            (_cluster, Problem) = (null, null);
+            return null;
+        }
+        finally
+        {
+            _lookedAt = Stopwatch.GetTimestamp();
+        }
+    }
+
+    public SlotFacts AddTo(SlotFacts facts) => facts with
+    {
+        Zone = options.Zone?.Trim() is [_, ..] zone ? zone : null,
+        MayBeSpare = options.CanBeSpare,
+        Offer = _cluster is { } cluster ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) : null,
+    };
+
+    /// <summary>The data directory may not exist yet.</summary>
+    private long FreeBytes()
+    {
+        var folder = new DirectoryInfo(options.DataDirectory!);
+        while (folder is { Exists: false, Parent: { } parent })
+        {
+            folder = parent;
+        }
+
+        return StorePlace.FreeBytes(folder.FullName);
+    }
+}

@@ -1,0 +1,91 @@
+using System.Text.Json;
+using CasPaxos.Changes;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Registers.Healing;
+
+/// <summary>
+/// The value of the register <see cref="SystemKeys.Healing"/>. It is not a part of the configuration register, because
+/// earlier releases drop the fields that they do not know.
+/// </summary>
+internal sealed record HealingRecord
+{
+    private const int FormatNow = 1;
+    private const int SparesMax = 32;
+
+    public int Format { get; init; } = FormatNow;
+
+    /// <summary>True if nodes are replaced without an operator. Null if nobody has decided, which means no.</summary>
+    public bool? On { get; init; }
+
+    /// <summary>Nothing is begun before this time; null for no pause.</summary>
+    public DateTimeOffset? PausedUntil { get; init; }
+
+    /// <summary>Where spares have announced themselves. Only the node there can tell if it still is one.</summary>
+    public IReadOnlyList<string> Spares { get; init; } = [];
+
+    /// <exception cref="RegisterException">Too few slots answer.</exception>
+    /// <exception cref="InvalidOperationException">A newer version has written the register.</exception>
+    public static async Task<HealingRecord> ReadAsync(RegisterClient registers, CancellationToken cancellationToken) =>
+        (await FindAsync(registers, cancellationToken)).Record;
+
+    /// <summary>Changes the register by a function that may be applied twice.</summary>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
+    public static async Task<HealingRecord> ChangeAsync(
+        RegisterClient registers, Func<HealingRecord, HealingRecord> change, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (record, read) = await FindAsync(registers, cancellationToken);
+            var next = change(record);
+            if (next == record || (await registers.Slots.ExecuteOrThrowAsync(
+                SystemKeys.Healing, new Change.CompareAndSwap(read, Documents.Write(next)), cancellationToken))
+                .Refusal is null)
+            {
+                return next;
+            }
+        }
+    }
+
+    /// <summary>Turns healing on for a cluster that is new, unless an operator was faster.</summary>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
+    public static Task StartAsync(RegisterClient registers, CancellationToken cancellationToken) =>
+        ChangeAsync(registers, static record => record with { On = record.On ?? true }, cancellationToken);
+
+    /// <exception cref="InvalidOperationException">The bytes are of a newer version, or are no such record.</exception>
+    public static HealingRecord Decode(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return Documents.Read<HealingRecord>(bytes) is { Format: FormatNow } record
+                ? record
+                : throw new JsonException($"This version knows only format {FormatNow}.");
+        }
+        catch (JsonException wrong)
+        {
+            throw new InvalidOperationException(
+                $"The settings of self-healing cannot be read. {wrong.Message} Upgrade this process.", wrong);
+        }
+    }
+
+    /// <summary>True if healing is on, and not paused.</summary>
+    public bool IsActive(DateTimeOffset now) => On == true && !(PausedUntil > now);
+
+    /// <summary>Says whether the cluster heals itself.</summary>
+    public string Describe(DateTimeOffset now) =>
+        On != true ? "Self-healing is off."
+        : PausedUntil > now ? $"Self-healing is paused until {PausedUntil:u}."
+        : "Self-healing is on.";
+
+    /// <summary>Adds a spare. If the list is full, the oldest entry makes room.</summary>
+    public HealingRecord WithSpare(string address) =>
+        Spares.Contains(address) ? this : this with { Spares = [.. Spares.TakeLast(SparesMax - 1), address] };
+
+    private static async Task<(HealingRecord Record, ETag Read)> FindAsync(
+        RegisterClient registers, CancellationToken cancellationToken)
+    {
+        var (current, _) =
+            await registers.Slots.ExecuteOrThrowAsync(SystemKeys.Healing, new Change.Read(), cancellationToken);
+        return (current.Exists ? Decode(current.Payload.Span) : new(), current.ETag);
+    }
+}
