@@ -6,7 +6,7 @@
 #
 #   ./demo.sh --seconds 60 --registers 500      ./demo.sh --help lists all options
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers
-#   ./demo.sh --machines                        as root: an application from the packages, on three machines
+#   ./demo.sh --machines                        as root: an application from the packages, on three machines and a spare
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 

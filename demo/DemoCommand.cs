@@ -105,8 +105,8 @@ internal static class DemoCommand
     {
         var machines = new Option<bool>("--machines")
         {
-            Description = "Instead, build an application from the packages, and run it on three machines that are made "
-                + "of namespaces. It loses a machine with its disk, gets a replacement, stops, starts again, and must "
+            Description = "Instead, build an application from the packages, and run it on three machines and a spare, "
+                + "which are made of namespaces. It loses a disk and a machine, heals itself, starts again, and must "
                 + "have all its data. Needs root on Linux, and takes no other option.",
         };
         machines.Validators.Add(result =>

@@ -37,7 +37,7 @@ kind: StatefulSet
 metadata:
   name: caspaxos
 spec:
-  replicas: 3 # Scaling does not change the members. See "Change the members" in docs/operations.md.
+  replicas: 3 # Further pods are spares. They take the place of a member that is down for ten minutes.
   serviceName: caspaxos-nodes
   podManagementPolicy: Parallel # The first pod cannot become ready alone.
   # A rolling update of parallel pods deletes one even while another is down, and ignores the disruption budget.
@@ -87,6 +87,7 @@ spec:
             - {name: CasPaxos__Cluster__Nodes__1, value: "http://caspaxos-1.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__2, value: "http://caspaxos-2.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Node, value: "http://$(POD).caspaxos-nodes:7070"}
+            - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
             - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
             - {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: caspaxos, key: cluster}}}
             - {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: caspaxos, key: client}}}

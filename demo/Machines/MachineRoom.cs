@@ -65,6 +65,14 @@ internal sealed class MachineRoom : IAsyncDisposable
         return _processes[^1];
     }
 
+    /// <summary>Ends what runs on a machine at once, and gives the machine an empty disk.</summary>
+    public async Task WipeAsync(string machine, SiloProcess running)
+    {
+        await running.KillAsync();
+        Directory.Delete(_folder.PathOf(machine, "disk"), recursive: true);
+        Directory.CreateDirectory(_folder.PathOf(machine, "disk"));
+    }
+
     /// <summary>Destroys a machine with its disk. The others get no word of it, not even a closed connection.</summary>
     public async Task DestroyAsync(string machine, SiloProcess running)
     {

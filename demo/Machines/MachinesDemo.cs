@@ -7,17 +7,20 @@ using CasPaxos.Testing;
 namespace CasPaxos.Demo;
 
 /// <summary>
-/// Shows the life of an ordinary application on three machines. It is built from the packages, and has the lines and
-/// the production settings of the manual. It loses a machine, gets a replacement, stops, starts, and has all its data.
+/// Shows the life of an ordinary application on three machines and a spare. It is built from the packages, and has the
+/// lines and the production settings of the manual. It loses a disk and then a machine, and heals itself each time.
+/// Then it stops, starts, and has all its data.
 /// </summary>
 internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customers customers)
 {
-    private const string Lost = "node1";
+    private const string Lucky = "node0";
+    private const string Wiped = "node1";
+    private const string Lost = "node2";
     private const string Spare = "node3";
     private const string Office = "office";
 
-    private static readonly string[] First = ["node0", Lost, "node2"];
-    private static readonly string[] Later = ["node0", Spare, "node2"];
+    private static readonly string[] First = [Lucky, Wiped, Lost];
+    private static readonly string[] Later = [Lucky, Wiped, Spare];
     private static readonly long Began = Stopwatch.GetTimestamp();
 
     private readonly Dictionary<string, SiloProcess> _running = [];
@@ -42,8 +45,8 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
             var program = await feed.BuildAsync(Checkout.PathOf("demo", "Consumers", "Shop"));
             var demo = new MachinesDemo(room, new ShopOperator(room, Path.Combine(program, "Shop.dll")), customers);
             await demo.SetUpAsync();
-            await demo.LoseAsync();
-            await demo.ReplaceAsync();
+            await demo.LoseDiskAsync();
+            await demo.LoseMachineAsync();
             await demo.RestartAsync();
             Step("PASSED: the application has all its data");
             return true;
@@ -64,54 +67,62 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
 
     private async Task SetUpAsync()
     {
-        Step($"Starting the shop on {string.Join(", ", First)}, each with its data in {ShopOperator.DataDirectory}");
+        Step($"Starting the shop on {string.Join(", ", First)}, and on {Spare} as a spare");
         if (!shop.HasRealDisks)
         {
             Note($"The temporary folder is on {room.FileSystem}, so the nodes need AllowAnyFileSystem.");
         }
 
-        Start(First);
+        Start([.. First, Spare]);
         await WaitUntilListeningAsync();
         await shop.InitializeAsync(Office, First);
         await WaitUntilHealthyAsync();
+        await shop.CommandAsync(Office, Lucky, "cluster auto");
         Step("Customers put apples into their baskets");
         await ServeAsync("apples");
     }
 
-    private async Task LoseAsync()
+    private async Task LoseDiskAsync()
     {
-        Step($"{Lost} is lost with its disk. Customers add pears, and wait until Orleans has declared its silo dead");
-        _running.Remove(Lost, out var lost);
-        await room.DestroyAsync(Lost, lost!);
-        await ServeAsync("pears");
+        Step($"{Wiped} crashes, and starts again with an empty disk. Customers add pears");
+        _running.Remove(Wiped, out var wiped);
+        await room.WipeAsync(Wiped, wiped!);
+        Start([Wiped]);
+        await customers.AddAsync("pears", [room.AddressOf(Lucky), room.AddressOf(Lost)]);
+        await ProveHealedAsync(newest: Wiped, other: Lost);
     }
 
-    private async Task ReplaceAsync()
+    private async Task LoseMachineAsync()
     {
-        Step($"{Spare} starts with an empty disk, and takes the place of {Lost}");
-        Start([Spare]);
-        await shop.CommandAsync(Office, First[0], "cluster show");
-        await WaitUntilListeningAsync();
-        await shop.CommandAsync(
-            Office,
-            First[0],
-            $"cluster replace --slot {Array.IndexOf(First, Lost)} --with {ShopOperator.UrlOf(Spare)}");
-        await WaitUntilHealthyAsync();
-        Step("Customers add plums");
+        Step($"{Lost} is lost for good. Customers add plums. Its place is kept for {ShopOperator.ReplaceAfter}");
+        _running.Remove(Lost, out var lost);
+        await room.DestroyAsync(Lost, lost!);
         await ServeAsync("plums");
+        await ProveHealedAsync(newest: Spare, other: Wiped);
+        await shop.CommandAsync(Office, Lucky, "cluster history");
+    }
+
+    /// <summary>With two nodes left, the newest one is a part of every quorum. The command only asks.</summary>
+    private async Task ProveHealedAsync(string newest, string other)
+    {
+        await WaitUntilHealthyAsync();
+        Step($"Nobody has typed a command, and the cluster has filled {newest}");
+        await shop.CommandAsync(Office, newest, "status --may-stop");
+        Step($"Only {newest} and {other} keep running");
+        string[] others = [.. _running.Keys.Except([newest, other])];
+        await StopAsync(others);
+        Note(await customers.CheckAsync(room.AddressOf(newest)));
+        Step($"Starting {string.Join(" and ", others)} again");
+        Start(others);
+        await WaitUntilHealthyAsync();
     }
 
     private async Task RestartAsync()
     {
         Step("Customers leave wishes, which grains store only at their deactivation. Then all silos get SIGTERM");
         await customers.WishAsync(Addresses[0]);
-        var exitCodes = await Task.WhenAll(_running.Values.Select(silo => silo.StopAsync()));
-        if (exitCodes.Any(exitCode => exitCode != 0))
-        {
-            throw new InvalidOperationException($"The silos have the exit codes {string.Join(", ", exitCodes)}.");
-        }
-
-        Step($"All silos have ended. They start again; the settings of the two old ones still name {Lost}");
+        await StopAsync(Later);
+        Step($"All silos have ended. They start again; their settings still name {Lost}");
         Start(Later);
         await WaitUntilHealthyAsync();
         Step($"An Orleans client on the machine {Office} reads every basket");
@@ -124,7 +135,17 @@ internal sealed class MachinesDemo(MachineRoom room, ShopOperator shop, Customer
     {
         foreach (var machine in machines)
         {
-            _running[machine] = shop.StartNode(machine, machine == Spare ? Later : First);
+            _running[machine] = shop.StartNode(machine, First);
+        }
+    }
+
+    private async Task StopAsync(string[] machines)
+    {
+        var exitCodes = await Task.WhenAll(machines.Select(machine => _running[machine].StopAsync()));
+        Array.ForEach(machines, machine => _running.Remove(machine));
+        if (exitCodes.Any(exitCode => exitCode != 0))
+        {
+            throw new InvalidOperationException($"The silos have the exit codes {string.Join(", ", exitCodes)}.");
         }
     }
 

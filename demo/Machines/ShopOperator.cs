@@ -8,8 +8,10 @@ namespace CasPaxos.Demo;
 /// <param name="shop">The program of the shop.</param>
 internal sealed class ShopOperator(MachineRoom room, string shop)
 {
-    public const string DataDirectory = $"{MachineRoom.Disk}/shop";
+    /// <summary>The default is ten minutes.</summary>
+    public const string ReplaceAfter = "00:00:45";
 
+    private const string DataDirectory = $"{MachineRoom.Disk}/shop";
     private const string Section = "CasPaxos:Cluster:";
     private const int AttemptsMax = 5;
 
@@ -82,6 +84,8 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         settings[$"{Section}Node"] = UrlOf(machine);
         settings[$"{Section}DataDirectory"] = DataDirectory;
         settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
+        settings[$"{Section}CanBeSpare"] = "true";
+        settings[$"{Section}ReplaceAfter"] = ReplaceAfter;
         if (!HasRealDisks)
         {
             settings[$"{Section}AllowAnyFileSystem"] = "true";

@@ -14,6 +14,8 @@ namespace CasPaxos.Console.Tests;
 public sealed class InitJobTests : IAsyncLifetime
 #pragma warning restore CA1001
 {
+    private const string Silos = "app.kubernetes.io/name=caspaxos";
+
     private static readonly string Job = Checkout.PathOf("deploy", "kubernetes-init.yaml");
 
     private readonly ControlPlane _plane = new();
@@ -32,6 +34,42 @@ public sealed class InitJobTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task The_job_waits_for_the_pods_initialises_them_and_fails_the_second_time()
     {
+        var first = await DeployAsync();
+        await _plane.RunAsync("delete", "-f", Job, "--wait=false");
+        await _plane.RunAsync("create", "-f", Job);
+        var second = await RunJobAsync("caspaxos-init");
+        await _plane.RunAsync("wait", "--for=condition=Failed", "job/caspaxos-init", "--timeout=120s");
+
+        Assert.Contains("3 slots, 2 must promise, 2 must accept", first);
+        Assert.Contains("already initialised", second);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_pod_whose_volume_was_deleted_is_ready_only_when_it_has_been_filled_again()
+    {
+        await DeployAsync();
+        var lost = (await PodsAsync(Silos, count: 3))[1];
+        await _silos[1].KillAsync();
+        Directory.Delete(_plane.PathOf(lost.Name()), recursive: true);
+        await _plane.RunAsync("delete", "pvc", $"data-{lost.Name()}", "--wait=false");
+        await _plane.RunAsync("delete", "pod", lost.Name(), "--force");
+
+        var pods = await Eventually.ReachedAsync(() => PodsAsync(Silos, count: 3), all => all[1].Uid() != lost.Uid());
+        await StartSiloAsync(pods[1]);
+        await _silos[^1].WaitUntilReadyAsync();
+
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Authorization =
+            new("Bearer", (await VariablesAsync(pods[0]))["CasPaxos__Access__0__Token"].Trim());
+        var members = await http.GetStringAsync(new Uri(_silos[0].HttpUrl!, "/cluster"));
+        Assert.Contains("has returned with an empty store", members);
+        Assert.Contains("finished: ", members);
+    }
+
+    /// <returns>The output of the job.</returns>
+    private async Task<string> DeployAsync()
+    {
         Skip.If(ControlPlane.Programs is null, "Set CASPAXOS_KUBERNETES; see deploy/README.md.");
         await _plane.StartAsync();
         string[] keys = ["cluster", "client", "admin", "prometheus"];
@@ -44,21 +82,15 @@ public sealed class InitJobTests : IAsyncLifetime
         await _plane.RunAsync("create", "-f", Job);
 
         var job = RunJobAsync("caspaxos-init");
-        foreach (var pod in await PodsAsync("app.kubernetes.io/name=caspaxos", count: 3))
+        foreach (var pod in await PodsAsync(Silos, count: 3))
         {
             await StartSiloAsync(pod);
         }
 
-        var first = await job;
+        var output = await job;
         await _plane.RunAsync("wait", "--for=condition=Complete", "job/caspaxos-init", "--timeout=120s");
         await Task.WhenAll(_silos.Select(silo => silo.WaitUntilReadyAsync()));
-        await _plane.RunAsync("delete", "-f", Job, "--wait=false");
-        await _plane.RunAsync("create", "-f", Job);
-        var second = await RunJobAsync("caspaxos-init");
-        await _plane.RunAsync("wait", "--for=condition=Failed", "job/caspaxos-init", "--timeout=120s");
-
-        Assert.Contains("3 slots, 2 must promise, 2 must accept", first);
-        Assert.Contains("already initialised", second);
+        return output;
     }
 
     private async Task<IList<V1Pod>> PodsAsync(string label, int count) => await Eventually.ReachedAsync(
