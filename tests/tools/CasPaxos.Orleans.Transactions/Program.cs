@@ -45,7 +45,7 @@ root.SetAction(async parsed =>
 
     Console.WriteLine(
         $"{result.Recoveries} recoveries, {result.Committed} transactions committed, {result.Aborted} aborted, "
-        + $"{result.InDoubt} in doubt, {result.Problems.Count} problems");
-    return result.Problems.Count == 0 ? 0 : 1;
+        + $"{result.InDoubt} in doubt, {result.Problems.Count} problems, {result.Stalls} stalls");
+    return result is { Problems: [], Stalls: 0 } ? 0 : 1;
 });
 return await root.Parse(args).InvokeAsync();

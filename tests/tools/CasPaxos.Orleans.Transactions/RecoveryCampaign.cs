@@ -14,7 +14,11 @@ namespace CasPaxos.Orleans.Transactions;
 /// <param name="InDoubt">The number of transactions whose outcome the caller does not know.</param>
 /// <param name="Problems">One message for each pair with a problem. Empty if every transaction was atomic.</param>
 public sealed record RecoveryResult(
-    int Recoveries, long Committed, long Aborted, long InDoubt, IReadOnlyList<string> Problems);
+    int Recoveries, long Committed, long Aborted, long InDoubt, IReadOnlyList<string> Problems)
+{
+    /// <summary>How often a grain did not answer until the silos were restarted.</summary>
+    public int Stalls { get; init; }
+}
 
 /// <summary>
 /// Runs Orleans transactions and kills silos. The last writes of a killed silo reach only one of three stores. After
@@ -45,18 +49,32 @@ public static class RecoveryCampaign
             var pairs = new Pairs(client.Services.GetRequiredService<IGrainFactory>(), Pairs);
             var random = new Random(seed);
             var problems = new List<string>();
-            var done = 0;
+            var (done, stalls) = (0, 0);
             while (done < recoveries && problems.Count == 0)
             {
                 var began = Stopwatch.GetTimestamp();
                 await KillInTheMiddleAsync(pairs, cluster, random);
-                problems.AddRange(await pairs.FindProblemsAsync());
+                try
+                {
+                    problems.AddRange(await pairs.FindProblemsAsync());
+                }
+                catch (TimeoutException stall)
+                {
+                    // If new activations find whole transactions, the stored states were right, and the run can go on.
+                    report?.Invoke($"stall {++stalls}: {stall.Message} The silos restart.");
+                    await RestartAsync(cluster);
+                    problems.AddRange(await pairs.FindProblemsAsync());
+                }
+
                 report?.Invoke(
                     $"recovery {++done}: {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s, {pairs.Committed} "
                     + $"committed, {pairs.Aborted} aborted, {pairs.InDoubt} in doubt");
             }
 
-            return new RecoveryResult(done, pairs.Committed, pairs.Aborted, pairs.InDoubt, problems);
+            return new RecoveryResult(done, pairs.Committed, pairs.Aborted, pairs.InDoubt, problems)
+            {
+                Stalls = stalls,
+            };
         }
         catch (TimeoutException)
         {
@@ -86,6 +104,16 @@ public static class RecoveryCampaign
         cluster.Silos[victim].Start();
         await writing;
         await cluster.RecoverAsync();
+    }
+
+    private static async Task RestartAsync(ICampaignCluster cluster)
+    {
+        foreach (var silo in cluster.Silos)
+        {
+            await silo.KillAsync();
+            silo.Start();
+            await cluster.RecoverAsync();
+        }
     }
 
     internal static async Task<IHost> ConnectAsync(IReadOnlyList<SiloUnderTest> silos)
