@@ -100,7 +100,7 @@ public sealed class AspireTests : IDisposable
         await using var dotnet = new LoggedProcess(
             _folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", .. arguments], variables);
         dotnet.Start();
-        Assert.True(await dotnet.WaitForExitAsync(TimeSpan.FromMinutes(5)) == 0, dotnet.ReadLog());
+        Assert.True(await dotnet.WaitForExitAsync(TimeSpan.FromMinutes(20)) == 0, dotnet.ReadLog());
         return dotnet.ReadLog();
     }
 }

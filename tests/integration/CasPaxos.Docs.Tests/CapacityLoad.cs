@@ -56,7 +56,10 @@ internal static class CapacityLoad
             {
                 var (key, value) = (new RegisterKey(new Random(i).GetHexString(KeyBytes)), new byte[bytes]);
                 Random.Shared.NextBytes(value);
-                Assert.IsType<Outcome.Applied>(await client.PutAsync(key, value, stop));
+
+                // On a busy machine a write can run out of time. If it had no effect, it changes no measurement.
+                Assert.IsType<Outcome.Applied>(await Eventually.ReachedAsync(
+                    () => client.PutAsync(key, value, stop), static outcome => outcome is not Outcome.Unavailable));
             });
         }
     }

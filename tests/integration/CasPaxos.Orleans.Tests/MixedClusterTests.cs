@@ -28,8 +28,8 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
     public async Task Registers_are_erased_and_outlive_the_loss_of_a_database_and_then_of_the_storage()
     {
         StorageServer.Need();
-        await UseAsync("whole");
         await Eventually.HoldsAsync(async () => (await ServingAsync()).SequenceEqual([true, true, true]));
+        await UseAsync("whole");
 
         // The two databases list the deleted registers, and all three slots erase them. Only the counter remains.
         await Eventually.HoldsAsync(async () => await RowsAsync(0) == 1 && await RowsAsync(2) == 1);

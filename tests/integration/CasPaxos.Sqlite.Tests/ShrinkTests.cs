@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -115,8 +116,8 @@ public sealed class ShrinkTests
             await SharedStore.UseAsync(stores.Options[0], store => store.WriteAsync(transaction =>
             {
                 transaction.Connection.Execute($"""
-                    {LargeTable.Dissolution} ALTER TABLE floors DROP ceiling; UPDATE identity SET format_version = 4;
-                    PRAGMA incremental_vacuum
+                    {LargeTable.Dissolution} {JournalTable.Removal} ALTER TABLE floors DROP ceiling;
+                    UPDATE identity SET format_version = 4; PRAGMA incremental_vacuum
                     """);
                 return true;
             }));

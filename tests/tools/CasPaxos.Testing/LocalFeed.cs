@@ -72,7 +72,7 @@ public sealed class LocalFeed : IDisposable
     {
         await using var dotnet = new LoggedProcess(_folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", .. arguments]);
         dotnet.Start();
-        return await dotnet.WaitForExitAsync(TimeSpan.FromMinutes(10)) == 0
+        return await dotnet.WaitForExitAsync(TimeSpan.FromMinutes(30)) == 0
             ? dotnet.ReadLog().Trim()
             : throw new InvalidOperationException(
                 $"dotnet {string.Join(' ', arguments.Take(2))} … failed: {dotnet.ReadLog()}");

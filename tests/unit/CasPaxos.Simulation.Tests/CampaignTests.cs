@@ -29,7 +29,10 @@ public sealed class CampaignTests
     [Fact]
     public void Every_fault_every_outcome_and_every_rare_path_occurs()
     {
-        var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] == 0);
+        // Only the seeds of this range have nodes that catch up.
+        var ofNodes = Campaign.Run(CatchUpPass.FirstSeed, 50, violated: _ => { });
+
+        var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] + ofNodes[count] == 0);
 
         Assert.Empty(missing);
     }
