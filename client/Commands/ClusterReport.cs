@@ -82,9 +82,12 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         List<string> lines = [$"The change is possible: {MemberCommands.Describe(planned)}."];
         if (planned.Change is { Total: { } total } change)
         {
-            var rate = change.RegistersPerSecond ?? MembershipOptions.RegistersPerSecondDefault;
-            var time = Job.Describe(TimeSpan.FromSeconds(total / rate));
-            lines.Add($"It copies about {total:N0} registers, which takes {time} or more.");
+            var areNodes = planned.Configuration.Members.All(static one => NodeAccess.IsAddress(one.Address ?? ""));
+            var rate = change.RegistersPerSecond ?? (areNodes ? null : MembershipOptions.RegistersPerSecondDefault);
+            var time = total / rate is { } seconds
+                ? $", which takes {Job.Describe(TimeSpan.FromSeconds(seconds))} or more"
+                : "";
+            lines.Add($"It copies about {total:N0} registers{time}.");
         }
 
         Print(planned, _ => lines.Append("Nothing was changed."));

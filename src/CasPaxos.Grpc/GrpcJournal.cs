@@ -38,6 +38,39 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
             cancellationToken);
     }
 
+    public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) => AskAsync(
+        new Request { Install = new Install { Incarnation = incarnation.ToWire() } },
+        static replies => (replies[^1].Installed?.Ticket).ToTicket(),
+        cancellationToken);
+
+    /// <remarks>A row that is longer than a message is not stored.</remarks>
+    public async Task<int> InstallAsync(
+        long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken)
+    {
+        var installed = 0;
+        for (var next = 0; next < rows.Count;)
+        {
+            var request = new Install { Incarnation = incarnation.ToWire(), Epoch = epoch };
+            request.Ticket = new Ticket { Opening = ticket.Opening.ToWire(), Erasures = ticket.Erasures };
+            for (var room = (long)peer.FrameBytesMax - WireCalls.CallBytesMax; next < rows.Count; next++)
+            {
+                var row = new ScannedRow(rows[next].Key, rows[next].Accepted, rows[next].Value, default).ToWire();
+                if ((room -= WireCalls.CallBytesMax + row.Key.Length + row.Value.Length) < 0)
+                {
+                    break;
+                }
+
+                request.Rows.Add(row);
+            }
+
+            next += request.Rows.Count == 0 ? 1 : 0;
+            installed += request.Rows.Count == 0 ? 0 : await AskAsync(
+                new Request { Install = request }, static all => all[^1].Installed?.Count ?? 0, cancellationToken);
+        }
+
+        return installed;
+    }
+
     private static JournalPage ToPage(IReadOnlyList<Reply> replies)
     {
         var last = replies[^1].Changes ?? throw new MalformedException("The node did not return its changes.");

@@ -1,11 +1,14 @@
+using CasPaxos.Copies;
 using CasPaxos.Grpc.Wire;
+using CasPaxos.Records;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using Google.Protobuf;
 
 namespace CasPaxos.Grpc.Serving;
 
-/// <summary>Answers a node that catches up with this one.</summary>
+/// <summary>Answers a node that catches up with this one, and a change of the members that fills it.</summary>
 internal static class JournalRequests
 {
     public static async Task AnswerAsync(
@@ -35,6 +38,33 @@ internal static class JournalRequests
         var scanned = rows.Select(static row => new ScannedRow(row.Key, row.Accepted, row.Value, default));
         await reply.EndAsync(new ScanPage([.. scanned], Complete: rows.Count == keys.Count), inPieces: true);
     }
+
+    /// <exception cref="MalformedException">The request is invalid.</exception>
+    public static async Task AnswerAsync(
+        HostedSlot slot, Install request, ReplyStream reply, CancellationToken cancellationToken)
+    {
+        WireValues.CheckCount(request.Rows.Count, 0, RegisterPage.Max, "rows to install");
+        var (store, answer) = (await FindAsync(slot, request.Incarnation, cancellationToken), new Installed());
+        if (request.Rows.Count == 0)
+        {
+            var ticket = await store.BeginInstallAsync(cancellationToken);
+            answer.Ticket = new Ticket { Opening = ticket.Opening.ToWire(), Erasures = ticket.Erasures };
+        }
+        else
+        {
+            answer.Count = await store.InstallAsync(
+                request.Epoch, request.Ticket.ToTicket(), [.. request.Rows.Select(ToCopy)], cancellationToken);
+        }
+
+        await reply.EndAsync(new Reply { Installed = answer });
+    }
+
+    /// <summary>The record has passed through another process, whose memory may have damaged it.</summary>
+    private static CopiedRow ToCopy(Row row) =>
+        new CopiedRow(row.Key.ToKey(), row.Accepted.ToBallot(), row.Value.Memory) is var copy
+        && new ValueChecksum(copy.Key).IsIntact(copy.Value.Span, copy.Accepted)
+            ? copy
+            : throw new MalformedException("A row to install fails its checksum.");
 
     private static async Task<IJournaledStore> FindAsync(
         HostedSlot slot, ByteString incarnation, CancellationToken cancellationToken) =>

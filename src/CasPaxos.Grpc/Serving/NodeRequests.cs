@@ -37,6 +37,8 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
                 JournalRequests.AnswerAsync(slot, request.ReadJournal, reply, cancellationToken),
             Request.KindOneofCase.ReadRows =>
                 JournalRequests.AnswerAsync(slot, request.ReadRows, reply, cancellationToken),
+            Request.KindOneofCase.Install =>
+                JournalRequests.AnswerAsync(slot, request.Install, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };
 

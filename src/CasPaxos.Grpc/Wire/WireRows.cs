@@ -1,3 +1,4 @@
+using CasPaxos.Copies;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Grpc.Wire;
@@ -36,6 +37,11 @@ internal static class WireRows
 
         return pieces.Count == 0 ? rows : throw new MalformedException("The last piece of a row is missing.");
     }
+
+    /// <exception cref="MalformedException">The ticket is missing or invalid.</exception>
+    public static InstallTicket ToTicket(this Ticket? ticket) => ticket is null
+        ? throw new MalformedException("The ticket of an install is missing.")
+        : new InstallTicket(ticket.Opening.ToGuid("The opening in a ticket"), ticket.Erasures);
 
     private static byte[] Concatenate(List<Row> pieces)
     {

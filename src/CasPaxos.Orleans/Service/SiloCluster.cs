@@ -34,7 +34,11 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         ILogger<SiloCluster> logger)
     {
         (_registers, _stores, _logger) = (registers, stores, logger);
-        _checks = new MembershipOptions { AskSilosAsync = probes.FindProblemAsync };
+        _checks = new MembershipOptions
+        {
+            AskSilosAsync = probes.FindProblemAsync,
+            FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
+        };
         _sweeps = new PeriodicSweep(
             options.Value.MemberChangeRest,
             isMine: () => silo.SiloAddress.Equals(map.FindCaretaker()),

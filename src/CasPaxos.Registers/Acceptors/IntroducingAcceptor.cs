@@ -14,6 +14,8 @@ internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration
 {
     public bool IsNear => acceptor is INearAcceptor { IsNear: true };
 
+    public IAcceptor Inner => acceptor;
+
     public ISnapshotStore? Snapshots => (acceptor as ISnapshotSource)?.Snapshots;
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(

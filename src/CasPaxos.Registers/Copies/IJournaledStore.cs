@@ -10,7 +10,7 @@ internal interface IJournalSource
 }
 
 /// <summary>
-/// A store that can say which rows it has changed (rule 43). Each method throws
+/// A store that can say which rows it has changed (rule 43), and takes installs (rule 44). Each method throws
 /// <see cref="AcceptorUnavailableException"/> if the store does not answer, or has another epoch. For a node of an
 /// earlier release, the inner exception is a <see cref="NotSupportedException"/>. Safe for concurrent use.
 /// </summary>
@@ -29,19 +29,19 @@ internal interface IJournaledStore
     /// <param name="cancellationToken">Stops waiting.</param>
     Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
         long epoch, IReadOnlyList<RegisterKey> keys, bool withValues, CancellationToken cancellationToken);
-}
 
-/// <summary>The store of this process, which takes installs and remembers how far it has followed its peers.</summary>
-internal interface IFollowingStore : IJournaledStore
-{
     /// <inheritdoc cref="Installs.Begin"/>
     Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken);
 
-    /// <summary>Stores the rows that <see cref="Installs"/> admits, in one commit.</summary>
+    /// <summary>Stores the rows that <see cref="Installs"/> admits.</summary>
     /// <returns>How many they were.</returns>
     Task<int> InstallAsync(
         long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken);
+}
 
+/// <summary>The store of this process, which remembers how far it has followed its peers.</summary>
+internal interface IFollowingStore : IJournaledStore
+{
     /// <summary>Returns the stored position in the journal of a peer; null if there is none.</summary>
     Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken);
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
@@ -65,6 +64,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         IProgress<ConfigurationRecord>? progress, CancellationToken cancellationToken)
     {
         var (announced, before, failed) = (0L, Acceptors(), default(ETag?));
+        var copier = new StepCopier(registers, options);
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
@@ -82,14 +82,11 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             }
 
             var step = new ChangeStep(record, read, Ballot.CounterLimit(registers.Time.GetUtcNow()));
-            var rate = options.RegistersPerSecond
-                ?? record.Change.RegistersPerSecond
-                ?? MembershipOptions.RegistersPerSecondDefault;
+            var chosenRate = options.RegistersPerSecond ?? record.Change.RegistersPerSecond;
             try
             {
-                // A step takes about a second at most. Otherwise a slow change would look like one that rests.
-                await ListAsync(step, Math.Min(options.PageSize, rate), cancellationToken);
-                await RewriteAsync(step, rate, cancellationToken);
+                await copier.ListAndCopyAsync(step, chosenRate, cancellationToken);
+                await RewriteAsync(step, chosenRate ?? MembershipOptions.RegistersPerSecondDefault, cancellationToken);
 
                 // If this is refused, another process was faster.
                 await ExecuteAsync(step.ToChange(registers.Time.GetUtcNow()), cancellationToken);
@@ -151,82 +148,6 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         }));
     }
 
-    /// <summary>Lets the slots list the next registers, until enough of them have done so.</summary>
-    private async Task ListAsync(ChangeStep step, int limit, CancellationToken cancellationToken)
-    {
-        if (step.IsListed)
-        {
-            return;
-        }
-
-        var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, limit);
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
-            .Select(async queue => (queue.Slot, await queue.Acceptor.ScanAsync(request, enough.Token))).ToList();
-        var failures = new List<string>();
-        var pages = new List<(int Slot, ScanPage Page)>();
-        void Add(int slot, ScanPage page) =>
-            step.Add(slot, [.. page.Rows.Select(row => row.Key)], page.Complete, page.Floors);
-
-        await foreach (var scan in Task.WhenEach(scans).WithCancellation(CancellationToken.None))
-        {
-            try
-            {
-                var (slot, page) = await scan;
-                pages.Add((slot, page));
-                if (page.Rows.All(IsIntact))
-                {
-                    Add(slot, page);
-                }
-            }
-            catch (AcceptorUnavailableException failure)
-            {
-                failures.Add(failure.Message);
-            }
-
-            if (step.IsListed)
-            {
-                await enough.CancelAsync();
-                return;
-            }
-        }
-
-        // The damage may be in a key, and then a register is missing in the page. So such pages come last (rule M15).
-        cancellationToken.ThrowIfCancellationRequested();
-        pages.FindAll(one => !one.Page.Rows.All(IsIntact)).ForEach(one => Add(one.Slot, one.Page));
-        if (!step.IsListed)
-        {
-            throw new AcceptorUnavailableException(
-                "Too few of the slots before the change have listed their registers. The change waits, and can be " +
-                "resumed. " + string.Join(' ', failures),
-                mayHaveTakenEffect: false);
-        }
-
-        if (failures.Count > 0)
-        {
-            CheckKeys(pages.SelectMany(one => one.Page.Rows));
-        }
-    }
-
-    /// <summary>
-    /// Stops at a damaged row whose key no other slot confirms. A slot that has not answered may have the true key.
-    /// </summary>
-    private void CheckKeys(IEnumerable<ScannedRow> listed)
-    {
-        foreach (var rows in listed.GroupBy(row => row.Key).Where(rows => rows.Count() == 1 && !rows.All(IsIntact)))
-        {
-            (options.AcceptLoss ?? throw Damaged(rows.Key))(rows.Key);
-        }
-    }
-
-    private static bool IsIntact(ScannedRow row) =>
-        new ValueChecksum(row.Key).IsHeadIntact(row.Value.Span, row.AcceptedBallot);
-
-    private static InvalidOperationException Damaged(RegisterKey key) => new(
-        $"Register '{key}' is damaged, and its intact copies are no quorum. So its current value is not known. Bring " +
-        "the missing slots back, and resume the change. If the slot that leaves is lost for good, run 'caspaxos " +
-        "cluster resume --accept-loss'. It keeps the newest intact copy, which may lack the latest changes.");
-
     /// <summary>Rewrites the listed registers, not more than so many in a second.</summary>
     private async Task RewriteAsync(ChangeStep step, int rate, CancellationToken cancellationToken)
     {
@@ -274,7 +195,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         switch (result)
         {
             case RewriteResult.Damaged when mayLose:
-                throw Damaged(key);
+                throw StepListing.Damaged(key);
             case RewriteResult.Unreadable:
                 throw new InvalidOperationException(
                     $"Register '{key}' has contradictory values, or a newer version has written it. So it cannot be " +

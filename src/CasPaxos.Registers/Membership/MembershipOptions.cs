@@ -1,9 +1,11 @@
+using CasPaxos.Registers.Acceptors;
+
 namespace CasPaxos.Registers.Membership;
 
 /// <summary>How a change of the members uses the cluster.</summary>
 internal sealed record MembershipOptions
 {
-    /// <summary>The rate of a change that names none.</summary>
+    /// <summary>The rate of rewrites in a change that names none. Copies between nodes then have no limit.</summary>
     public const int RegistersPerSecondDefault = 2000;
 
     /// <summary>Most registers that are rewritten in a second; 1 or more. Default null: as the change says.</summary>
@@ -30,4 +32,10 @@ internal sealed record MembershipOptions
     /// null, they are not asked.
     /// </summary>
     public Func<string, CancellationToken, Task<string?>>? AskSilosAsync { get; init; }
+
+    /// <summary>
+    /// Returns the store of a slot and an incarnation, for a client that asks its slots through grains. If this is
+    /// null, the client's own acceptors are the stores.
+    /// </summary>
+    public Func<int, Guid, IAcceptor?>? FindStore { get; init; }
 }

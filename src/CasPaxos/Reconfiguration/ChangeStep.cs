@@ -56,9 +56,10 @@ public sealed class ChangeStep
     /// The slots that must hold each rewritten register. If nobody has asked for the change, the member that leaves may
     /// be alive, and its copy must not be traded for an empty one (rule M12).
     /// </summary>
-    internal SlotSet MustHold => _record.Change!.By == HealingPlanner.Name
-        ? Configuration.Halves[^1].Slots.Except(Configuration.Halves[0].Slots)
-        : default;
+    internal SlotSet MustHold => _record.Change!.By == HealingPlanner.Name ? Joining : default;
+
+    /// <summary>The new member, if there is one.</summary>
+    internal SlotSet Joining => Configuration.Halves[^1].Slots.Except(Configuration.Halves[0].Slots);
 
     private bool IsFirst => _record.Change!.Rewritten == 0;
 
@@ -73,9 +74,7 @@ public sealed class ChangeStep
     public void Add(int slot, IReadOnlyList<RegisterKey> registers, bool isLast, Floors floors)
     {
         ArgumentNullException.ThrowIfNull(registers);
-        // All slots would take over a damaged floor, and no ballot or version would be left above it.
-        var isPlausible = Math.Max(floors.Ballot.Counter, floors.Version) <= _counterMax;
-        if (IsListed || !isPlausible || !Lists.Contains(slot))
+        if (IsListed || !IsPlausible(floors) || !Lists.Contains(slot))
         {
             return;
         }
@@ -95,8 +94,18 @@ public sealed class ChangeStep
         }
     }
 
+    /// <summary>All slots would take over a damaged floor, and no ballot or version would be left above it.</summary>
+    internal bool IsPlausible(Floors floors) => Math.Max(floors.Ballot.Counter, floors.Version) <= _counterMax;
+
     /// <summary>Records that a <see cref="Rewriter"/> has rewritten a register.</summary>
     public void Rewritten(RegisterKey register) => _left.Remove(register);
+
+    /// <summary>Records that a register needs no rewrite, and that the new member holds it too (rule M17).</summary>
+    internal void Copied(AgreedRow agreed)
+    {
+        _floors = _floors.Merge(new Floors(agreed.Promised, Version: 0));
+        _left.Remove(agreed.Row.Key);
+    }
 
     /// <summary>Returns the change of the configuration register that records the step.</summary>
     /// <param name="now">The time for the history, if the step ends the change.</param>

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Copies;
 using CasPaxos.Grpc.Tests.Cuts;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
@@ -48,6 +49,28 @@ public sealed class CatchUpTests
     }
 
     [Fact]
+    public async Task Another_process_installs_rows_that_fit_a_message_and_none_that_is_damaged_or_has_an_old_ticket()
+    {
+        await using var cluster = await CutCluster.StartAsync("nnn");
+        await cluster.StopAsync(2);
+        var keys = (await cluster.FillAsync(20)).Keys.Select(key => new RegisterKey(key)).ToList();
+        await cluster.StartAsync(2);
+        var (source, target) = (JournalOf(cluster, slot: 0), JournalOf(cluster, slot: 2));
+        await Eventually.HoldsAsync(
+            async () => await Record.ExceptionAsync(() => target.BeginInstallAsync(default)) is null);
+        var ticket = await target.BeginInstallAsync(default);
+        var rows = await source.ReadRowsAsync(epoch: 1, keys, withValues: true, default);
+        var huge = new CopiedRow(new RegisterKey("huge"), rows[0].Accepted, new byte[65 << 20]);
+
+        Assert.Equal(0, await target.InstallAsync(1, ticket with { Opening = Guid.NewGuid() }, rows, default));
+        Assert.Equal(0, await target.InstallAsync(2, ticket, rows, default));
+        Assert.Equal(20, await target.InstallAsync(1, ticket, [.. rows.Take(5), huge, .. rows.Skip(5)], default));
+        Assert.Equal(await BallotsAsync(cluster, slot: 0), await BallotsAsync(cluster, slot: 2));
+        await Assert.ThrowsAsync<AcceptorUnavailableException>(
+            () => target.InstallAsync(1, ticket, [rows[0] with { Key = new RegisterKey("another") }], default));
+    }
+
+    [Fact]
     public async Task A_node_that_reaches_no_peer_never_calls_itself_whole()
     {
         await using var cluster = await CutCluster.StartAsync("nnn");
@@ -83,6 +106,9 @@ public sealed class CatchUpTests
         Assert.EndsWith("3 s ago. It lacks about 2,000 registers.", (whole with { Lacking = 2_000 }).Warning);
         Assert.Contains("last whole 600 s ago", (whole with { WholeAge = TimeSpan.FromMinutes(10) }).Warning);
     }
+
+    private static IJournaledStore JournalOf(CutCluster cluster, int slot) => ((IJournalSource)((IntroducingAcceptor)
+        cluster.Client.Configurations.Shards[0].Find(cluster.Client.Configuration, slot)!.Acceptor).Inner).Journal;
 
     /// <returns>How many rows the node has copied until it was whole.</returns>
     private static async Task<long> WholeAsync(CutCluster cluster, int slot)

@@ -30,7 +30,7 @@ public sealed class CampaignTests
     public void Every_fault_every_outcome_and_every_rare_path_occurs()
     {
         // Only the seeds of this range have nodes that catch up.
-        var ofNodes = Campaign.Run(CatchUpPass.FirstSeed, 50, violated: _ => { });
+        var ofNodes = Campaign.Run(CatchUpPass.FirstSeed, 100, violated: _ => { });
 
         var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] + ofNodes[count] == 0);
 

@@ -189,6 +189,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private void List(ChangeStep step)
     {
         var limit = _random.Between(1, 3);
+        var copies = world.CatchesUp && _random.Chance(0.9) ? new StepCopies(world, step) : null;
         foreach (var slot in step.Lists)
         {
             var store = world.FindStore(step.Configuration.Incarnations[slot]);
@@ -199,6 +200,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
                     if (store.List(step.Configuration.Epoch, step.After, limit) is var (keys, isLast, floors))
                     {
                         step.Add(slot, keys, isLast, floors);
+                        copies?.Add(slot, store, keys, floors);
                     }
                 });
             }
@@ -208,6 +210,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         {
             if (step.IsListed)
             {
+                copies?.Copy();
                 Take(step);
             }
             else

@@ -81,6 +81,7 @@ internal enum Count
     RewritesStoppedByDamage,
     RowsInstalled,
     StoresWhole,
+    RewritesSaved,
     SlotNumbersReused,
     ChangesAborted,
     Reconfigurations,

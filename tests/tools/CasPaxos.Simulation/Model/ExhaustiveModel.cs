@@ -177,6 +177,7 @@ internal sealed class ExhaustiveModel
             {
                 var store = _stores[state.Stores[slot]];
                 var page = new Listed(slot, store.Row is not null, store.Listed);
+                page = _scenario.Copies ? page with { Row = store.Row } : page;
                 after = (Number(store with { State = store.State.Adopt(newest) }), _inputs.Of(page));
                 _pages.Add(state.Stores[slot], after);
             }

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
+using CasPaxos.Copies;
 using CasPaxos.Erasing;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
@@ -18,7 +19,11 @@ internal enum Move
 internal sealed record Replied(int Request, AcceptorReply Reply);
 
 /// <summary>The page that a slot lists for a change.</summary>
-internal sealed record Listed(int Slot, bool HasRow, Floors Floors);
+internal sealed record Listed(int Slot, bool HasRow, Floors Floors)
+{
+    /// <summary>The whole row; null unless the change copies records.</summary>
+    public AcceptorRow? Row { get; init; }
+}
 
 /// <summary>Hosts a shipped state machine in the model. The same inputs always lead to the same state.</summary>
 /// <param name="roundsMax">The process stops before a further round. At most 7, for 32 requests.</param>
@@ -212,6 +217,10 @@ internal sealed class ModelEraser : ModelTask
 /// <summary>Replaces slot 2, or aborts that. Each change of the configuration register is one atomic step.</summary>
 internal sealed class ModelController(int roundsMax) : ModelTask(roundsMax)
 {
+    /// <summary>The attempt of an accept that stands for an install.</summary>
+    public const long Install = -1;
+
+    private readonly List<Listed> _pages = [];
     private ChangeStep? _step;
 
     public override bool Can(Move move) => move switch
@@ -234,7 +243,8 @@ internal sealed class ModelController(int roundsMax) : ModelTask(roundsMax)
             case Listed page:
                 _step!.Add(page.Slot, page.HasRow ? [ModelScenario.Key] : [], isLast: true, page.Floors);
                 Lists = _step.IsListed ? default : Lists.Except(default(SlotSet).With(page.Slot));
-                return _step.IsListed ? Proceed(_step) : [];
+                _pages.AddRange(page.Row is null ? [] : [page]);
+                return _step.IsListed ? Copy(_step) : [];
             case Effect.Rewrite { Result: RewriteResult.Rewritten }:
                 _step!.Rewritten(ModelScenario.Key);
                 return Proceed(_step);
@@ -243,6 +253,27 @@ internal sealed class ModelController(int roundsMax) : ModelTask(roundsMax)
             default:
                 return [];
         }
+    }
+
+    /// <summary>The install may arrive at any later time (rule M17).</summary>
+    private IReadOnlyList<Effect> Copy(ChangeStep step)
+    {
+        var listed = new ListedRows(step.Configuration, source: _pages.FirstOrDefault()?.Slot ?? 0, long.MaxValue);
+        foreach (var page in _pages)
+        {
+            var row = new CopiedRow(ModelScenario.Key, page.Row!.Accepted, page.Row.Value);
+            listed.Add(page.Slot, row, page.Row.Promised, page.Floors);
+        }
+
+        _pages.Clear();
+        if (listed.Find(ModelScenario.Key) is { Row: var (_, ballot, value) } agreed)
+        {
+            step.Copied(agreed);
+            var request = new AcceptorRequest.Accept(step.Configuration.Epoch, ballot, value, ballot);
+            Sent.Add(new Effect.Send(Slot: 3, Install, request, step.Configuration));
+        }
+
+        return Proceed(step);
     }
 
     private IReadOnlyList<Effect> Proceed(ChangeStep step)

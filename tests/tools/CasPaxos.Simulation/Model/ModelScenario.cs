@@ -43,6 +43,10 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
         {
             Before = "xD", Behind = 2, Catches = ["erase-in-the-new-half"],
         },
+        new("replacement by a copy", 11, 14, Proposer("a", 2, counter: 30), Proposer("b", 2), Controller)
+        {
+            Before = "x", Behind = 2, Copies = true, Catches = ["copied-from-one-slot"],
+        },
         new("lost row", 13, 16, Proposer("a", 3), Proposer("b", 3))
         {
             Before = "x", LosesRow = true, Catches = ["lost-row-takes-an-accept", "damage-is-a-vote"],
@@ -70,6 +74,9 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
 
     /// <summary>The slot that misses the last of these operations: 0 or 2.</summary>
     public int Behind { get; init; }
+
+    /// <summary>True if a change installs an agreed record, and does not rewrite it. Nothing may be erased.</summary>
+    public bool Copies { get; init; }
 
     /// <summary>True if the row of slot 1 may lose its promise at any step (rule M15).</summary>
     public bool LosesRow { get; init; }

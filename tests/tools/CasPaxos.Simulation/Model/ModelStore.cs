@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Acceptors;
+using CasPaxos.Copies;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
@@ -51,6 +52,14 @@ internal sealed record ModelStore(StoreState State, AcceptorRow? Row = null)
     {
         var state = State.Adopt(send.Configuration);
         var before = state.Of(Row);
+        if (send is { Attempt: ModelController.Install, Request: AcceptorRequest.Accept copy })
+        {
+            var installs = new Installs(Guid.Empty, cells: 1);
+            var row = installs.Decide(
+                before, copy.Epoch, installs.Begin(), new CopiedRow(ModelScenario.Key, copy.Ballot, copy.Value));
+            return (this with { State = state, Row = row ?? Row }, new AcceptorReply.Accepted(copy.Ballot));
+        }
+
         var (reply, persist) = Memory?.Rebuild().Decide(ModelScenario.Key, before, send.Request, Memory.Clock)
             ?? Acceptor.Decide(before, send.Request);
         var next = persist ?? before;

@@ -1,10 +1,11 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of installs and of catching up (rules 44 and 45). Only the seeds that catch up find them.</summary>
+/// <summary>Mutants of installs and of catching up (rules 44, 45 and M17). Only their own seeds find them.</summary>
 internal static class CatchUpMutants
 {
     private const string Installs = "core/Installs.cs";
     private const string Choice = "core/CopyChoice.cs";
+    private const string Listed = "core/ListedRows.cs";
     private const string Verdict = "configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Rewrite";
 
     public static readonly Mutant[] All =
@@ -38,6 +39,14 @@ internal static class CatchUpMutants
             "whole-one-short",
             "A store calls itself whole although an accept quorum has none of the slots that it has passed.",
             new Patch("core/Wholeness.cs", ".Count > half.Slots.Count", ".Count >= half.Slots.Count")),
+        Of(
+            "copied-from-one-slot",
+            "A change copies the row of one slot, and does not rewrite it, although no quorum holds it.",
+            new Patch(Listed, "== CopyStep.Install", "!= CopyStep.Pass")),
+        Of(
+            "copied-promise-left-behind",
+            "A change copies a record, but its floor does not cover the promises of the rows.",
+            new Patch("core/ChangeStep.cs", "new Floors(agreed.Promised, Version: 0)", "default(Floors)")),
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>

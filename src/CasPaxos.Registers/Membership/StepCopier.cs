@@ -1,0 +1,189 @@
+using CasPaxos.Copies;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
+
+namespace CasPaxos.Registers.Membership;
+
+/// <summary>
+/// Lists the registers of each step, and gives a new node the records on which the nodes agree, without a round (rule
+/// M17). Whatever it cannot copy is left to the rewriter. One step at a time.
+/// </summary>
+internal sealed class StepCopier(RegisterClient registers, MembershipOptions options)
+{
+    /// <summary>A copy costs a fraction of a rewrite, so a step of copies has so many pages.</summary>
+    private const int PagesInStep = 4;
+
+    /// <summary>A node that hangs delays one step in this time.</summary>
+    private static readonly TimeSpan AvoidFor = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan TicketPatience = TimeSpan.FromSeconds(5);
+
+    /// <summary>Nodes promise a little ahead of their clocks, which also differ.</summary>
+    private static readonly TimeSpan PromiseLeadMax = TimeSpan.FromMinutes(1);
+
+    private readonly StepListing _listing = new(registers, options);
+    private readonly Dictionary<int, long> _failedAt = [];
+
+    private TimeProvider Time => registers.Time;
+
+    /// <param name="step">Is listed afterwards.</param>
+    /// <param name="rate">The most registers in a second; null if nobody has chosen a rate.</param>
+    /// <param name="stop">Stops the work.</param>
+    /// <exception cref="AcceptorUnavailableException">Too few slots have listed their registers.</exception>
+    public async Task ListAndCopyAsync(ChangeStep step, int? rate, CancellationToken stop)
+    {
+        if (step.IsListed)
+        {
+            return;
+        }
+
+        // A step takes a second or two at most. Otherwise a slow change would look like one that rests.
+        var (began, limit) = (Time.GetTimestamp(), Math.Min(options.PageSize, rate ?? int.MaxValue));
+        if (await TryBeginAsync(step, stop) is not { } route)
+        {
+            await _listing.ListAsync(step, limit, wanted: default, source: null, stop);
+            return;
+        }
+
+        limit = rate is null ? Math.Min(PagesInStep * limit, RegisterPage.Max) : limit;
+        var pages = await _listing.ListAsync(step, limit, route.Staying, route.Source, stop);
+        foreach (var slot in route.Staying)
+        {
+            Note(slot, hasFailed: !pages.Exists(one => one.Slot == slot));
+        }
+
+        var copied = await InstallAsync(step, route, FindAgreed(step, route.Source, pages), stop);
+        copied.ForEach(step.Copied);
+        Telemetry.Copied(copied.Count);
+        if (TimeSpan.FromSeconds((double)copied.Count / rate ?? 0) - Time.GetElapsedTime(began) is { Ticks: > 0 } left)
+        {
+            await Task.Delay(left, stop);
+        }
+    }
+
+    /// <summary>Takes the new node's ticket, which must be older than the listing (rule 44).</summary>
+    /// <returns>Null if a member is no node, or if too few answer for an agreement.</returns>
+    private async Task<Route?> TryBeginAsync(ChangeStep step, CancellationToken stop)
+    {
+        var (configuration, answering, staying) = (step.Configuration, default(SlotSet), new List<int>());
+        var stores = new Dictionary<int, IJournaledStore>();
+        foreach (var slot in configuration.All)
+        {
+            if (FindStore(configuration, slot) is IJournalSource node)
+            {
+                stores[slot] = node.Journal;
+            }
+            else if (configuration.Halves[^1].Slots.Contains(slot))
+            {
+                return null;
+            }
+
+            if (!_failedAt.TryGetValue(slot, out var at) || Time.GetElapsedTime(at) >= AvoidFor)
+            {
+                answering = answering.With(slot);
+                staying.AddRange(configuration.Halves.All(half => half.Slots.Contains(slot)) ? [slot] : []);
+            }
+        }
+
+        if (!configuration.IsReadQuorum(answering.Except(step.Joining)) || step.Joining.Except(answering).Count > 0)
+        {
+            return null;
+        }
+
+        var route = new Route(staying[0], staying.Aggregate(default(SlotSet), static (set, slot) => set.With(slot)));
+        foreach (var slot in step.Joining)
+        {
+            using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            patience.CancelAfter(TicketPatience);
+            return await TryAsync(
+                slot,
+                async () => route with
+                {
+                    Target = (slot, stores[slot], await stores[slot].BeginInstallAsync(patience.Token)),
+                },
+                stop);
+        }
+
+        return route;
+    }
+
+    private IAcceptor? FindStore(Configuration configuration, int slot) => options.FindStore is { } find
+        ? find(slot, configuration.Incarnations[slot])
+        : (registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor as IntroducingAcceptor)?.Inner;
+
+    private List<AgreedRow> FindAgreed(ChangeStep step, int source, List<(int Slot, ScanPage Page)> pages)
+    {
+        var listed = new ListedRows(step.Configuration, source, Ballot.CounterAt(Time.GetUtcNow() + PromiseLeadMax));
+        foreach (var (slot, page) in pages)
+        {
+            foreach (var row in page.Rows)
+            {
+                listed.Add(slot, new CopiedRow(row.Key, row.AcceptedBallot, row.Value), row.Promised, page.Floors);
+            }
+        }
+
+        return [.. step.Left.Select(listed.Find).OfType<AgreedRow>()];
+    }
+
+    /// <returns>The rows that the new node now holds, or of which it holds a later version.</returns>
+    private async Task<List<AgreedRow>> InstallAsync(
+        ChangeStep step, Route route, List<AgreedRow> agreed, CancellationToken stop)
+    {
+        if (route.Target is not var (slot, store, ticket) || agreed.Count == 0)
+        {
+            return agreed;
+        }
+
+        var (epoch, rows) = (step.Configuration.Epoch, agreed.ConvertAll(static one => one.Row));
+        return await TryAsync(slot, InstallAndCheckAsync, stop) ?? [];
+
+        async Task<List<AgreedRow>> InstallAndCheckAsync()
+        {
+            if (await store.InstallAsync(epoch, ticket, rows, stop) == rows.Count)
+            {
+                return agreed;
+            }
+
+            var held = new List<CopiedRow>();
+            while (held.Count < rows.Count)
+            {
+                var keys = rows.Skip(held.Count).Take(JournalPage.KeysMax).Select(static row => row.Key);
+                held.AddRange(await store.ReadRowsAsync(epoch, [.. keys], withValues: false, stop));
+            }
+
+            return [.. agreed.Where((one, i) => one.IsHeldBy(held[i]))];
+        }
+    }
+
+    private async Task<T?> TryAsync<T>(int slot, Func<Task<T>> call, CancellationToken stop)
+        where T : class
+    {
+        try
+        {
+            return await call();
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested
+            && failure is AcceptorUnavailableException or OperationCanceledException or ObjectDisposedException)
+        {
+            Note(slot, hasFailed: true);
+            return null;
+        }
+    }
+
+    private void Note(int slot, bool hasFailed)
+    {
+        if (hasFailed)
+        {
+            _failedAt[slot] = Time.GetTimestamp();
+        }
+    }
+
+    /// <param name="Source">The slot that gives the values.</param>
+    /// <param name="Staying">The slots of both halves that answer. They confirm the values.</param>
+    private sealed record Route(int Source, SlotSet Staying)
+    {
+        /// <summary>The new node; null if the change has none.</summary>
+        public (int Slot, IJournaledStore Store, InstallTicket Ticket)? Target { get; init; }
+    }
+}
