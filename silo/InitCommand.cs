@@ -122,7 +122,7 @@ internal static class InitCommand
             {
                 // The running node has its file open. So this command calls every node over the network, also the one
                 // on this machine.
-                (cluster.Node, cluster.DataDirectory, cluster.Listen) = (null, null, null);
+                (cluster.Node, cluster.DataDirectory, cluster.Listen, cluster.CanBeSpare) = (null, null, null, false);
                 cluster.Tls = SiloSettings.NodeTls(cluster, tls);
             });
 
