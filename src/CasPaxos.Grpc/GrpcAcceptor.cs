@@ -65,17 +65,7 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
         ArgumentNullException.ThrowIfNull(request);
         ArgumentOutOfRangeException.ThrowIfLessThan(request.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(request.Limit, 10_000);
-        var scan = new Scan
-        {
-            Incarnation = Incarnation.ToWire(),
-            Epoch = request.Epoch,
-            Prefix = Google.Protobuf.ByteString.CopyFromUtf8(request.Prefix),
-            Limit = request.Limit,
-            WithValues = request.WithValues,
-            InPieces = true,
-        };
-        scan.After = request.After?.ToWire() ?? scan.After;
-        scan.Through = request.Through?.ToWire() ?? scan.Through;
+        var scan = request.ToWire(Incarnation);
         try
         {
             await AdmitAsync(cancellationToken);

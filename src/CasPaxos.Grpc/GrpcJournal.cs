@@ -38,6 +38,11 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
             cancellationToken);
     }
 
+    public Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken) => AskAsync(
+        new Request { Digest = request.ToWire(incarnation) },
+        static replies => replies[^1].Digest.ToDigest(),
+        cancellationToken);
+
     public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) => AskAsync(
         new Request { Install = new Install { Incarnation = incarnation.ToWire() } },
         static replies => (replies[^1].Installed?.Ticket).ToTicket(),

@@ -71,13 +71,8 @@ public readonly record struct RegisterKey : IComparable<RegisterKey>
         var left = Text;
         var right = other.Text;
         var shorter = Math.Min(left.Length, right.Length);
-        for (var i = 0; i < shorter; i++)
+        if (left.AsSpan().CommonPrefixLength(right) is var i && i < shorter)
         {
-            if (left[i] == right[i])
-            {
-                continue;
-            }
-
             // UTF-8 has the order of code points. So has UTF-16, except for surrogates, which stand for code points
             // above U+FFFF.
             var leftIsHigh = char.IsSurrogate(left[i]);

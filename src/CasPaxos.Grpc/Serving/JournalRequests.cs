@@ -8,7 +8,7 @@ using Google.Protobuf;
 
 namespace CasPaxos.Grpc.Serving;
 
-/// <summary>Answers a node that catches up with this one, and a change of the members that fills it.</summary>
+/// <summary>Answers a node that catches up with this one, and those who fill or verify its store.</summary>
 internal static class JournalRequests
 {
     public static async Task AnswerAsync(
@@ -57,6 +57,15 @@ internal static class JournalRequests
         }
 
         await reply.EndAsync(new Reply { Installed = answer });
+    }
+
+    /// <exception cref="MalformedException">The request is invalid.</exception>
+    public static async Task DigestAsync(
+        HostedSlot slot, Scan scan, ReplyStream reply, CancellationToken cancellationToken)
+    {
+        var request = scan.ToRequest();
+        var store = await FindAsync(slot, scan.Incarnation, cancellationToken);
+        await reply.EndAsync(new Reply { Digest = (await store.DigestAsync(request, cancellationToken)).ToWire() });
     }
 
     /// <summary>The record has passed through another process, whose memory may have damaged it.</summary>

@@ -39,6 +39,8 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
                 JournalRequests.AnswerAsync(slot, request.ReadRows, reply, cancellationToken),
             Request.KindOneofCase.Install =>
                 JournalRequests.AnswerAsync(slot, request.Install, reply, cancellationToken),
+            Request.KindOneofCase.Digest =>
+                JournalRequests.DigestAsync(slot, request.Digest, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };
 
@@ -52,19 +54,7 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
 
     private async Task ScanAsync(Scan scan, ReplyStream reply, CancellationToken cancellationToken)
     {
-        WireValues.CheckCount(scan.Limit, 1, 10_000, "rows asked for");
-        WireValues.CheckCount(scan.Prefix.Length, 0, RegisterKey.BytesMax, "bytes in a prefix");
-        if (!System.Text.Unicode.Utf8.IsValid(scan.Prefix.Span))
-        {
-            throw new MalformedException("A prefix is not valid UTF-8.");
-        }
-
-        var request = new ScanRequest(
-            scan.Epoch, scan.Prefix.ToStringUtf8(), scan.After.IsEmpty ? null : scan.After.ToKey(), scan.Limit)
-        {
-            Through = scan.Through.IsEmpty ? null : scan.Through.ToKey(),
-            WithValues = scan.WithValues,
-        };
+        var request = scan.ToRequest();
         var acceptor = await slot.FindAcceptorAsync(scan.Incarnation, cancellationToken);
         var page = await acceptor.ScanAsync(request, cancellationToken);
         await reply.EndAsync(page, scan.InPieces);

@@ -7,6 +7,10 @@ namespace CasPaxos.Registers.Copies;
 internal interface IJournalSource
 {
     IJournaledStore Journal { get; }
+
+    /// <summary>Returns the store of an acceptor; null if it has no journal, or is reached through grains.</summary>
+    static IJournaledStore? Of(IAcceptor? acceptor) =>
+        (((acceptor as IntroducingAcceptor)?.Inner ?? acceptor) as IJournalSource)?.Journal;
 }
 
 /// <summary>
@@ -29,6 +33,9 @@ internal interface IJournaledStore
     /// <param name="cancellationToken">Stops waiting.</param>
     Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
         long epoch, IReadOnlyList<RegisterKey> keys, bool withValues, CancellationToken cancellationToken);
+
+    /// <summary>Checks the rows of a page, and returns their digest.</summary>
+    Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="Installs.Begin"/>
     Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken);

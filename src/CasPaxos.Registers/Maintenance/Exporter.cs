@@ -73,13 +73,23 @@ internal static class Exporter
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await using var counting = pace.Count(registers, new ListQuery("") { After = after });
-        do
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<RegisterPage>? reading = cut.ReadAsync(after, pace.LargePageSize, ended.Token);
+        try
         {
-            var page = await cut.ReadAsync(after, pace.PageSize, cancellationToken);
-            yield return [.. LinesOf(page).Where(static line => !SystemKeys.IsOwn(line.Key!))];
-            after = page.Next;
+            while (reading is not null)
+            {
+                // The nodes read the next page while this one is written.
+                var page = await reading;
+                reading = page.Next is null ? null : cut.ReadAsync(page.Next, pace.LargePageSize, ended.Token);
+                yield return [.. LinesOf(page).Where(static line => !SystemKeys.IsOwn(line.Key!))];
+            }
         }
-        while (after is not null);
+        finally
+        {
+            await ended.CancelAsync();
+            await (reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private static IEnumerable<ExportLine> LinesOf(RegisterPage page)

@@ -12,8 +12,7 @@ internal static class MissingParts
         var findings = new List<Finding>();
         foreach (var copies in page.Registers)
         {
-            if (copies.Record is { } record && !SystemKeys.Contains(copies.Key)
-                && FindManifest(record.View) is { } manifest
+            if (copies.Record is { } record && FindManifest(copies.Key, record.View) is { } manifest
                 && await IsIncompleteAsync(registers, copies.Key, record.View.ETag, manifest, cancellationToken))
             {
                 findings.AddRange(
@@ -43,11 +42,12 @@ internal static class MissingParts
             && again.Current.ETag == root; // Otherwise the value was replaced meanwhile.
     }
 
-    private static Manifest? FindManifest(Snapshot register)
+    /// <summary>Returns the parts that a register needs; null if it is no root of a large value.</summary>
+    public static Manifest? FindManifest(RegisterKey key, Snapshot register)
     {
         try
         {
-            return LargeValue.Open(register).Manifest;
+            return SystemKeys.Contains(key) ? null : LargeValue.Open(register).Manifest;
         }
         catch (FormatException)
         {

@@ -21,12 +21,16 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 {
     private const int BytesPerRegister = 4096;
     private const int PageMax = 1000;
+    private const int LargePageMax = 4000;
     private const int AttemptsMax = 3;
 
     /// <summary>Counting reads only the heads of rows at one slot, so it may be so much faster than the job.</summary>
     private const int CountingSpeed = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>To count slows a fast job down, so it begins only if the job turns out to be long.</summary>
+    private static readonly TimeSpan CountAfter = TimeSpan.FromSeconds(10);
 
     private readonly long _began = time.GetTimestamp();
     private TimeSpan _pageBegan;
@@ -36,6 +40,9 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
     public int PageSize => Math.Clamp(rate / 10 ?? PageMax, 1, PageMax);
+
+    /// <summary>The same for a job that only reads.</summary>
+    public int LargePageSize => Math.Clamp(rate / 10 ?? LargePageMax, 1, LargePageMax);
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
@@ -93,6 +100,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 
     private async Task CountAsync(RegisterClient registers, ListQuery query, CancellationToken cancellationToken)
     {
+        await Task.Delay(LargePageSize == LargePageMax ? CountAfter : TimeSpan.Zero, time, cancellationToken);
         var pace = new Pace(time, rate < int.MaxValue / CountingSpeed ? rate * CountingSpeed : null);
         foreach (var queue in registers.Configurations.Shards[0].Queues)
         {

@@ -135,7 +135,8 @@ internal sealed class RegisterCopies
         }
     }
 
-    private static CopyState FindDamage(ScannedRow row, ValueChecksum checksum, long counterLimit) =>
+    /// <summary>Returns what one row shows by itself.</summary>
+    public static CopyState FindDamage(ScannedRow row, ValueChecksum checksum, long counterLimit) =>
         row.AcceptedBallot == AcceptorRow.Lost.Accepted
         || row.Promised < row.AcceptedBallot
         || row.Promised.Counter > counterLimit ? CopyState.Lost

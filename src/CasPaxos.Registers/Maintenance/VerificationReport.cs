@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Copies;
+
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>The results of a verification so far. Its JSON is stored, and shown to operators.</summary>
@@ -65,6 +67,21 @@ internal sealed class VerificationReport
             slot.Repaired += finding.Repaired ? 1 : 0;
         }
 
+        (After, Ended) = (page.Next?.Text, page.Next is null ? now : null);
+    }
+
+    /// <summary>Adds rows that all slots hold alike.</summary>
+    public void Add(Configuration configuration, PageDigest page, DateTimeOffset now)
+    {
+        foreach (var slot in configuration.Halves[0].Slots)
+        {
+            var report = FindOrAdd(slot, configuration.Incarnations[slot]);
+            (report.Rows, report.Bytes) = (report.Rows + page.Tally.Rows, report.Bytes + page.Tally.Bytes);
+        }
+
+        Registers += page.Tally.Registers;
+        ValueBytes += page.Tally.ValueBytes;
+        Deleted += page.Tally.Deleted;
         (After, Ended) = (page.Next?.Text, page.Next is null ? now : null);
     }
 

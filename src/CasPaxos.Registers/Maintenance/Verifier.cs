@@ -19,6 +19,7 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
     private static readonly TimeSpan[] Pauses = [TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(200)];
 
     private readonly CopyReader _reader = new(registers);
+    private readonly DigestComparer _digests = new(registers);
 
     /// <summary>Continues a verification until its end.</summary>
     /// <param name="report">Says where to begin. After each page, it contains all results so far.</param>
@@ -38,6 +39,17 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
         await using var counting = pace.Count(registers, query);
         while (report.Ended is null)
         {
+            if (!LacksParts(query)
+                && await _digests.TryAsync(query, pace.LargePageSize, cancellationToken) is var (configuration, alike))
+            {
+                report.Add(configuration, alike, registers.Time.GetUtcNow());
+                yield return [];
+
+                query = query with { After = alike.Next };
+                await pace.AddAsync(alike.Count, alike.Tally.ValueBytes, cancellationToken);
+                continue;
+            }
+
             var page = await pace.RetryAsync(() => ReadPageAsync(query, cancellationToken), cancellationToken);
             var suspects = page.Registers.Select(Suspect.Of).OfType<Suspect>().ToList();
             foreach (var pause in Pauses.TakeWhile(_ => suspects.Count > 0))
@@ -63,10 +75,13 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
         }
     }
 
+    private static bool LacksParts(ListQuery query) =>
+        query.Prefix is not ("" or ['\0', ..]) && !(query.After >= PartKeys.End);
+
     /// <summary>Reads the parts of the registers with a prefix first, because their keys sort before them.</summary>
     private async Task<CopyPage> ReadPageAsync(ListQuery query, CancellationToken cancellationToken)
     {
-        if (query.Prefix is "" or ['\0', ..] || query.After >= PartKeys.End)
+        if (!LacksParts(query))
         {
             return await _reader.ReadPageAsync(query, cancellationToken);
         }

@@ -14,13 +14,13 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
     /// <summary>A copy costs a fraction of a rewrite, so a step of copies has so many pages.</summary>
     private const int PagesInStep = 4;
 
+    /// <summary>A minute of counters. Nodes promise a little ahead of their clocks, which also differ.</summary>
+    private const long PromiseLeadMax = 60_000_000;
+
     /// <summary>A node that hangs delays one step in this time.</summary>
     private static readonly TimeSpan AvoidFor = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan TicketPatience = TimeSpan.FromSeconds(5);
-
-    /// <summary>Nodes promise a little ahead of their clocks, which also differ.</summary>
-    private static readonly TimeSpan PromiseLeadMax = TimeSpan.FromMinutes(1);
 
     private readonly StepListing _listing = new(registers, options);
     private readonly Dictionary<int, long> _failedAt = [];
@@ -42,17 +42,12 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         var (began, limit) = (Time.GetTimestamp(), Math.Min(options.PageSize, rate ?? int.MaxValue));
         if (await TryBeginAsync(step, stop) is not { } route)
         {
-            await _listing.ListAsync(step, limit, wanted: default, source: null, stop);
+            await _listing.ListAsync(step, limit, wanted: default, withValues: default, stop);
             return;
         }
 
         limit = rate is null ? Math.Min(PagesInStep * limit, RegisterPage.Max) : limit;
-        var pages = await _listing.ListAsync(step, limit, route.Staying, route.Source, stop);
-        foreach (var slot in route.Staying)
-        {
-            Note(slot, hasFailed: !pages.Exists(one => one.Slot == slot));
-        }
-
+        var pages = await ListAsync(step, route, limit, stop);
         var copied = await InstallAsync(step, route, FindAgreed(step, route.Source, pages), stop);
         copied.ForEach(step.Copied);
         Telemetry.Copied(copied.Count);
@@ -70,9 +65,9 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         var stores = new Dictionary<int, IJournaledStore>();
         foreach (var slot in configuration.All)
         {
-            if (FindStore(configuration, slot) is IJournalSource node)
+            if (IJournalSource.Of(FindStore(configuration, slot)) is { } node)
             {
-                stores[slot] = node.Journal;
+                stores[slot] = node;
             }
             else if (configuration.Halves[^1].Slots.Contains(slot))
             {
@@ -108,13 +103,37 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         return route;
     }
 
+    private async Task<List<(int Slot, ScanPage Page)>> ListAsync(
+        ChangeStep step, Route route, int limit, CancellationToken stop)
+    {
+        // Without a new copy from an intact source, each copy that stays must be shown to be intact (rule 21).
+        var withValues = route.Target is null ? route.Staying : SetOf(route.Source);
+        List<(int Slot, ScanPage Page)> pages = [];
+        try
+        {
+            return pages = await _listing.ListAsync(step, limit, route.Staying, withValues, stop);
+        }
+        finally
+        {
+            // So after a failure, the next try lists small pages of heads, which pass a slow link.
+            foreach (var slot in pages.Aggregate(route.Staying, static (set, one) => set.Except(SetOf(one.Slot))))
+            {
+                _failedAt[slot] = Time.GetTimestamp();
+            }
+        }
+    }
+
+    private static SlotSet SetOf(int slot) => default(SlotSet).With(slot);
+
     private IAcceptor? FindStore(Configuration configuration, int slot) => options.FindStore is { } find
         ? find(slot, configuration.Incarnations[slot])
-        : (registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor as IntroducingAcceptor)?.Inner;
+        : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor;
 
     private List<AgreedRow> FindAgreed(ChangeStep step, int source, List<(int Slot, ScanPage Page)> pages)
     {
-        var listed = new ListedRows(step.Configuration, source, Ballot.CounterAt(Time.GetUtcNow() + PromiseLeadMax));
+        // The ceilings of the nodes follow their own clocks, so a wrong clock of this process raises no floor.
+        var now = Math.Min(Ballot.CounterAt(Time.GetUtcNow()), pages.Max(static one => one.Page.Floors.Ballot.Counter));
+        var listed = new ListedRows(step.Configuration, source, now + PromiseLeadMax);
         foreach (var (slot, page) in pages)
         {
             foreach (var row in page.Rows)
@@ -166,16 +185,8 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         catch (Exception failure) when (!stop.IsCancellationRequested
             && failure is AcceptorUnavailableException or OperationCanceledException or ObjectDisposedException)
         {
-            Note(slot, hasFailed: true);
-            return null;
-        }
-    }
-
-    private void Note(int slot, bool hasFailed)
-    {
-        if (hasFailed)
-        {
             _failedAt[slot] = Time.GetTimestamp();
+            return null;
         }
     }
 

@@ -19,16 +19,16 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
     /// <param name="step">Gets the keys.</param>
     /// <param name="limit">The most rows of a page.</param>
     /// <param name="wanted">Slots whose pages are worth a short wait, even if enough others have answered.</param>
-    /// <param name="source">The slot that lists whole values; null for none.</param>
+    /// <param name="withValues">The slots that list whole values.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="AcceptorUnavailableException">Too few slots have answered.</exception>
     public async Task<List<(int Slot, ScanPage Page)>> ListAsync(
-        ChangeStep step, int limit, SlotSet wanted, int? source, CancellationToken cancellationToken)
+        ChangeStep step, int limit, SlotSet wanted, SlotSet withValues, CancellationToken cancellationToken)
     {
         var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, limit);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
-            .ToDictionary(queue => ScanAsync(queue.Acceptor, queue.Slot == source), static queue => queue.Slot);
+            .ToDictionary(queue => ScanAsync(queue.Acceptor, queue.Slot), static queue => queue.Slot);
         var (intact, damaged, failures) = (new List<(int, ScanPage Page)>(), new List<(int, ScanPage)>(), "");
         await foreach (var scan in Task.WhenEach(scans.Keys).WithCancellation(CancellationToken.None))
         {
@@ -38,7 +38,8 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
                 var page = await scan;
                 (page.Rows.All(IsIntact) && step.IsPlausible(page.Floors) ? intact : damaged).Add((scans[scan], page));
             }
-            catch (Exception failure) when (failure is AcceptorUnavailableException or OperationCanceledException)
+            catch (Exception failure) when (
+                failure is AcceptorUnavailableException or OperationCanceledException or ObjectDisposedException)
             {
                 failures += $" {failure.Message}";
             }
@@ -67,8 +68,8 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
 
         return pages;
 
-        async Task<ScanPage> ScanAsync(IAcceptor acceptor, bool withValues) =>
-            await acceptor.ScanAsync(request with { WithValues = withValues }, enough.Token);
+        async Task<ScanPage> ScanAsync(IAcceptor acceptor, int slot) =>
+            await acceptor.ScanAsync(request with { WithValues = withValues.Contains(slot) }, enough.Token);
     }
 
     private static void Add(ChangeStep step, IEnumerable<(int Slot, ScanPage Page)> pages)

@@ -46,6 +46,10 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written) : 
             },
             cancellationToken);
 
+    public Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken) => RunAsync(
+        store => PageDigest.OfAsync(request, store.ScanAsync, Ballot.CounterLimit(TimeProvider.System.GetUtcNow())),
+        cancellationToken);
+
     public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) =>
         RunAsync(static store => Task.FromResult(store.Installs.Begin()), cancellationToken);
 

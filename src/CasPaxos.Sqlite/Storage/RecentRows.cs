@@ -173,15 +173,16 @@ internal sealed record RecentView(
     public ScanPage Merge(ScanPage table, ScanRequest request)
     {
         var floors = PromiseMemory.Listed(new Floors(State.Floor, State.VersionFloor), Ceiling);
-        if (Rows.Count == 0)
+        RegisterKey? last = table.Complete ? null : table.Rows[^1].Key; // Later rows belong to the next page.
+        var within = Rows.Where(row => !(row.Key > last)).ToDictionary();
+        if (within.Count == 0)
         {
             return table with { Floors = floors };
         }
 
-        RegisterKey? last = table.Complete ? null : table.Rows[^1].Key; // Later rows belong to the next page.
         var all = table.Rows
-            .Where(row => !Rows.ContainsKey(row.Key))
-            .Concat(Rows.Where(row => row.Value is not null && !(row.Key > last)).Select(
+            .Where(row => !within.ContainsKey(row.Key))
+            .Concat(within.Where(static row => row.Value is not null).Select(
                 row => RegisterTable.ToScanned(row.Key, row.Value!, request)))
             .OrderBy(static row => row.Key)
             .ToList();

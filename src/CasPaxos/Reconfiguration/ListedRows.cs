@@ -52,7 +52,10 @@ internal sealed class ListedRows(Configuration configuration, int source, long c
         foreach (var one in rows)
         {
             promised = Ballot.Max(promised, one.Promised);
-            if (promised.Counter > counterMax || !checksum.IsHeadIntact(one.Row.Value.Span, one.Row.Accepted))
+            var isIntact = one.Row.Value.Length > RecordHead.BytesMax
+                ? checksum.IsIntact(one.Row.Value.Span, one.Row.Accepted)
+                : checksum.IsHeadIntact(one.Row.Value.Span, one.Row.Accepted);
+            if (promised.Counter > counterMax || !isIntact)
             {
                 return null;
             }

@@ -1,7 +1,5 @@
 using CasPaxos.Changes;
-using CasPaxos.Copies;
 using CasPaxos.Grpc.Tests.Cuts;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Testing;
 
@@ -20,14 +18,14 @@ public sealed class CatchUpTests
         await cluster.FillAsync(40);
         await cluster.PutAsync("large", new string('v', 5_000_000));
         await cluster.ApplyAsync("m/0299", new Change.Delete(null));
-        var expected = await BallotsAsync(cluster, slot: 0);
+        var expected = await cluster.BallotsAsync(slot: 0);
 
         await cluster.StartAsync(2);
         var copied = await WholeAsync(cluster, slot: 2);
 
         Assert.Equal(42, copied);
-        Assert.Equal(expected, await BallotsAsync(cluster, slot: 2));
-        Assert.Equal(expected, await BallotsAsync(cluster, slot: 0));
+        Assert.Equal(expected, await cluster.BallotsAsync(slot: 2));
+        Assert.Equal(expected, await cluster.BallotsAsync(slot: 0));
     }
 
     [Fact]
@@ -35,39 +33,17 @@ public sealed class CatchUpTests
     {
         await using var cluster = await CutCluster.StartAsync("nnn");
         await cluster.PutAsync("first", "1");
-        await Eventually.HoldsAsync(async () => (await BallotsAsync(cluster, slot: 2)).Count == 1);
+        await Eventually.HoldsAsync(async () => (await cluster.BallotsAsync(slot: 2)).Count == 1);
         await cluster.StopAsync(2);
         await cluster.FillAsync(1_100);
         await cluster.StartAsync(2);
-        await Eventually.HoldsAsync(async () => (await BallotsAsync(cluster, slot: 2)).Count > 0);
+        await Eventually.HoldsAsync(async () => (await cluster.BallotsAsync(slot: 2)).Count > 0);
         await cluster.StopAsync(1);
 
         await WholeAsync(cluster, slot: 2);
 
-        Assert.Equal(1_101, (await BallotsAsync(cluster, slot: 2)).Count);
-        Assert.Equal(await BallotsAsync(cluster, slot: 0), await BallotsAsync(cluster, slot: 2));
-    }
-
-    [Fact]
-    public async Task Another_process_installs_rows_that_fit_a_message_and_none_that_is_damaged_or_has_an_old_ticket()
-    {
-        await using var cluster = await CutCluster.StartAsync("nnn");
-        await cluster.StopAsync(2);
-        var keys = (await cluster.FillAsync(20)).Keys.Select(key => new RegisterKey(key)).ToList();
-        await cluster.StartAsync(2);
-        var (source, target) = (JournalOf(cluster, slot: 0), JournalOf(cluster, slot: 2));
-        await Eventually.HoldsAsync(
-            async () => await Record.ExceptionAsync(() => target.BeginInstallAsync(default)) is null);
-        var ticket = await target.BeginInstallAsync(default);
-        var rows = await source.ReadRowsAsync(epoch: 1, keys, withValues: true, default);
-        var huge = new CopiedRow(new RegisterKey("huge"), rows[0].Accepted, new byte[65 << 20]);
-
-        Assert.Equal(0, await target.InstallAsync(1, ticket with { Opening = Guid.NewGuid() }, rows, default));
-        Assert.Equal(0, await target.InstallAsync(2, ticket, rows, default));
-        Assert.Equal(20, await target.InstallAsync(1, ticket, [.. rows.Take(5), huge, .. rows.Skip(5)], default));
-        Assert.Equal(await BallotsAsync(cluster, slot: 0), await BallotsAsync(cluster, slot: 2));
-        await Assert.ThrowsAsync<AcceptorUnavailableException>(
-            () => target.InstallAsync(1, ticket, [rows[0] with { Key = new RegisterKey("another") }], default));
+        Assert.Equal(1_101, (await cluster.BallotsAsync(slot: 2)).Count);
+        Assert.Equal(await cluster.BallotsAsync(slot: 0), await cluster.BallotsAsync(slot: 2));
     }
 
     [Fact]
@@ -107,9 +83,6 @@ public sealed class CatchUpTests
         Assert.Contains("last whole 600 s ago", (whole with { WholeAge = TimeSpan.FromMinutes(10) }).Warning);
     }
 
-    private static IJournaledStore JournalOf(CutCluster cluster, int slot) => ((IJournalSource)((IntroducingAcceptor)
-        cluster.Client.Configurations.Shards[0].Find(cluster.Client.Configuration, slot)!.Acceptor).Inner).Journal;
-
     /// <returns>How many rows the node has copied until it was whole.</returns>
     private static async Task<long> WholeAsync(CutCluster cluster, int slot)
     {
@@ -120,18 +93,5 @@ public sealed class CatchUpTests
         }
 
         return copied;
-    }
-
-    private static async Task<Dictionary<string, Ballot>> BallotsAsync(CutCluster cluster, int slot)
-    {
-        var acceptor = cluster.Client.Configurations.Shards[0].Find(cluster.Client.Configuration, slot)!.Acceptor;
-        var ballots = new Dictionary<string, Ballot>();
-        for (ScanPage? page = null; page is not { Complete: true };)
-        {
-            page = await acceptor.ScanAsync(new ScanRequest(1, "", page?.Rows[^1].Key, Limit: 1_000), default);
-            page.Rows.ToList().ForEach(row => ballots[row.Key.Text] = row.AcceptedBallot);
-        }
-
-        return ballots;
     }
 }

@@ -32,9 +32,13 @@ public sealed class HealingTests : IAsyncLifetime
         await StartAsync(spares: 0);
         await _cluster.StopAsync(2);
         Directory.Delete(_cluster.DataOf(2), recursive: true);
+        var before = await BallotsAsync(node: 0, epoch: 1);
 
         await _cluster.StartAsync(2).WaitAsync(TimeSpan.FromMinutes(3));
         var healed = await HealedAsync(epoch: 3, newest: 2);
+
+        // A rewrite gives a register a new ballot, and a copy does not (rule M17).
+        Assert.NotEmpty(before.Intersect(await BallotsAsync(node: 2, epoch: 3)));
 
         var begun = healed.History[0];
         Assert.Equal(
@@ -116,14 +120,20 @@ public sealed class HealingTests : IAsyncLifetime
     private async Task<ClusterMembers> HealedAsync(long epoch, int newest)
     {
         var members = await Eventually.ReachedAsync(() => Members.ReadAsync(), seen => seen.Epoch >= epoch);
-        var host = _cluster[0].GetRequiredService<RegisterHost>();
-        var slot = host.View.Slots.Single(one => one?.Address == _cluster.AddressOf(newest))!;
-        await slot.Acceptor.ConfigureAsync(host.View.Configuration, default);
-        var rows = await slot.Acceptor.ScanAsync(new(epoch, "kept/", After: null, Limit: 10_000), default);
+        var rows = await BallotsAsync(newest, epoch);
 
         Assert.Equal((epoch, 3), (members.Epoch, members.Members.Count));
-        Assert.Equal(Registers, rows.Rows.Count(row => !row.AcceptedBallot.IsZero));
+        Assert.Equal(Registers, rows.Count(row => !row.Ballot.IsZero));
         await HealthyAsync(0);
         return members;
+    }
+
+    private async Task<List<(RegisterKey Key, Ballot Ballot)>> BallotsAsync(int node, long epoch)
+    {
+        var host = _cluster[0].GetRequiredService<RegisterHost>();
+        var slot = host.View.Slots.Single(one => one?.Address == _cluster.AddressOf(node))!;
+        await slot.Acceptor.ConfigureAsync(host.View.Configuration, default);
+        var page = await slot.Acceptor.ScanAsync(new(epoch, "kept/", After: null, Limit: 10_000), default);
+        return [.. page.Rows.Select(row => (row.Key, row.AcceptedBallot))];
     }
 }

@@ -29,6 +29,7 @@ public sealed class ListedRowsTests
     public void A_damaged_copy_and_a_promise_far_ahead_of_the_clock_are_left_to_the_rewriter()
     {
         Assert.Null(List((0, Row(10), 10), (1, Row(10), 10), (2, Row(10) with { Accepted = B(11) }, 11)));
+        Assert.Null(List((0, Row(10), 10), (1, Row(10) with { Value = (byte[])[.. Row(10).Value.Span[..^1], 0] }, 10)));
         Assert.Null(List((0, Row(10), 10), (1, Row(10), 1001)));
     }
 
@@ -63,7 +64,7 @@ public sealed class ListedRowsTests
 
     private static CopiedRow Row(int counter)
     {
-        var value = Encoded("v").ToArray();
+        var value = Encoded(new string('v', 100)).ToArray();
         new ValueChecksum(Key).Write(value, B(counter));
         return new CopiedRow(Key, B(counter), value);
     }

@@ -4,6 +4,7 @@ using CasPaxos.Changes;
 using CasPaxos.Grpc.Serving;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
@@ -136,8 +137,23 @@ internal sealed class CutCluster : IAsyncDisposable
         return values;
     }
 
-    public ISnapshotStore SnapshotsOf(int slot) =>
-        ((ISnapshotSource)Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor).Snapshots!;
+    public IAcceptor AcceptorOf(int slot) => Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor;
+
+    public ISnapshotStore SnapshotsOf(int slot) => ((ISnapshotSource)AcceptorOf(slot)).Snapshots!;
+
+    /// <summary>Returns the accepted ballot of each key at a slot.</summary>
+    public async Task<Dictionary<string, Ballot>> BallotsAsync(int slot, string prefix = "")
+    {
+        var ballots = new Dictionary<string, Ballot>();
+        for (ScanPage? page = null; page is not { Complete: true };)
+        {
+            var request = new ScanRequest(Client.Configuration.Epoch, prefix, page?.Rows[^1].Key, Limit: 1_000);
+            page = await AcceptorOf(slot).ScanAsync(request, default);
+            page.Rows.ToList().ForEach(row => ballots[row.Key.Text] = row.AcceptedBallot);
+        }
+
+        return ballots;
+    }
 
     public async Task StartAsync(int slot)
     {
