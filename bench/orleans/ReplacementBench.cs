@@ -1,10 +1,8 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
 
 namespace CasPaxos.Bench;
@@ -14,16 +12,16 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
 {
     private const int Rounds = 3;
 
-    private static readonly int[] Rates = [0, 250, 500, 1000, 2000, 4000, 8000];
+    private static readonly int[] Rates = [0, 2000, 8000];
 
-    private readonly Costs _costs = new();
     private readonly SteadyUsers _users = new(users, registers);
+    private long _copied;
 
     public static Command CreateCommand()
     {
         var registers = new Option<int>("--registers")
         {
-            Description = "The number of registers. The limited rates alone need 100,000 times --seconds.",
+            Description = "The number of registers. The limited rates alone need 80,000 times --seconds.",
             DefaultValueFactory = _ => 1_000_000,
         };
         var seconds = new Option<double>("--seconds")
@@ -61,27 +59,21 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         await silos.ChangeMembersAsync($"replace --slot 2 --with {silos.Nodes[2]} --detach");
         await silos.Silos[2].WaitUntilReadyAsync();
         using var cluster = await TestNodes.OpenAsync(silos.Nodes);
-        var controller = new RegisterClient(
-            cluster.Configuration, [.. cluster.Acceptors.Select(acceptor => new Counted(acceptor, _costs))]);
+        var controller = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors]);
         await _users.UseAsync(
             CopyAsync(controller, Rates[^1], 2 * Rounds * window), rate: 2 * SteadyUsers.Rate); // Warm-up.
         var results = await TryRatesAsync(controller);
 
-        var (written, copied, clock) = (ReadWrittenBytes(), _costs.Copied, Stopwatch.StartNew());
-        var rest = await _users.UseAsync(CopyAsync(controller, int.MaxValue, TimeSpan.MaxValue));
-        (written, copied) = (ReadWrittenBytes() - written, _costs.Copied - copied);
-        SteadyUsers.Print("no limit", copied / clock.Elapsed.TotalSeconds, rest);
+        var (written, copied, clock) = (ReadWrittenBytes(), _copied, Stopwatch.StartNew());
+        var rest = await _users.UseAsync(CopyAsync(controller, rate: null, TimeSpan.MaxValue));
+        (written, copied) = (ReadWrittenBytes() - written, _copied - copied);
+        SteadyUsers.Print("default", copied / clock.Elapsed.TotalSeconds, rest);
         var after = SteadyUsers.Print("after", 0, await _users.UseAsync(Task.Delay(Rounds * window)));
 
         // The better of the two, because a slow moment would make every rate look harmless.
         var highest = results.TakeWhile(result => result.P99 <= 2 * Math.Min(before, after)).LastOrDefault().Rate;
         Console.WriteLine($"Highest limit at which the p99 at most doubles: {highest:N0}. Failed: {_users.Failed}.");
-        Console.WriteLine($"{"",-40} {"calculated",12} {"measured",12}");
-        Compare("rows listed", 2L * registers, _costs.Listed);
-        Compare("row versions", 6L * registers, _costs.Promises + _costs.Accepts);
-        Compare("batches that write", 6L * registers / 256, _costs.Batches);
-        Compare("writes of the configuration register", registers / 256, _costs.Steps);
-        Compare("bytes to one disk for each register", 2 * (128 + 200), written / 3 / Math.Max(1, copied));
+        Console.WriteLine($"Bytes to all disks for each register: {written / Math.Max(1, copied):N0}.");
         return _users.Failed == 0 ? 0 : 1;
     }
 
@@ -91,9 +83,9 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         var turns = new List<(int Rate, double Reached, long[] Latencies)>();
         foreach (var rate in Enumerable.Repeat(Rates, Rounds).SelectMany(rates => rates))
         {
-            var (copied, clock) = (_costs.Copied, Stopwatch.StartNew());
+            var (copied, clock) = (_copied, Stopwatch.StartNew());
             var latencies = await _users.UseAsync(rate == 0 ? Task.Delay(window) : CopyAsync(controller, rate, window));
-            turns.Add((rate, (_costs.Copied - copied) / clock.Elapsed.TotalSeconds, latencies));
+            turns.Add((rate, (_copied - copied) / clock.Elapsed.TotalSeconds, latencies));
         }
 
         return turns.GroupBy(turn => turn.Rate).Select(same => (Rate: same.Key, P99: SteadyUsers.Print(
@@ -103,9 +95,9 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
     }
 
     /// <summary>Works on the change for some time. Stops between two steps, so that nothing is copied twice.</summary>
-    private async Task CopyAsync(RegisterClient controller, int rate, TimeSpan time)
+    private async Task CopyAsync(RegisterClient controller, int? rate, TimeSpan time)
     {
-        var steps = new Steps(time, _costs);
+        var steps = new Steps(time, copied => _copied = copied);
         try
         {
             await new MembershipChanges(controller, new MembershipOptions { RegistersPerSecond = rate })
@@ -121,49 +113,21 @@ internal sealed class ReplacementBench(SiloProcessCluster silos, IRegisterClient
         File.ReadLines($"/proc/{silo.Id}/io").Select(line => line.Split(':')).First(one => one[0] == "write_bytes")[1],
         CultureInfo.InvariantCulture));
 
-    private static void Compare(string what, long calculated, long measured) =>
-        Console.WriteLine($"{what,-40} {calculated,12:N0} {measured,12:N0}");
-
-    /// <summary>What the stores have done for the change, all together.</summary>
-    private sealed class Costs
-    {
-        public long Listed;
-        public long Promises;
-        public long Accepts;
-        public long Batches;
-        public long Steps;
-
-        public long Copied => Accepts / 3;
-    }
-
-    private sealed class Steps(TimeSpan time, Costs costs) : IProgress<Reconfiguration.ConfigurationRecord>
+    private sealed class Steps(TimeSpan time, Action<long> copied) : IProgress<Reconfiguration.ConfigurationRecord>
     {
         private readonly Stopwatch _clock = Stopwatch.StartNew();
 
-        public void Report(Reconfiguration.ConfigurationRecord value) =>
-            costs.Steps += _clock.Elapsed < time ? 1 : throw new OperationCanceledException();
-    }
-
-    private sealed class Counted(IAcceptor inner, Costs costs) : IAcceptor
-    {
-        public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
-            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
+        public void Report(Reconfiguration.ConfigurationRecord value)
         {
-            var replies = await inner.AskAsync(batch, cancellationToken);
-            Interlocked.Add(ref costs.Promises, replies.Count(reply => reply is AcceptorReply.Promised));
-            Interlocked.Add(ref costs.Accepts, replies.Count(reply => reply is AcceptorReply.Accepted));
-            Interlocked.Add(ref costs.Batches, batch[0].Request is AcceptorRequest.Read ? 0 : 1);
-            return replies;
-        }
+            if (value.Change is { } change)
+            {
+                copied(change.Rewritten);
+            }
 
-        public async Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
-        {
-            var page = await inner.ScanAsync(request, cancellationToken);
-            Interlocked.Add(ref costs.Listed, page.Rows.Count);
-            return page;
+            if (_clock.Elapsed >= time)
+            {
+                throw new OperationCanceledException();
+            }
         }
-
-        public Task<Configuration?> ConfigureAsync(Configuration configuration, CancellationToken cancellationToken) =>
-            inner.ConfigureAsync(configuration, cancellationToken);
     }
 }
