@@ -338,12 +338,14 @@ public sealed class OperationSenderTests
     [InlineData(true)]
     public async Task A_read_is_sent_again_without_more_ado_and_is_never_unknown(bool isSealed)
     {
-        var routes = new ScriptedRoutes(_ => Silence());
+        Change read = isSealed ? new Change.SealedRead() : new Change.Read();
+        var routes = new ScriptedRoutes(attempt => attempt == 0 ? Silence() : Answer(Applied));
 
-        var outcome = await routes.DeliverAsync(
-            isSealed ? new Change.SealedRead() : new Change.Read(), position: null, timeout: Brief);
+        var unanswered = await new ScriptedRoutes(_ => Silence()).DeliverAsync(read, position: null, timeout: Brief);
+        var repeated = await routes.DeliverAsync(read, position: null);
 
-        Assert.IsType<Outcome.Unavailable>(outcome);
+        Assert.IsType<Outcome.Unavailable>(unanswered);
+        Assert.IsType<Outcome.Applied>(repeated);
         Assert.True(routes.Sent.Count > 1);
         Assert.All(routes.Sent, sent => Assert.Null(sent.RetryPosition));
         Assert.Equal(0, routes.Located);
