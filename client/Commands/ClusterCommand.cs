@@ -37,7 +37,7 @@ internal static class ClusterCommand
     private static readonly Option<int?> Rate = new("--rate")
     {
         Description = "Most registers that are copied in a second. Default: what the change began with. Otherwise " +
-            "no limit between nodes, and 2000 for databases.",
+            "what the application leaves between nodes, and 2000 for databases.",
     };
 
     private static readonly Option<string?> Reason = new("--reason") { Description = "Why, for the history." };

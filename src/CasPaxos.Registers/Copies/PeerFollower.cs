@@ -15,6 +15,7 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     /// <summary>To store the position costs a commit. After a kill, so much time is compared again.</summary>
     private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
 
+    private readonly UsersFirst _users = new(time);
     private long? _position;
     private long? _stored;
     private long? _storedAt;
@@ -89,12 +90,17 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     /// <summary>Compares the next page of all rows. The journal names what changes behind it.</summary>
     private async Task CompareNextAsync(CopyRoute route, IAcceptor peer, CancellationToken stop)
     {
-        var request = new ScanRequest(route.Configuration.Epoch, Prefix: "", _comparedThrough, JournalPage.KeysMax);
+        var (epoch, began) = (route.Configuration.Epoch, time.GetTimestamp());
+        var request = new ScanRequest(epoch, Prefix: "", _comparedThrough, _users.Limit(JournalPage.KeysMax));
         var page = await peer.ScanAsync(request, stop);
         List<CopiedRow> rows = [.. page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot))];
         await CopyAsync(route, rows, left: 0, stop);
         _comparedThrough = page.Complete ? null : rows[^1].Key;
         _state = _state with { Compared = page.Complete ? null : _state.Compared + rows.Count };
+        if (!page.Complete)
+        {
+            await _users.RestAsync(route.Peer.Store, epoch, time.GetElapsedTime(began), stop);
+        }
     }
 
     private async Task CopyAsync(CopyRoute route, IReadOnlyList<CopiedRow> named, long left, CancellationToken stop)

@@ -35,6 +35,7 @@ internal static class Exporter
     {
         var query = new ListQuery(prefix) { After = after, Limit = pace.PageSize, WithValues = true };
         query = query with { WithFences = true };
+        pace.YieldTo(registers);
         await using var counting = pace.Count(registers, query);
         do
         {
@@ -58,7 +59,7 @@ internal static class Exporter
             }
 
             yield return plain;
-            query = query with { After = page.Next };
+            query = query with { After = page.Next, Limit = pace.PageSize };
         }
         while (query.After is not null);
     }

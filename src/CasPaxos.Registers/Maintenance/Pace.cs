@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 
 namespace CasPaxos.Registers.Maintenance;
 
@@ -33,18 +34,23 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private static readonly TimeSpan CountAfter = TimeSpan.FromSeconds(10);
 
     private readonly long _began = time.GetTimestamp();
+    private readonly UsersFirst _users = new(time);
+    private RegisterClient? _cluster;
     private TimeSpan _pageBegan;
     private TimeSpan _reported;
     private long _done;
     private long _total;
 
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
-    public int PageSize => Math.Clamp(rate / 10 ?? PageMax, 1, PageMax);
+    public int PageSize => _users.Limit(Math.Clamp(rate / 10 ?? PageMax, 1, PageMax));
 
     /// <summary>The same for a job that only reads.</summary>
-    public int LargePageSize => Math.Clamp(rate / 10 ?? LargePageMax, 1, LargePageMax);
+    public int LargePageSize => _users.Limit(Math.Clamp(rate / 10 ?? LargePageMax, 1, LargePageMax));
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
+
+    /// <summary>Makes a job without a rate take only what the users of a cluster leave. It must write little.</summary>
+    public void YieldTo(RegisterClient registers) => _cluster = rate is null ? registers : null;
 
     /// <summary>Sets how many registers the job will handle.</summary>
     public void Expect(long total) => Volatile.Write(ref _total, total);
@@ -61,6 +67,13 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         if (_pageBegan + planned - Elapsed is { Ticks: > 0 } left)
         {
             await Task.Delay(left, time, cancellationToken);
+        }
+
+        if (_cluster?.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
+            .Select(static queue => IJournalSource.Of(queue.Acceptor)).OfType<IJournaledStore>().FirstOrDefault()
+            is { } node)
+        {
+            await _users.RestAsync(node, _cluster.Configuration.Epoch, Elapsed - _pageBegan, cancellationToken);
         }
 
         _pageBegan = Elapsed; // A slow page gives the next ones no credit.

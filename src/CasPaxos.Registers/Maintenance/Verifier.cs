@@ -36,6 +36,7 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
             After = (report.After ?? report.BeganAfter) is { } after ? new RegisterKey(after) : null,
             Limit = pace.PageSize,
         };
+        pace.YieldTo(registers);
         await using var counting = pace.Count(registers, query);
         while (report.Ended is null)
         {

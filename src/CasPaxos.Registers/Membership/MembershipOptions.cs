@@ -5,7 +5,7 @@ namespace CasPaxos.Registers.Membership;
 /// <summary>How a change of the members uses the cluster.</summary>
 internal sealed record MembershipOptions
 {
-    /// <summary>The rate of rewrites in a change that names none. Copies between nodes then have no limit.</summary>
+    /// <summary>The rate of rewrites in a change that names none. Copies then take what the users leave.</summary>
     public const int RegistersPerSecondDefault = 2000;
 
     /// <summary>Most registers that are rewritten in a second; 1 or more. Default null: as the change says.</summary>

@@ -24,6 +24,7 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
     private readonly StepListing _listing = new(registers, options);
     private readonly Dictionary<int, long> _failedAt = [];
+    private readonly UsersFirst _users = new(registers.Time);
 
     private TimeProvider Time => registers.Time;
 
@@ -46,12 +47,17 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
             return;
         }
 
-        limit = rate is null ? Math.Min(PagesInStep * limit, RegisterPage.Max) : limit;
+        limit = rate is null ? _users.Limit(Math.Min(PagesInStep * limit, RegisterPage.Max)) : limit;
         var pages = await ListAsync(step, route, limit, stop);
         var copied = await InstallAsync(step, route, FindAgreed(step, route.Source, pages), stop);
         copied.ForEach(step.Copied);
         Telemetry.Copied(copied.Count);
-        if (TimeSpan.FromSeconds((double)copied.Count / rate ?? 0) - Time.GetElapsedTime(began) is { Ticks: > 0 } left)
+        var worked = Time.GetElapsedTime(began);
+        if (rate is null && IJournalSource.Of(FindStore(step.Configuration, route.Source)) is { } source)
+        {
+            await _users.RestAsync(source, step.Configuration.Epoch, worked, stop);
+        }
+        else if (TimeSpan.FromSeconds((double)copied.Count / rate ?? 0) - worked is { Ticks: > 0 } left)
         {
             await Task.Delay(left, stop);
         }

@@ -94,6 +94,33 @@ public sealed class BulkTests
         Assert.Equal((49, true), (report.Registers, report.Complete));
     }
 
+    [Fact]
+    public async Task Bulk_work_has_small_pages_and_rests_only_while_users_write()
+    {
+        await using var cluster = await FillAsync(1);
+        var (time, node) = (new SkippingTime(), JournalOf(cluster, 0));
+        var users = new UsersFirst(time);
+        await users.RestAsync(node, epoch: 1, TimeSpan.FromMilliseconds(10), default);
+
+        var (busy, idle) = (await PageAsync(writes: 200), await PageAsync(writes: 2));
+
+        Assert.Equal((100, TimeSpan.FromMilliseconds(40)), busy);
+        Assert.Equal((4000, TimeSpan.Zero), idle);
+
+        async Task<(int Size, TimeSpan Rest)> PageAsync(int writes)
+        {
+            var prefix = $"{writes}/";
+            await Eventually.HoldsAsync(async () =>
+            {
+                await Task.WhenAll(Enumerable.Range(0, writes).Select(i => cluster.PutAsync($"{prefix}{i}", "")));
+                return (await cluster.BallotsAsync(0, prefix)).Count == writes;
+            });
+            (time.Now, time.Waited) = (time.Now + time.TimestampFrequency, TimeSpan.Zero);
+            await users.RestAsync(node, epoch: 1, TimeSpan.FromMilliseconds(10), default);
+            return (users.Limit(4000), time.Waited);
+        }
+    }
+
     /// <summary>Returns three nodes that hold the same rows.</summary>
     private static async Task<CutCluster> FillAsync(int count)
     {
@@ -109,4 +136,19 @@ public sealed class BulkTests
 
     private static IJournaledStore JournalOf(CutCluster cluster, int slot) =>
         IJournalSource.Of(cluster.AcceptorOf(slot))!;
+
+    private sealed class SkippingTime : TimeProvider
+    {
+        public long Now { get; set; }
+
+        public TimeSpan Waited { get; set; }
+
+        public override long GetTimestamp() => Now;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Waited += dueTime;
+            return base.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
+    }
 }
