@@ -107,7 +107,7 @@ public sealed class BulkTests
         Assert.Equal((100, TimeSpan.FromMilliseconds(40)), busy);
         Assert.Equal((4000, TimeSpan.Zero), idle);
 
-        async Task<(int Size, TimeSpan Rest)> PageAsync(int writes)
+        async Task<(int Size, TimeSpan Pause)> PageAsync(int writes)
         {
             var prefix = $"{writes}/";
             await Eventually.HoldsAsync(async () =>
