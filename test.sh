@@ -91,13 +91,15 @@ declare -A commands=(
     [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
     [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
     [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
+    [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
+every_simulation=(mutants seeds model coordination logs parts streams healing backups)
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
-    all) programs=(locks events bank audit) simulations=(mutants seeds model coordination logs parts streams healing) ;;
-    slow) programs=(locks events) simulations=(mutants seeds model coordination logs parts streams healing) ;;
+    all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
+    slow) programs=(locks events) simulations=("${every_simulation[@]}") ;;
     timing) programs=() simulations=() ;;
 esac
 
@@ -134,6 +136,7 @@ install_programs() {
     if [[ $mode == all || $mode == slow ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
             promtool=prometheus "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
+        scripts/object-stores.sh || echo "The tests that need these servers will be skipped."
     fi
     if [ "$mode" != default ]; then
         scripts/install.sh ip=iproute2 /sbin/mkfs.ext4=e2fsprogs || missing=true

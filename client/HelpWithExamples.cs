@@ -36,6 +36,17 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos log follow orders
               caspaxos log trim orders --before 1
             """,
+        ["backups"] =
+            """
+              caspaxos backups /backups/shop
+              caspaxos backups s3://my-backups/shop --all
+            """,
+        ["undo"] =
+            """
+              caspaxos undo /backups/shop --at "20m ago" --grain ledger/1             lists the changes
+              caspaxos undo /backups/shop --at 14:05 --grain-type ledger --apply      carries them out
+              caspaxos undo /backups/shop --at "yesterday 9:00" --grain ledger/1 --show
+            """,
         ["move-in"] =
             """
               caspaxos move-in status --count           also counts the states in the registers

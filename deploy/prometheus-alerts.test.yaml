@@ -87,6 +87,25 @@ tests:
       - expr: count_over_time(ALERTS{alertstate="firing"}[40m])
         eval_time: 60m
 
+  - name: The continuous backup stands still. One silo that has not heard of a newer moment raises no alert.
+    interval: 1m
+    input_series:
+      - series: caspaxos_backup_continuous_age_seconds{job="caspaxos", instance="a"}
+        values: 30x9 60+60x10 30
+      - series: caspaxos_backup_continuous_age_seconds{job="caspaxos", instance="b"}
+        values: 60+60x22
+      - series: caspaxos_backup_continuous_interval_seconds{job="caspaxos", instance="a"}
+        values: 60x22
+    alert_rule_test:
+      - {alertname: CasPaxosContinuousBackupOverdue, eval_time: 17m}
+      - alertname: CasPaxosContinuousBackupOverdue
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: caspaxos}
+            exp_annotations:
+              summary: The newest moment that can be restored is 10m 0s old. Look for log event 2787.
+      - {alertname: CasPaxosContinuousBackupOverdue, eval_time: 21m}
+
   - name: A dead letter stays until it is resent.
     interval: 1m
     input_series:

@@ -123,12 +123,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The last good backup is {{ $value | humanizeDuration }} old. Look for log event 2783."
+      - alert: CasPaxosContinuousBackupOverdue
+        expr: min by (job) (caspaxos_backup_continuous_age_seconds) > 2 * max by (job) (caspaxos_backup_continuous_interval_seconds) + 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The newest moment that can be restored is {{ $value | humanizeDuration }} old. Look for log event 2787."
       - alert: CasPaxosBackupFails
         expr: caspaxos_backup_failures_total > 0 unless caspaxos_backup_failures_total == caspaxos_backup_failures_total offset 15m
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 has the reason."
+          summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 or 2787 has the reason."
       - alert: CasPaxosConsumerStuck
         expr: max by (job, provider, queue) (max_over_time(caspaxos_stream_stuck_time_seconds[2m])) > 180
         labels: {severity: warning}

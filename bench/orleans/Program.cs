@@ -168,6 +168,7 @@ root.Add(StreamsBench.CreateRetention(json));
 root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
+root.Add(ContinuousBackupBench.CreateCommand());
 
 var slices = new Command("slices", "Runs one side of the comparison of bench/compare.sh.") { store };
 slices.Hidden = true;

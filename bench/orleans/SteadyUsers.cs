@@ -15,6 +15,12 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
 
     public int Failed => _failed;
 
+    /// <summary>Makes a value.</summary>
+    public Func<byte[]> NewValue { get; init; } = static () => Operations.Value(Random.Shared);
+
+    /// <summary>How many of the registers the users work on.</summary>
+    public int Keys { get; init; } = Operations.Keys;
+
     public static void PrintHeader() =>
         Console.WriteLine($"{"",-14} {"registers/s",11} {"operations",10} {"median ms",10} {"p99 ms",8}");
 
@@ -41,7 +47,7 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
             Timeout = TimeSpan.FromMinutes(1),
         });
         await Parallel.ForAsync(0, registers, new ParallelOptions { MaxDegreeOfParallelism = 512 }, async (key, stop) =>
-            await Operations.AppliedAsync(client.PutAsync(KeyOf(key), Operations.Value(Random.Shared), stop)));
+            await Operations.AppliedAsync(client.PutAsync(KeyOf(key), NewValue(), stop)));
     }
 
     /// <summary>
@@ -71,8 +77,8 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
 
     private async Task<long> OperateAsync(bool writes, long due)
     {
-        var key = KeyOf(Random.Shared.Next(Operations.Keys) * (registers / Operations.Keys));
-        var outcome = await (writes ? users.PutAsync(key, Operations.Value(Random.Shared)) : users.GetAsync(key));
+        var key = KeyOf(Random.Shared.Next(Keys) * (registers / Keys));
+        var outcome = await (writes ? users.PutAsync(key, NewValue()) : users.GetAsync(key));
         Interlocked.Add(ref _failed, outcome is Outcome.Applied { Current.Exists: true } ? 0 : 1);
         return LoadMeter.Now() - due;
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Healing;
+using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;
 

@@ -68,7 +68,8 @@ internal static class TopCommand
     [
         Cell(cluster.Summary, cluster.IsHealthy),
         .. cluster.StopNote is { } note ? new[] { Cell(note, cluster.MayStop) } : [],
-        .. cluster.Backup is { } backup ? new[] { Cell(backup, !backup.NeedsAttention) } : [],
+        .. new[] { cluster.Backup, cluster.ContinuousBackup }.Where(static backup => backup is not null)
+            .Select(static backup => Cell(backup!, !backup!.NeedsAttention)),
         .. cluster.Change is { } change ? new[] { Cell(Overview.Describe(change)) } : [],
         TableOf(SlotView.Columns, cluster.Slots.Select(static Text[] (slot) =>
             [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. slot.Figures().Select(one => Cell(one))])),

@@ -8,15 +8,17 @@ internal static class CheckFileCommand
 {
     public static Command Create() => CommandLineProgram.Of(
         "backup",
-        "Reads a whole file of backup, export or salvage, and says what it is. Needs no cluster. Exit code 1 if it " +
-        "is damaged or cut off, 9 if it lacks registers.",
+        "Reads a whole file of backup, export or salvage, or all files for one moment of a continuous backup, and " +
+        "says what it is. Needs no cluster. Exit code 1 if it is damaged or cut off, 9 if it lacks registers.",
         RunAsync,
-        ExportSource.Argument);
+        ExportSource.Argument, PlaceSource.At, PlaceSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        await using var file = await ExportSource.OpenAsync(context);
-        var survey = ExportSource.Survey(file, wants: null, "The file cannot be restored.", context.Token);
+        var refusal =
+            $"The {(PlaceSource.IsPlace(context.Get(ExportSource.Argument)) ? "backup" : "file")} cannot be restored.";
+        await using var file = await ExportSource.OpenAsync(context, refusal);
+        var survey = ExportSource.Survey(file, wants: null, refusal, context.Token);
         var (header, lacking) = (survey.Header, survey.UnreadableCount);
         return context.Finish(
             lacking == 0 ? ExitCodes.Applied : ExitCodes.Problems,

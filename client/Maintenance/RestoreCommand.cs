@@ -9,10 +9,10 @@ namespace CasPaxos.Client;
 /// <summary>The commands that write the registers of a file into a cluster: import and restore.</summary>
 internal static class RestoreCommand
 {
-    private const string Refused = "Refused, nothing was changed.";
+    public const string Refused = "Refused, nothing was changed.";
 
     /// <summary>The greatest limit that a silo can have.</summary>
-    private const int ValueBytesMost = 64 * 1024 * 1024;
+    public const int ValueBytesMost = 64 * 1024 * 1024;
 
     private static readonly Option<bool> Init = new("--init")
     {
@@ -54,14 +54,15 @@ internal static class RestoreCommand
         "reported with exit code 9. Locks, Orleans' membership and the grain directory are left out. Needs --direct.",
         context => RunAsync(context, isRestore: false),
         ExportSource.Argument, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, IgnoreFileTime,
-        ValueBytesMax);
+        ValueBytesMax, PlaceSource.At, PlaceSource.KeyFile);
 
     public static Command Restore() => CommandLineProgram.Of(
         "restore",
-        "Imports a whole backup into a new, empty cluster, and refuses any other cluster. Silos do not start until " +
-        "it is complete; repeat it if it is interrupted. Needs --direct.",
+        "Imports a whole backup, or one moment of a continuous backup, into a new, empty cluster, and refuses any " +
+        "other cluster. Silos do not start until it is complete; repeat it if it is interrupted. Needs --direct.",
         context => RunAsync(context, isRestore: true),
-        ExportSource.Argument, Init, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax);
+        ExportSource.Argument, Init, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax, PlaceSource.At,
+        PlaceSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context, bool isRestore)
     {
@@ -70,7 +71,7 @@ internal static class RestoreCommand
         var limits = context.Get(ValueBytesMax) is > 0 and <= ValueBytesMost and var bytes
             ? new ChangeCatalog(bytes)
             : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
-        await using var file = await ExportSource.OpenAsync(context);
+        await using var file = await ExportSource.OpenAsync(context, Refused);
         var survey = ExportSource.Survey(file, options.Wants, Refused, context.Token);
         if (context.Get(Init))
         {
@@ -97,10 +98,11 @@ internal static class RestoreCommand
         catch (Exception failure) when (failure is not OutputFailedException)
         {
             // A run that skipped the problems so far would end as a success.
+            var after = isRestore || summary.Problems > 0 ? null : Job.AfterOption(summary.After);
             throw Job.Stopped(
                 context,
                 failure,
-                isRestore || summary.Problems > 0 ? null : Job.AfterOption(summary.After),
+                $"{ExportSource.AtOption(context, summary.File)} {after}".Trim() is [_, ..] added ? added : null,
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
@@ -168,7 +170,7 @@ internal static class RestoreCommand
             ]);
     }
 
-    private static async Task<Importer> CheckAsync(Task<Importer> check)
+    public static async Task<Importer> CheckAsync(Task<Importer> check)
     {
         try
         {

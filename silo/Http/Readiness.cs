@@ -35,6 +35,9 @@ internal sealed record ReadinessReport(
     /// <summary>The scheduled backups; null if this silo has no schedule.</summary>
     public BackupHealth? Backup { get; init; }
 
+    /// <summary>The continuous backup; null if this silo has none.</summary>
+    public BackupHealth? ContinuousBackup { get; init; }
+
     /// <summary>What is wrong with this silo's clock. It is among the warnings too.</summary>
     private string? ClockWarning { get; init; }
 
@@ -54,7 +57,7 @@ internal sealed record ReadinessReport(
         var now = TimeProvider.System.GetUtcNow();
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
         var (service, backup) = (Find(ServiceHealth.ServiceName), Find(BackupHealth.Name)?.Backup);
-        var clock = Find(ClockHealth.Name)?.Clock?.Warning;
+        var (clock, continuous) = (Find(ClockHealth.Name)?.Clock?.Warning, Find(BackupHealth.ContinuousName)?.Backup);
         var problem = string.Join(' ', problems.Select(entry => entry.Description));
         return new ReadinessReport(
             report.Status != HealthStatus.Unhealthy,
@@ -66,13 +69,15 @@ internal sealed record ReadinessReport(
             service?.Slots)
         {
             Backup = backup,
+            ContinuousBackup = continuous,
             ClockWarning = clock,
             Warnings =
             [
                 .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
                     .Append(certificate?.FindWarning(now))
                     .Append(clock)
-                    .Append(backup is { NeedsAttention: true } ? $"{backup}" : null).OfType<string>(),
+                    .Append(backup is { NeedsAttention: true } ? $"{backup}" : null)
+                    .Append(continuous is { NeedsAttention: true } ? $"{continuous}" : null).OfType<string>(),
             ],
         };
 
@@ -91,7 +96,8 @@ internal sealed record ReadinessReport(
             .Select(slot => $"Slot {slot.Slot}: {PublicProblems.NotServing}").ToList();
         return lost.Count > 0 ? string.Join(' ', lost)
             : ClockWarning is not null && (Ready || Slots is [_, ..]) ? ClockWarning
-            : Ready && Backup is { IsOverdue: true } or { IsInFuture: true } ? $"{Backup}"
+            : Ready && Backup is { Degrades: true } ? $"{Backup}"
+            : Ready && ContinuousBackup is { Degrades: true } ? $"{ContinuousBackup}"
             : Ready || Slots is [_, ..] ? StoreProblem
             : PublicProblems.NoQuorum;
     }

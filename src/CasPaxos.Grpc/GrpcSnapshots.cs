@@ -2,6 +2,7 @@ using CasPaxos.Cuts;
 using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using Kind = CasPaxos.Grpc.Wire.SnapshotStep.Types.Kind;
 
@@ -12,8 +13,10 @@ namespace CasPaxos.Grpc;
 /// <param name="slot">The slot, for messages.</param>
 /// <param name="incarnation">The incarnation that its store must have.</param>
 /// <param name="timeout">The longest wait for an answer.</param>
-internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeSpan timeout) : ISnapshotStore
+internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeSpan timeout) : INodeSnapshots
 {
+    public IJournaledStore Journal => new GrpcJournal(peer, slot, incarnation, timeout);
+
     public Task<Guid> OpenAsync(long epoch, CancellationToken cancellationToken) => AskAsync(
         new SnapshotStep { Kind = Kind.Open, Epoch = epoch },
         static replies => StateOf(replies).Id.ToGuid("The id of a snapshot"),
@@ -36,13 +39,31 @@ internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeS
         return AskAsync(
             step,
             static replies => new CutPage(
-                [.. WireRows.Join(replies).Select(static row => new CutRow(row.Key, row.AcceptedBallot, row.Value))],
+                RowsOf(replies),
                 replies[^1].Rows?.Complete ?? throw new MalformedException("The node did not return rows.")),
             cancellationToken);
     }
 
+    public Task<IReadOnlyList<CutRow>> ReadKeysAsync(
+        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken) =>
+        AskAsync<IReadOnlyList<CutRow>>(
+            new SnapshotStep
+            {
+                Kind = Kind.ReadKeys,
+                Id = snapshot.ToWire(),
+                Keys = { keys.Select(static key => key.ToWire()) },
+            },
+            replies => RowsOf(replies) is [_, ..] rows
+                && rows.Select(static row => row.Key).SequenceEqual(keys.Take(rows.Count))
+                    ? rows
+                    : throw new MalformedException("The node did not return the rows that were asked for."),
+            cancellationToken);
+
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) =>
         AskAsync(new SnapshotStep { Kind = Kind.Drop, Id = snapshot.ToWire() }, StateOf, cancellationToken);
+
+    private static List<CutRow> RowsOf(IReadOnlyList<Reply> replies) =>
+        WireRows.Join(replies).ConvertAll(static row => new CutRow(row.Key, row.AcceptedBallot, row.Value));
 
     private static SnapshotState StateOf(IReadOnlyList<Reply> replies) =>
         replies[0].Snapshot ?? throw new MalformedException("The node did not return the state of its snapshot.");

@@ -52,6 +52,7 @@ internal sealed class ConsoleEndpoint
             ["GET delete"] = edit.ConfirmDeleteAsync,
             ["POST delete"] = edit.DeleteAsync,
             ["GET grains"] = grains.ShowStatesAsync,
+            ["GET history"] = Create<HistoryPage>(registers).ShowAsync,
             ["GET reminders"] = grains.ShowRemindersAsync,
             ["GET membership"] = grains.ShowMembershipAsync,
             ["GET coordination"] = new CoordinationPage(registers).ShowAsync,

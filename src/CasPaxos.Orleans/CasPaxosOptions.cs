@@ -119,8 +119,29 @@ public sealed class CasPaxosOptions
     /// <summary>How many scheduled backups a folder keeps. Default 7; 1 to 10,000.</summary>
     public int BackupsKept { get; set; } = 7;
 
-    /// <summary>Most registers that a scheduled backup reads in a second. Default 3,000; 1 or more.</summary>
+    /// <summary>Most registers that a full backup on a silo reads in a second. Default 3,000; 1 or more.</summary>
     public int BackupRate { get; set; } = Registers.Maintenance.Backup.RateDefault;
+
+    /// <summary>
+    /// Where the continuous backup goes: a folder, <c>s3://BUCKET/PREFIX</c>, <c>azure://CONTAINER/PREFIX</c>, or the
+    /// address of an Azure container. S3 and Azure need their packages. Default none.
+    /// </summary>
+    public string? ContinuousBackup { get; set; }
+
+    /// <summary>How many days the continuous backup reaches back. Default 7; 1 to 3,650.</summary>
+    public int ContinuousBackupDays { get; set; } = 7;
+
+    /// <summary>
+    /// Time between two moments of the continuous backup. Slots in databases use <see cref="BackupInterval"/> instead.
+    /// Default 1 minute; 1 s to 1 hour.
+    /// </summary>
+    public TimeSpan ContinuousBackupInterval { get; set; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// A file with the keys that encrypt the continuous backup, one on each line. The first one is used for new files.
+    /// Default none: the backup is not encrypted.
+    /// </summary>
+    public string? ContinuousBackupKeyFile { get; set; }
 
     /// <summary>The <see cref="BackupDirectory"/> without white space around it; null for none.</summary>
     internal string? BackupFolder => string.IsNullOrWhiteSpace(BackupDirectory) ? null : BackupDirectory.Trim();

@@ -2,6 +2,7 @@ using CasPaxos.Cuts;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using Kind = CasPaxos.Grpc.Wire.SnapshotStep.Types.Kind;
 
@@ -34,18 +35,27 @@ internal static class SnapshotRequests
             case Kind.Read:
                 WireValues.CheckCount(step.Limit, 1, RegisterPage.Max, "rows asked for");
                 var after = step.After.IsEmpty ? (RegisterKey?)null : step.After.ToKey();
-                var page = await store.ReadAsync(id, after, step.Limit, cancellationToken);
-                var rows = page.Rows.Select(static row => new ScannedRow(row.Key, row.Accepted, row.Value, default));
-                await reply.EndAsync(new ScanPage([.. rows], page.Complete), inPieces: true);
+                await EndAsync(reply, await store.ReadAsync(id, after, step.Limit, cancellationToken));
+                return;
+            case Kind.ReadKeys when store is INodeSnapshots node:
+                WireValues.CheckCount(step.Keys.Count, 1, JournalPage.KeysMax, "keys asked for");
+                List<RegisterKey> keys = [.. step.Keys.Select(static key => key.ToKey())];
+                await EndAsync(reply, new(await node.ReadKeysAsync(id, keys, cancellationToken), Complete: false));
                 return;
             case Kind.Drop:
                 await store.DropAsync(id, cancellationToken);
                 break;
             default:
                 throw new MalformedException(
-                    $"A step of a snapshot has the unknown kind {(int)step.Kind}; 1 to 5 are allowed.");
+                    $"A step of a snapshot has the unknown kind {(int)step.Kind}; 1 to 6 are allowed.");
         }
 
         await reply.EndAsync(new Reply { Snapshot = state });
     }
+
+    private static Task EndAsync(ReplyStream reply, CutPage page) => reply.EndAsync(
+        new ScanPage(
+            [.. page.Rows.Select(static row => new ScannedRow(row.Key, row.Accepted, row.Value, default))],
+            page.Complete),
+        inPieces: true);
 }

@@ -1,6 +1,6 @@
 namespace CasPaxos.Orleans.Health;
 
-/// <summary>The state of the scheduled backups of a cluster.</summary>
+/// <summary>The state of the scheduled backups of a cluster, or of its continuous backup.</summary>
 /// <param name="LastGood">When the last good backup began; null if there is none yet.</param>
 /// <param name="Age">The time since then; without one, the time since the first attempt.</param>
 /// <param name="OneMoment">True if that backup shows one moment.</param>
@@ -9,6 +9,15 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
 {
     /// <summary>The name of the entry in the data of the health check.</summary>
     internal const string Name = "backup";
+
+    /// <summary>The same for the continuous backup.</summary>
+    internal const string ContinuousName = "continuous-backup";
+
+    /// <summary>True for the continuous backup. <see cref="LastGood"/> is then its newest restorable moment.</summary>
+    public bool IsContinuous { get; init; }
+
+    /// <summary>The oldest moment that the continuous backup can restore; otherwise null.</summary>
+    public DateTimeOffset? Oldest { get; init; }
 
     /// <summary>True if the last attempt gave no good backup.</summary>
     public bool LastAttemptFailed { get; init; }
@@ -21,12 +30,19 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
 
     internal bool NeedsAttention => IsOverdue || LastAttemptFailed || IsInFuture;
 
+    internal bool Degrades => IsOverdue || IsInFuture || (IsContinuous && LastAttemptFailed);
+
     /// <summary>Describes the state. The text names no places.</summary>
     public override string ToString() =>
-        (LastGood is { } at
-            ? $"The last good backup is {Age:c} old, from {at:u}{(OneMoment ? "" : ", and is a listing")}."
-            : $"There is no good backup yet, after {Age:c}.")
+        (IsContinuous, LastGood) switch
+        {
+            (true, { } at) => $"The newest restorable moment is {Age:c} old, {at:u}. The oldest is {Oldest:u}.",
+            (true, null) => $"The continuous backup has no restorable moment yet, after {Age:c}.",
+            (_, { } at) =>
+                $"The last good backup is {Age:c} old, from {at:u}{(OneMoment ? "" : ", and is a listing")}.",
+            _ => $"There is no good backup yet, after {Age:c}.",
+        }
         + (IsInFuture ? " Its date is in the future, so it may be older. Check the clocks." : "")
         + (IsOverdue ? " The next one is overdue." : "")
-        + (LastAttemptFailed ? " The last attempt failed; log event 2783 says why." : "");
+        + (LastAttemptFailed ? $" The last attempt failed; log event {(IsContinuous ? 2787 : 2783)} says why." : "");
 }

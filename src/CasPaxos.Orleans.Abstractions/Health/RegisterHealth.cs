@@ -18,14 +18,15 @@ public sealed record RegisterHealth(
 {
     /// <summary>
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
-    /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. The entry
+    /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. In the entry
+    /// <c>continuous-backup</c>, also if its last step has failed. The entry
     /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating.
     /// </summary>
     public bool IsDegraded => HasQuorum
-        && (Backup is { IsOverdue: true } or { IsInFuture: true } || Clock is not null
+        && (Backup is { Degrades: true } || Clock is not null
             || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
 
-    /// <summary>In the entry <c>backup</c>, the state of the scheduled backups; otherwise null.</summary>
+    /// <summary>In the entries <c>backup</c> and <c>continuous-backup</c>, their state; otherwise null.</summary>
     public BackupHealth? Backup { get; init; }
 
     /// <summary>True in the entry <c>store</c> if the store of this node does not serve.</summary>

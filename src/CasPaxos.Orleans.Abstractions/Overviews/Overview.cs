@@ -32,6 +32,9 @@ internal sealed record Overview(
     /// <summary>The scheduled backups; null if the silo that answered has no schedule.</summary>
     public BackupHealth? Backup { get; init; }
 
+    /// <summary>The continuous backup; null if the silo that answered has none.</summary>
+    public BackupHealth? ContinuousBackup { get; init; }
+
     /// <summary>What is wrong with the clock of the silo that answered; null if nothing is.</summary>
     public string? ClockWarning { get; init; }
 

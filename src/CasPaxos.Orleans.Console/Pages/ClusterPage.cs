@@ -23,7 +23,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         var body = H($"""
             <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy)}
             {Notice(cluster.StopNote, cluster.MayStop == true)}
-            <div>{(cluster.Backup is { } backup ? Notice($"{backup}", !backup.NeedsAttention) : (Html?)null)}</div>
+            <div>{from backup in new[] { cluster.Backup, cluster.ContinuousBackup } where backup is not null
+                select Notice($"{backup}", !backup.NeedsAttention)}</div>
             <div>{Progress(visit, cluster.Change)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
             {Slots(cluster)}{Nodes(cluster)}{Silos(cluster)}{History(cluster)}

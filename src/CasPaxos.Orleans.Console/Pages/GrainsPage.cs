@@ -1,12 +1,11 @@
-using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using CasPaxos.Orleans.Access;
-using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Registers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using static CasPaxos.Orleans.PointInTime.GrainScope;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
 
@@ -18,6 +17,7 @@ internal sealed class GrainsPage(
     IRegisterClient client,
     IEnumerable<ReservedPrefix> storages,
     IMembershipTable membership,
+    ContinuousSettings backup,
     IOptions<ClusterOptions> cluster)
 {
     private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
@@ -35,7 +35,8 @@ internal sealed class GrainsPage(
         }
 
         parts.Add(await new JournaledGrains(registers, client, cluster.Value.ServiceId).ShowAsync(visit));
-        return Frame(visit, "Grains", H($"{Search(visit)}{parts}"));
+        var past = backup.IsOn && visit.IsAdmin && type is not "" && id is not "" ? HistoryPage.Form(visit) : null;
+        return Frame(visit, "Grains", H($"{Search(visit)}{parts}{past}"));
     }
 
     public async Task<IResult> ShowRemindersAsync(Visit visit)
@@ -95,7 +96,8 @@ internal sealed class GrainsPage(
         var rows =
             from one in page.Registers
             let parts = Array.ConvertAll(one.Key.Text[service.Length..].Split('/'), Uri.UnescapeDataString)
-            select new object?[] { parts[0], parts[1], KeyLink(one.Key, parts[^1]), one.ETag.Version };
+            let grain = Link(parts[1], Url("grains", ("type", parts[0]), ("id", parts[1])))
+            select new object?[] { parts[0], grain, KeyLink(one.Key, parts[^1]), one.ETag.Version };
         return H($"{Table($"States in {service}", ["Type", "Id", "State", "Version"], rows)}{Pager(visit, page)}");
     }
 
@@ -107,24 +109,6 @@ internal sealed class GrainsPage(
         {
             Unreadable = [.. pages.SelectMany(static page => page.Unreadable)],
         };
-    }
-
-    /// <summary>By default, Orleans calls the class AccountGrain "account".</summary>
-    public static string[] SpellType(string type) =>
-        [type, (type is [_, .., 'G', 'r', 'a', 'i', 'n'] ? type[..^"Grain".Length] : type).ToLowerInvariant()];
-
-    /// <summary>Orleans writes a Guid without dashes, and an integer in hexadecimal digits.</summary>
-    public static string[] SpellId(string id) =>
-        Guid.TryParse(id, out var guid) ? [id, $"{GrainIdKeyExtensions.CreateGuidKey(guid)}"]
-        : long.TryParse(id, CultureInfo.InvariantCulture, out var number)
-        ? [id, $"{GrainIdKeyExtensions.CreateIntegerKey(number)}"]
-        : [id];
-
-    private static string Escape(string part)
-    {
-        var text = new StringBuilder();
-        GrainStateKey.Escape(text, Encoding.UTF8.GetBytes(part));
-        return text.ToString();
     }
 
     private static object?[] Describe(ListedRegister stored)

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Registers;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
@@ -50,7 +51,7 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
     {
         var (id, found) = (visit.Query("id"), new List<LogState>());
         var after = visit.Query(kind.Parameter) is [_, ..] key ? key : null;
-        foreach (var prefix in GrainsPage.SpellType(visit.Query("type")).Distinct()
+        foreach (var prefix in GrainScope.SpellType(visit.Query("type")).Distinct()
             .Select(type => $"{kind.Prefix}{kind.Escape(type)}/"))
         {
             if (id is "")
@@ -60,7 +61,7 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
                 continue;
             }
 
-            var states = await Task.WhenAll(GrainsPage.SpellId(id).Distinct()
+            var states = await Task.WhenAll(GrainScope.SpellId(id).Distinct()
                 .Select(one => logs.GetLog(prefix + kind.Escape(one)).GetStateAsync(cancellationToken: visit.Aborted)));
             found.AddRange(states.OfType<LogState>());
         }

@@ -96,6 +96,12 @@ internal static class OrleansAssumptions
         new("Orleans.Runtime", Collector.TypeName, "activate grains after the clock was set back", static type =>
             Has<long>(type, Collector.PositionField)),
         new(
+            "Orleans.Runtime",
+            ActivationDirectory,
+            "deactivate grains after an undo",
+            static type => type.IsAssignableTo(typeof(IEnumerable<KeyValuePair<GrainId, IGrainContext>>)),
+            Service),
+        new(
             "Orleans.DurableJobs",
             "Orleans.DurableJobs.JobShardId",
             "recognize the journals of jobs",

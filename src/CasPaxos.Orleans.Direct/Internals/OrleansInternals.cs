@@ -33,6 +33,9 @@ internal static class OrleansInternals
     public const string ManifestInterface = "Orleans.Runtime.IClusterManifestSystemTarget";
     public const string AdoNetStorage = "Orleans.Storage.AdoNetGrainStorage";
 
+    /// <summary>The service that lists the activations of a silo.</summary>
+    public const string ActivationDirectory = "Orleans.Runtime.ActivationDirectory";
+
     /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
     public static GrainType Manifest { get; } = GrainType.Create("sys.svc.manifest");
 

@@ -15,6 +15,7 @@ internal sealed class BackupSettings(IOptions<CasPaxosOptions> options) : IConfi
         services.AddSingleton<BackupWatch>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupSchedule>();
         services.AddTransient<IConfigurationValidator, BackupSettings>();
+        ContinuousSettings.AddTo(services);
     }
 
     public static void Check(CasPaxosOptions options, ValidateOptionsResultBuilder errors)
@@ -30,8 +31,10 @@ internal sealed class BackupSettings(IOptions<CasPaxosOptions> options) : IConfi
         errors.Within(options.BackupsKept, 1, 10_000, nameof(options.BackupsKept));
         errors.Within(options.BackupRate, 1, int.MaxValue, nameof(options.BackupRate));
         var usual = new CasPaxosOptions();
-        if (options.BackupDirectory is null && (options.BackupInterval, options.BackupsKept, options.BackupRate)
-            != (usual.BackupInterval, usual.BackupsKept, usual.BackupRate))
+        ContinuousSettings.Check(options, usual, errors);
+        var isPaced = (options.BackupInterval, options.BackupRate) != (usual.BackupInterval, usual.BackupRate);
+        if (options.BackupDirectory is null
+            && (options.BackupsKept != usual.BackupsKept || (isPaced && options.ContinuousBackup is null)))
         {
             errors.AddError(
                 "is missing, so no backup would be made. Name a folder, or remove the other settings of backups. An " +

@@ -65,7 +65,7 @@ internal sealed class BackupWatch(IOptions<CasPaxosOptions> options, IServicePro
     private sealed record Seen(BackupRecord Record, long GoodSince);
 }
 
-/// <summary>The metrics of scheduled backups. They belong to the meter of <see cref="Telemetry"/>.</summary>
+/// <summary>The metrics of the backups that silos make. They belong to the meter of <see cref="Telemetry"/>.</summary>
 internal static class BackupTelemetry
 {
     private static readonly Meter Meter = new(Telemetry.Name);
@@ -76,8 +76,23 @@ internal static class BackupTelemetry
     private static readonly Gauge<double> Interval =
         Meter.CreateGauge<double>("caspaxos.backup.interval", "s", "The time between two scheduled backups.");
 
-    private static readonly Counter<long> Failures =
-        Meter.CreateCounter<long>("caspaxos.backup.failures", description: "Scheduled backups that have failed.");
+    private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
+        "caspaxos.backup.failures",
+        description: "Scheduled backups, and steps of the continuous one, that have failed.");
+
+    private static readonly Gauge<double> ContinuousAge = Meter.CreateGauge<double>(
+        "caspaxos.backup.continuous.age",
+        "s",
+        "The age of the newest moment that the continuous backup can restore; without one, that of its first try.");
+
+    private static readonly Gauge<double> ContinuousInterval = Meter.CreateGauge<double>(
+        "caspaxos.backup.continuous.interval", "s", "The time between two moments of the continuous backup.");
+
+    public static void MeasuredContinuous(TimeSpan age, TimeSpan interval)
+    {
+        ContinuousAge.Record(age.TotalSeconds);
+        ContinuousInterval.Record(interval.TotalSeconds);
+    }
 
     public static void Measured(TimeSpan age, TimeSpan interval)
     {

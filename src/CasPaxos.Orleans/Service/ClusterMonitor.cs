@@ -29,6 +29,7 @@ internal sealed class ClusterMonitor(
     SiloVersions versions,
     ClientKeys keys,
     BackupWatch backups,
+    ContinuousWatch continuous,
     ClockWatch clocks,
     IClusterMembershipService membership,
     ILocalSiloDetails self)
@@ -139,6 +140,7 @@ internal sealed class ClusterMonitor(
             MayStop = obstacle is null,
             StopObstacle = obstacle,
             Backup = backups.Health,
+            ContinuousBackup = continuous.Health,
             ClockWarning = clocks.Health?.Warning,
             Healing = slots.Any(static slot => HealingSurvey.IsNode(slot.Address))
                 ? (await healing)?.Describe(clocks.Time.GetUtcNow())

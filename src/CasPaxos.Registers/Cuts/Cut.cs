@@ -46,6 +46,11 @@ internal sealed class Cut : IAsyncDisposable
     /// </summary>
     public bool IsKept { get; set; }
 
+    public Configuration Configuration => _configuration;
+
+    /// <summary>The slots whose snapshots show the moment.</summary>
+    public IReadOnlyList<CutSlot> Counted => _counted;
+
     private int Quorum => _configuration.Halves[0].PrepareQuorum;
 
     /// <summary>Takes a cut. Writes pause for about one round trip and one commit.</summary>
@@ -120,7 +125,8 @@ internal sealed class Cut : IAsyncDisposable
         }
     }
 
-    private static RegisterPage ToPage(
+    /// <summary>Decodes the result of <see cref="CutPage.Combine"/>.</summary>
+    public static RegisterPage ToPage(
         IReadOnlyList<CutRow> rows, IReadOnlyList<RegisterKey> damaged, RegisterKey? next)
     {
         var listed = new List<ListedRegister>(rows.Count);

@@ -24,6 +24,9 @@ internal sealed class CutSlot
 
     public int Slot { get; }
 
+    /// <summary>Null if the store is no node.</summary>
+    public INodeSnapshots? Node => _store as INodeSnapshots;
+
     /// <summary>The id of the store's snapshot.</summary>
     public Guid Snapshot { get; set; }
 

@@ -1,5 +1,6 @@
 using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 
 namespace CasPaxos.Registers.Cuts;
 
@@ -33,6 +34,22 @@ internal interface ISnapshotStore
 
     /// <summary>Ends the snapshot and its hold, if the store still has them.</summary>
     Task DropAsync(Guid snapshot, CancellationToken cancellationToken);
+}
+
+/// <summary>The snapshots of a node. With its journal, they give the changes between two cuts (rule 46).</summary>
+internal interface INodeSnapshots : ISnapshotStore
+{
+    IJournaledStore Journal { get; }
+
+    /// <summary>
+    /// Returns the rows of the first keys, in their order: at least one, and about
+    /// <see cref="ScanRequest.ValueBytesMax"/> at most. A key without a row has the ballot zero.
+    /// </summary>
+    /// <param name="snapshot">The snapshot.</param>
+    /// <param name="keys">1 to <see cref="JournalPage.KeysMax"/> keys.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    Task<IReadOnlyList<CutRow>> ReadKeysAsync(
+        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken);
 }
 
 /// <summary>One snapshot in a <see cref="SnapshotSet"/>. Disposing it must not wait for a network.</summary>

@@ -38,7 +38,10 @@ internal sealed class SnapshotSet(
 
     public async Task<CutPage> ReadAsync(
         Guid snapshot, RegisterKey? after, int limit, CancellationToken cancellationToken) =>
-        await (Use(snapshot, IdleMax) ?? throw Unknown()).ReadAsync(after, limit).WaitAsync(cancellationToken);
+        await Find(snapshot).ReadAsync(after, limit).WaitAsync(cancellationToken);
+
+    /// <summary>Returns a snapshot for a read, and keeps it for longer.</summary>
+    public IStoreSnapshot Find(Guid snapshot) => Use(snapshot, IdleMax) ?? throw Unknown();
 
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken)
     {

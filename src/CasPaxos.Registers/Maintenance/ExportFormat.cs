@@ -19,7 +19,13 @@ internal enum ExportKind
 
     /// <summary>From slots that are no quorum.</summary>
     Salvage,
+
+    /// <summary>The registers that have changed between two moments. Earlier releases refuse this kind.</summary>
+    Increment,
 }
+
+/// <summary>Repeats what the name of a file in a continuous backup says, so that a swapped file is noticed.</summary>
+internal sealed record ChainLink(string Id, string? Parent);
 
 /// <summary>The first line of an export.</summary>
 /// <param name="Format">The version of the format.</param>
@@ -48,6 +54,10 @@ internal sealed record ExportHeader(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Cut { get; init; }
 
+    /// <summary>Null unless the file belongs to a continuous backup.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ChainLink? Link { get; init; }
+
     public bool OneMoment => Moment is not null;
 
     /// <summary>What a reader must know about the file.</summary>
@@ -58,6 +68,10 @@ internal sealed record ExportHeader(
             ? $"The file shows one moment, {moment:u}: a state that a power failure could have left."
         : "Each register has a value that it had during the export. The registers were read one after the other, so " +
             "the file does not show one moment.";
+
+    /// <exception cref="InvalidDataException">The file is an increment.</exception>
+    public ExportHeader RequireWhole() => Kind != ExportKind.Increment ? this : throw new InvalidDataException(
+        "The file is an increment of a continuous backup. Name the folder that contains it instead.");
 }
 
 /// <summary>A later line of an export: a register, a register that could not be read, or the trailer.</summary>
@@ -92,6 +106,10 @@ internal sealed record ExportLine
     /// <summary>Why the register has no value in the file.</summary>
     [JsonIgnore(Condition = IfSet)]
     public string? Unreadable { get; init; }
+
+    /// <summary>Only in an increment: the register no longer exists.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Deleted { get; init; }
 
     [JsonIgnore(Condition = IfSet)]
     public ExportTrailer? End { get; init; }
@@ -169,7 +187,9 @@ internal sealed class ExportTally : IDisposable
         {
             LastLine = new RegisterKey(line.Key!);
             Last = line.IsOfPart ? Last : LastLine;
-            _ = line.Part is not null ? _parts++ : line is { Value: null, Fence: null } ? _unreadable++ : _registers++;
+            _ = line.Part is not null ? _parts++
+                : line is { Value: null, Fence: null, Deleted: false } ? _unreadable++
+                : _registers++;
         }
     }
 

@@ -56,13 +56,24 @@ internal sealed class ExportReader : IDisposable
         }
 
         if (!RegisterKey.TryFromUtf8(Encoding.UTF8.GetBytes(line.Key ?? ""), out var key)
-            || !(line.IsOfPart ? IsPart(line) : IsRegister(line) && !(key <= Tally.Last)))
+            || !(line.Deleted ? Header.Kind == ExportKind.Increment
+                : line.IsOfPart ? IsPart(line)
+                : IsRegister(line) && !(key <= Tally.Last)))
         {
             throw Wrong($"it needs a key above the one before, a value, and a version from 1 to {VersionMax}");
         }
 
         Tally.Add(bytes, line);
         return line;
+    }
+
+    /// <inheritdoc cref="Read"/>
+    public IEnumerable<ExportLine> ReadAll()
+    {
+        while (Read() is { } line)
+        {
+            yield return line;
+        }
     }
 
     public void Dispose()

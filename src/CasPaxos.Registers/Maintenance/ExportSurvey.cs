@@ -25,7 +25,7 @@ internal sealed class ExportSurvey
     {
         Logs = logs;
         using var reader = new ExportReader(file);
-        VersionMax = reader.Header.VersionFloor;
+        VersionMax = reader.Header.RequireWhole().VersionFloor;
         while (reader.Read() is { } line)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -93,7 +93,7 @@ internal static class Exporter
         }
     }
 
-    private static IEnumerable<ExportLine> LinesOf(RegisterPage page)
+    public static IEnumerable<ExportLine> LinesOf(RegisterPage page)
     {
         var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value, one.Fence));
         return page.Unreadable.Count == 0 ? lines : lines

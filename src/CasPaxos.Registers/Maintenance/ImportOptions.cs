@@ -21,6 +21,9 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>True to replace other values. Otherwise they stay, and are reported as conflicts.</summary>
     public bool Overwrite { get; init; }
 
+    /// <summary>True to overwrite a register even while somebody changes it.</summary>
+    public bool Insists { get; init; }
+
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 

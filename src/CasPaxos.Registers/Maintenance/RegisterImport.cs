@@ -25,6 +25,12 @@ internal sealed class RegisterImport(
     /// <summary>The queue of a stream changes all the time, so one lost race says little.</summary>
     private const int LogTriesMax = 32;
 
+    /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
+    public static bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value, ILogSurvey? logs) =>
+        present.Span.SequenceEqual(value.Span)
+        || (Renew(present, Guid.Empty, logs) is { } one && Renew(value, Guid.Empty, logs) is { } other
+            && one.Span.SequenceEqual(other.Span));
+
     /// <returns>The result, and the version of the register before and after it.</returns>
     public async Task<(ImportResult Result, long Before, long After)> WriteAsync(
         ImportedRegister wanted, CancellationToken cancellationToken)
@@ -39,7 +45,8 @@ internal sealed class RegisterImport(
             return (ImportResult.Created, created - 1, created);
         }
 
-        for (var tries = value is { } root && RootImport.IsLog(root) ? LogTriesMax : 1; ; tries--)
+        var insists = options.Insists || (value is { } root && RootImport.IsLog(root));
+        for (var tries = insists ? LogTriesMax : 1; ; tries--)
         {
             var found = (await TryAsync(new Change.Read()))!;
             var (version, isRemoved) =
@@ -73,7 +80,7 @@ internal sealed class RegisterImport(
     private (ImportResult Result, Change? Change) Plan(Snapshot current, ImportedRegister wanted, bool raisesFence)
     {
         var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
-        if (wanted.Value is not { } value || (content is { } present && IsSame(present, value)))
+        if (wanted.Value is not { } value || (content is { } present && IsSame(present, value, logs)))
         {
             return raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null);
         }
@@ -96,12 +103,8 @@ internal sealed class RegisterImport(
     private ReadOnlyMemory<byte> ForCreation(ReadOnlyMemory<byte> value) =>
         options.IsRestore ? value : Renew(value, newId()) ?? value;
 
-    /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
-    private bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value) =>
-        present.Span.SequenceEqual(value.Span)
-        || (Renew(present, Guid.Empty) is { } one && Renew(value, Guid.Empty) is { } other
-            && one.Span.SequenceEqual(other.Span));
+    private ReadOnlyMemory<byte>? Renew(ReadOnlyMemory<byte> value, Guid id) => Renew(value, id, logs);
 
-    private ReadOnlyMemory<byte>? Renew(ReadOnlyMemory<byte> value, Guid id) =>
+    private static ReadOnlyMemory<byte>? Renew(ReadOnlyMemory<byte> value, Guid id, ILogSurvey? logs) =>
         RootImport.IsLog(value) && logs?.Renew(value, id) is { } renewed ? renewed : default(ReadOnlyMemory<byte>?);
 }

@@ -24,27 +24,29 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written) : 
 
     public Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
         long epoch, IReadOnlyList<RegisterKey> keys, bool withValues, CancellationToken cancellationToken) =>
-        RunAsync<IReadOnlyList<CopiedRow>>(
-            async store =>
-            {
-                while (true)
-                {
-                    var read = new AcceptorRequest.Read(epoch);
-                    var recent = store.Recent.View([.. keys.Select(key => new AcceptorCall(key, read))]);
-                    CheckEpoch(recent.State, epoch);
-                    if (keys.All(recent.Rows.ContainsKey))
-                    {
-                        return Read(recent, table: null, keys, withValues);
-                    }
+        RunAsync(store => ReadRowsAsync(store, epoch, keys, withValues), cancellationToken);
 
-                    var rows = await store.ScanAsync(session => Read(recent, session.Registers, keys, withValues));
-                    if (store.Recent.IsCurrent(recent))
-                    {
-                        return rows;
-                    }
-                }
-            },
-            cancellationToken);
+    /// <summary>Reads the present rows of the first keys; for null, in whatever epoch the store is.</summary>
+    public static async Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
+        Store store, long? epoch, IReadOnlyList<RegisterKey> keys, bool withValues)
+    {
+        while (true)
+        {
+            var read = new AcceptorRequest.Read(epoch ?? store.Recent.State.Epoch);
+            var recent = store.Recent.View([.. keys.Select(key => new AcceptorCall(key, read))]);
+            CheckEpoch(recent.State, epoch ?? recent.State.Epoch);
+            if (keys.All(recent.Rows.ContainsKey))
+            {
+                return Read(recent, table: null, keys, withValues);
+            }
+
+            var rows = await store.ScanAsync(session => Read(recent, session.Registers, keys, withValues));
+            if (store.Recent.IsCurrent(recent))
+            {
+                return rows;
+            }
+        }
+    }
 
     public Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken) => RunAsync(
         store => PageDigest.OfAsync(request, store.ScanAsync, Ballot.CounterLimit(TimeProvider.System.GetUtcNow())),

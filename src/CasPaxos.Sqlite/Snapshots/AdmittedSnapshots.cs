@@ -1,12 +1,15 @@
 using CasPaxos.Cuts;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite.Snapshots;
 
 /// <summary>Admits to the snapshots of a store only while it serves, so that no old copy counts (rule 5).</summary>
-internal sealed class AdmittedSnapshots(SqliteAcceptor acceptor) : ISnapshotStore
+internal sealed class AdmittedSnapshots(SqliteAcceptor acceptor) : INodeSnapshots
 {
+    public IJournaledStore Journal => ((IJournalSource)acceptor).Journal;
+
     public Task<Guid> OpenAsync(long epoch, CancellationToken cancellationToken) =>
         RunAsync(snapshots => snapshots.OpenAsync(epoch, cancellationToken), cancellationToken);
 
@@ -18,6 +21,10 @@ internal sealed class AdmittedSnapshots(SqliteAcceptor acceptor) : ISnapshotStor
 
     public Task<CutPage> ReadAsync(Guid snapshot, RegisterKey? after, int limit, CancellationToken cancellationToken) =>
         RunAsync(snapshots => snapshots.ReadAsync(snapshot, after, limit, cancellationToken), cancellationToken);
+
+    public Task<IReadOnlyList<CutRow>> ReadKeysAsync(
+        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken) =>
+        RunAsync(snapshots => ((FileSnapshot)snapshots.Find(snapshot)).ReadAsync(keys), cancellationToken);
 
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) =>
         RunAsync(snapshots => snapshots.DropAsync(snapshot, cancellationToken), cancellationToken);

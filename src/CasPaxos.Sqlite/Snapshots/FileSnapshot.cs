@@ -3,6 +3,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite.Snapshots;
@@ -80,6 +81,27 @@ internal sealed class FileSnapshot : IStoreSnapshot
 
             await Task.Yield(); // The lock is not fair, and the writer must get it.
         }
+    }
+
+    /// <inheritdoc cref="INodeSnapshots.ReadKeysAsync"/>
+    public async Task<IReadOnlyList<CutRow>> ReadAsync(IReadOnlyList<RegisterKey> keys)
+    {
+        var (rows, bytes) = (new List<CutRow>(keys.Count), 0L);
+        foreach (var live in await FollowingStore.ReadRowsAsync(_store, epoch: null, keys, withValues: true))
+        {
+            lock (_gate)
+            {
+                rows.Add(!_hold.IsKept ? throw new StoreException(_end)
+                    : _saved.Find(live.Key) ?? new CutRow(live.Key, live.Accepted, live.Value));
+            }
+
+            if ((bytes += rows[^1].Value.Length) >= ScanRequest.ValueBytesMax)
+            {
+                break;
+            }
+        }
+
+        return rows;
     }
 
     /// <summary>Saves the row of a key before its first change. A failure ends the snapshot, not the write.</summary>

@@ -25,6 +25,7 @@ internal sealed class SavedRows : IDisposable
     private readonly long _bytesMax;
     private readonly Connection _connection;
     private readonly Statement _find;
+    private readonly Statement _read;
     private readonly Statement _add;
     private readonly Statement _scan;
     private long _bytes;
@@ -48,6 +49,7 @@ internal sealed class SavedRows : IDisposable
                 CREATE TABLE saved (key BLOB PRIMARY KEY, counter INTEGER, proposer BLOB, value BLOB)
                 """);
             _find = _connection.Prepare("SELECT 1 FROM saved WHERE key = ?1");
+            _read = _connection.Prepare("SELECT key, counter, proposer, value FROM saved WHERE key = ?1");
             _add = _connection.Prepare("INSERT INTO saved VALUES (?1, ?2, ?3, ?4)");
             _scan = _connection.Prepare("SELECT key, counter, proposer, value FROM saved WHERE key > ?1 ORDER BY key");
         }
@@ -82,6 +84,19 @@ internal sealed class SavedRows : IDisposable
         finally
         {
             _find.Reset();
+        }
+    }
+
+    /// <summary>Returns the saved row of a key; null if the key has not changed.</summary>
+    public CutRow? Find(RegisterKey key)
+    {
+        try
+        {
+            return _read.Bind(1, key.ToUtf8().AsSpan()).Step() ? RowOf(_read) : null;
+        }
+        finally
+        {
+            _read.Reset();
         }
     }
 
@@ -122,8 +137,7 @@ internal sealed class SavedRows : IDisposable
                     return new CutPage(rows, Complete: false);
                 }
 
-                var accepted = new Ballot(_scan.Number(1), new ProposerId(_scan.Id(2)));
-                rows.Add(new CutRow(RegisterKey.FromUtf8(_scan.Bytes(0)), accepted, _scan.Bytes(3).ToArray()));
+                rows.Add(RowOf(_scan));
                 bytes += rows[^1].Value.Length;
             }
 
@@ -140,6 +154,11 @@ internal sealed class SavedRows : IDisposable
         _connection.Dispose();
         Delete(_path);
     }
+
+    private static CutRow RowOf(Statement row) => new(
+        RegisterKey.FromUtf8(row.Bytes(0)),
+        new Ballot(row.Number(1), new ProposerId(row.Id(2))),
+        row.Bytes(3).ToArray());
 
     private static void Delete(string path)
     {

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.PointInTime;
+
 namespace CasPaxos.Client.Tests;
 
 public sealed class DurationTextTests

@@ -1,5 +1,8 @@
+using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
 using CasPaxos.Records;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
@@ -48,6 +51,24 @@ public sealed class FormatTests
         Assert.Equal((false, true), (record.IsActive(end.AddSeconds(-1)), record.IsActive(end)));
         Assert.Equal(stored, Documents.Write(record));
         Assert.Throws<InvalidOperationException>(() => HealingRecord.Decode("""{"format":2,"on":true}"""u8));
+    }
+
+    [Theory]
+    [InlineData("2026-12-28T03:58:22Z", "basket=apples old=gone")]
+    [InlineData("2026-12-28T03:58:31.337Z", "basket=pears")]
+    public async Task An_encrypted_continuous_backup_gives_its_moments(string time, string expected)
+    {
+        var place = new BackupPlace(Sample.PathOf("continuous-format-1"));
+        var keys = BackupKeys.Read(Sample.PathOf("continuous-format-1", "key.txt"));
+        using var store = new ChainStore(place.Open()) { Keys = keys };
+
+        var choice = new BackupCatalog(place, await store.ListAsync("", default))
+            .Choose(DateTimeOffset.Parse(time, CultureInfo.InvariantCulture));
+        using var reader = await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), default);
+
+        var values = reader.Lines.Where(line => line.Key is "basket" or "old")
+            .Select(line => $"{line.Key}={Encoding.UTF8.GetString(line.Value!.Value.Span)}");
+        Assert.Equal(expected, string.Join(' ', values));
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Net.Sockets;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Postgres;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -51,7 +50,7 @@ internal sealed class BackupCampaign(TemporaryFolder folder, int backups, int se
         return command;
     }
 
-    private static async Task<bool> AcceptsAsync(SiloUnderTest silo)
+    public static async Task<bool> AcceptsAsync(SiloUnderTest silo)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(silo.Gateway).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -168,17 +167,6 @@ internal sealed class BackupCampaign(TemporaryFolder folder, int backups, int se
     }
 
     /// <summary>Runs <c>caspaxos</c>. Returns its output if it fails, and otherwise null.</summary>
-    private async Task<string?> RunAsync(string[] arguments, IEnumerable<string> slots)
-    {
-        await using var command = new LoggedProcess(
-            folder.PathOf($"command-{Guid.NewGuid():n}.log"),
-            [
-                "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"), .. arguments,
-                "--timeout", "60", // The silos and this command compete for the processors.
-                "--allow-shared-server", .. slots.SelectMany(static slot => (string[])["--direct", slot]),
-            ],
-            new Dictionary<string, string> { ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret });
-        command.Start();
-        return await command.WaitForExitAsync() == 0 ? null : command.ReadLog();
-    }
+    private async Task<string?> RunAsync(string[] arguments, IEnumerable<string> slots) =>
+        await Operator.RunAsync(folder, arguments, slots) is (not 0, var output) ? output : null;
 }

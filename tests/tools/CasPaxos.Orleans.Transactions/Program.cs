@@ -33,6 +33,7 @@ var root = new RootCommand(
     seed,
     store,
     BackupCampaign.CreateCommand(seed, store),
+    MomentCampaign.CreateCommand(seed),
 };
 root.SetAction(async parsed =>
 {

@@ -33,9 +33,16 @@ internal static class SiloHost
             });
             AddStores(silo, builder.Configuration);
             AddTransactions(silo);
+            if (builder.Configuration["CasPaxos:ContinuousBackup"] is not null)
+            {
+                AddReceipts(silo);
+            }
         });
         await builder.Build().RunAsync();
     }
+
+    public static void AddReceipts(ISiloBuilder silo) =>
+        silo.AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosStreams(ReceiptGrain.Receipts);
 
     public static void AddTransactions(ISiloBuilder silo)
     {

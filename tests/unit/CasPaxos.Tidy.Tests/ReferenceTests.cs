@@ -11,6 +11,9 @@ public sealed class ReferenceTests
     {
         ["CasPaxos"] = [],
         ["CasPaxos.Registers"] = ["CasPaxos"],
+        ["CasPaxos.Backups.Azure"] = ["CasPaxos.Registers", "Azure.Identity", "Azure.Storage.Blobs"],
+        ["CasPaxos.Backups.S3"] =
+            ["CasPaxos.Registers", "AWSSDK.S3", "AWSSDK.SecurityToken", "AWSSDK.SSO", "AWSSDK.SSOOIDC"],
         ["CasPaxos.Coordination"] = ["CasPaxos.Registers"],
         ["CasPaxos.DistributedLock"] = ["CasPaxos.Coordination", "DistributedLock.Core"],
         ["CasPaxos.Grpc"] = ["CasPaxos.Registers", "Google.Protobuf", "Grpc.AspNetCore.Server", "Grpc.Net.Client"],

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
+using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Copies;
 using CasPaxos.Simulation.Healing;
 using Result = (string? Violation, int First, int Second);
@@ -16,6 +17,8 @@ internal sealed class NodeReport(Type simulation, string option, (string First, 
 
     public static readonly NodeReport Healing =
         new(typeof(HealingRun), "--healing", ("members replaced", "stores set aside"));
+
+    public static readonly NodeReport Backups = new(typeof(ChainRun), "--backups", ("increments", "files deleted"));
 
     private const int SeedsMax = 4000;
 

@@ -91,6 +91,11 @@ internal static class SimulationCommand
         Description = "Simulate a cluster that replaces lost nodes by itself. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Backups = new("--backups")
+    {
+        Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -99,7 +104,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing,
+            Parts, Streams, Copies, Healing, Backups,
         };
         command.Validators.Add(static result =>
         {
@@ -110,11 +115,12 @@ internal static class SimulationCommand
 
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
-                    || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)))
+                    || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)
+                    || result.GetValue(Backups)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --copies and --healing.");
+                    "--streams, --copies, --healing and --backups.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -145,6 +151,7 @@ internal static class SimulationCommand
             (Streams, QueueMutants.All, QueueReport.Run),
             (Copies, CopyMutants.All, NodeReport.Copies.Run),
             (Healing, HealingMutants.All, NodeReport.Healing.Run),
+            (Backups, ChainMutants.All, NodeReport.Backups.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
             is { Option: not null } layer)

@@ -12,6 +12,7 @@ internal sealed class CutCoordinator
     private readonly Configuration _configuration;
     private readonly CutAttempt _attempt;
     private readonly Dictionary<int, (StoreSnapshots Store, StoreSnapshots.Snapshot Snapshot)> _opened = [];
+    private readonly Dictionary<int, (int Position, StoreCopies Copies)> _journals = [];
     private readonly List<CutRow> _rows = [];
     private readonly List<RegisterKey> _damaged = [];
     private readonly long _began;
@@ -53,8 +54,13 @@ internal sealed class CutCoordinator
         var limit = Random.Pick([1, 3, 10]) * _step;
         foreach (var slot in _configuration.All)
         {
-            if (_world.FindStore(_configuration.Incarnations[slot]) is { IsUp: true, Snapshots: { } store })
+            if (_world.FindStore(_configuration.Incarnations[slot]) is { IsUp: true, Snapshots: { } store } database)
             {
+                if (database.Copies is { } copies)
+                {
+                    _journals.Add(slot, (copies.Journal.Count, copies));
+                }
+
                 _opened.Add(slot, (store, store.Open(_configuration.Epoch)));
                 Send(slot, (_, snapshot) => store.Request(snapshot, limit, () => Carry(() => OnHeld(slot))));
             }
@@ -147,6 +153,12 @@ internal sealed class CutCoordinator
         }
 
         _world.Cuts!.Check(_began, _rows, _damaged);
+        _world.Cuts.Chain.Extend(_configuration, _began, (
+            from one in _journals
+            let opened = _opened[one.Key]
+            where _attempt.Counted.Contains(one.Key) && opened.Store.Has(opened.Snapshot)
+            select (one.Key, (one.Value.Position, one.Value.Copies, opened.Store.Peek(opened.Snapshot))))
+                .ToDictionary());
         End();
     }
 

@@ -14,6 +14,9 @@ internal sealed class CutJudge(World world)
     private readonly Dictionary<(int Register, Ballot Ballot), long> _proposed = [];
     private readonly List<(long Time, int Register, Ballot Ballot, bool IsTombstone)> _chosen = [];
 
+    /// <summary>Has files only if the stores keep journals.</summary>
+    public BackupChain Chain { get; } = new(world);
+
     /// <summary>Rises with each proposed or chosen value.</summary>
     public long Now { get; private set; }
 

@@ -88,6 +88,13 @@ internal sealed class StoreSnapshots(World world, Database database)
         }
     }
 
+    /// <summary>Returns all rows of a snapshot at once.</summary>
+    public List<CutRow> Peek(Snapshot snapshot) =>
+    [
+        .. world.Keys.Select((key, i) => snapshot.Saved.GetValueOrDefault(key, ToRow(i, database.Stored(i).Row)))
+            .OrderBy(static row => row.Key),
+    ];
+
     public void Crash()
     {
         _open.Clear();

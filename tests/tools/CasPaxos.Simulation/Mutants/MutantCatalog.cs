@@ -8,7 +8,7 @@ internal static class MutantCatalog
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
         .. CutMutants.All, .. CatchUpMutants.All, .. LogMutants.All,
-        .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All,
+        .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All, .. ChainMutants.All,
     ];
 
     /// <summary>Mutants that are caught soon, for the default test run.</summary>

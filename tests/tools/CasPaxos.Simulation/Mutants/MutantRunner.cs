@@ -54,6 +54,11 @@ internal static class MutantRunner
             return NodeReport.Healing.Hunt(mutant, first);
         }
 
+        if (ChainMutants.All.Contains(mutant))
+        {
+            return NodeReport.Backups.Hunt(mutant, first);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
         var found = Call<string[]>(

@@ -1,0 +1,50 @@
+using System.CommandLine;
+using CasPaxos.Registers.Backups;
+
+namespace CasPaxos.Client;
+
+/// <summary>Lists what a continuous backup can restore. It needs no cluster, and no key.</summary>
+internal static class BackupsCommand
+{
+    private static readonly Argument<string> Place = new("PLACE")
+    {
+        Description = "The place of a continuous backup: a folder, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, or " +
+            "the address of an Azure container.",
+    };
+
+    private static readonly Option<bool> All = new("--all") { Description = "Lists each moment, and not only ranges." };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "backups",
+        "Lists the times that a continuous backup can restore. Needs no cluster. Exit code 3 if there are none, 9 if " +
+        "some files lack an earlier one.",
+        RunAsync,
+        Place, All);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        using var place = await PlaceSource.ListAsync(context, context.Get(Place));
+        var files = place.Catalog.Folders.SelectMany(static folder => folder.Files).ToList();
+        var ranges = !context.Get(All) ? place.Catalog.Ranges.ToList()
+            : [.. place.Catalog.Folders.SelectMany(static folder => folder.Restorable).Select(BackupRange.Of)];
+        var orphans = place.Catalog.Orphans.Select(static file => file.Name).ToList();
+        var table = new TextTable("CLUSTER", "FROM", "TO", "MOMENTS");
+        ranges.ForEach(range => table.Add(
+            range.Cluster is "" ? "-" : range.Cluster,
+            BackupCatalog.Format(range.From),
+            BackupCatalog.Format(range.To),
+            $"{range.Moments:N0}"));
+        var (bytes, encrypted) = (files.Sum(static file => file.Bytes), files.Count(static file => file.IsEncrypted));
+        return context.Finish(
+            orphans.Count > 0 ? ExitCodes.Problems : ranges.Count == 0 ? ExitCodes.Absent : ExitCodes.Applied,
+            new { ranges, files = files.Count, encrypted, bytes, orphans },
+            files.Count == 0 ? ["There is no continuous backup in this place."] :
+            [
+                .. table.Lines(),
+                $"Files: {files.Count:N0}, of which {encrypted:N0} are encrypted. Bytes: {bytes:N0}.",
+                .. orphans.Take(1).Select(first =>
+                    $"{orphans.Count:N0} files cannot be restored, because an earlier one is missing. " +
+                    $"The first: {first}"),
+            ]);
+    }
+}

@@ -1,0 +1,202 @@
+using System.CommandLine;
+using CasPaxos.Changes;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Client;
+
+/// <summary>Shows a grain or a key as it was in a backup, or brings that back into the running cluster.</summary>
+internal static class UndoCommand
+{
+    private const string Refused = RestoreCommand.Refused;
+
+    private static readonly Option<bool> Apply = new("--apply")
+    {
+        Description = "Carries the changes out. Without it, the command only lists them.",
+    };
+
+    private static readonly Option<bool> Show = new("--show")
+    {
+        Description = "Only prints what the grain or the key held at that time. Needs no cluster.",
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "undo",
+        "Brings a grain, a grain type or a key back to an earlier time, while the cluster is in use. Lists what " +
+        "would be changed, created and deleted, and does it only with --apply. Exit code 3 if nothing is found, 9 if " +
+        "some registers stay as they are. Needs --direct.",
+        RunAsync,
+        ExportSource.Argument, PlaceSource.At, UndoTarget.Grain, UndoTarget.GrainType, UndoTarget.OneKey,
+        UndoTarget.Exact, Apply, Show, Job.Rate, PlaceSource.KeyFile);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        var (target, pace) = (UndoTarget.Read(context), Job.ReadPace(context, "restored"));
+        if (context.Get(PlaceSource.At) is null && PlaceSource.IsPlace(context.Get(ExportSource.Argument)))
+        {
+            throw CommandFailedException.Usage("--at is missing. Name a time before the mistake, such as '20m ago'.");
+        }
+
+        if (context.Get(Show))
+        {
+            return await ShowAsync(context, target);
+        }
+
+        await using var service = await context.ConnectDirectAsync(new ChangeCatalog(RestoreCommand.ValueBytesMost));
+        var plan = new UndoPlan(service.Client, target);
+        await using var past = await ExportSource.ReadAsync(
+            context,
+            Refused,
+            service.Client.Configuration.ClusterId,
+            (header, lines) => new ExportContent(RequireBackup(header), plan.Select(lines))
+                .SpoolAsync(new Pace(TimeProvider.System), context.Token));
+        var survey = ExportSource.Survey(past, wants: null, Refused, context.Token);
+        await plan.CompareAsync(past, survey, context.Token);
+        if (plan.Changes.Count + plan.Unchanged == 0)
+        {
+            throw NotFound(target, "in the backup or in the cluster");
+        }
+
+        if (context.Get(Apply) && plan.Owner is not null)
+        {
+            // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
+            await DeactivateAsync(context, service.Client, plan);
+            await plan.CompareAsync(past, survey, context.Token);
+        }
+
+        foreach (var change in plan.Changes.Where(_ => !context.Printer.Json))
+        {
+            context.Printer.Line(
+                $"{Job.NameOf(change.Action)}\t{NameOf(change.Key, change.Owner)}\n" +
+                $"  now:  {ShellText.Escape(change.Now ?? "(nothing)")}\n" +
+                $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
+        }
+
+        var applied = context.Get(Apply) ? await ApplyAsync(context, service.Client, plan, past, survey, pace) : null;
+        return Report(context, survey.Header, plan, applied);
+    }
+
+    /// <summary>Other files may lack registers that existed, and the undo would delete those.</summary>
+    private static ExportHeader RequireBackup(ExportHeader file) => file is { Kind: not ExportKind.Salvage, Prefix: "" }
+        ? file
+        : throw CommandFailedException.Usage($"{Refused} An undo needs a whole backup. For this file, use import.");
+
+    private static async Task<int> ShowAsync(CommandContext context, UndoTarget target)
+    {
+        if (context.Get(Apply) || target.Grains is { Keys: null })
+        {
+            throw CommandFailedException.Usage("--show prints one --grain or one --key, and does not go with --apply.");
+        }
+
+        var (file, registers) = await ExportSource.ReadAsync(
+            context,
+            "The backup cannot be read.",
+            own: null,
+            async (header, lines) => (header, await PastRegisters.ReadAsync(
+                PastRegisters.Select(lines, target.Contains), entriesMax: int.MaxValue, context.Token)));
+        target.RequireOne(registers.Select(static one => one.Owner));
+        return registers.Count == 0 ? throw NotFound(target, "at that moment") : context.Finish(
+            ExitCodes.Applied,
+            new { file.ClusterId, moment = file.Moment ?? file.Began, registers },
+            [
+                .. registers.SelectMany(static one => one.Content.Select(static text => $"  {ShellText.Escape(text)}")
+                    .Prepend(NameOf(one.Key, one.Owner))),
+                ExportSource.Describe(file),
+            ]);
+    }
+
+    private static async Task<UndoResult> ApplyAsync(
+        CommandContext context, RegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Pace pace)
+    {
+        var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses) { Overwrite = true, Insists = true };
+        var importer = await RestoreCommand.CheckAsync(
+            Importer.CheckAsync(registers, past, survey, options, context.Token));
+        try
+        {
+            var conflicts = await importer.RunAsync(pace, context.Token).SelectMany(static page => page)
+                .Where(static one => one.Result == ImportResult.Conflict).Select(static one => one.Key)
+                .ToListAsync(context.Token);
+            foreach (var page in plan.Changes.Where(static one => one.Action == UndoAction.Delete).Chunk(pace.PageSize))
+            {
+                await Task.WhenAll(page.Select(
+                    one => pace.RetryAsync(() => DeleteAsync(registers, new(one.Key), context.Token), context.Token)));
+                await pace.AddAsync(page.Length, bytes: 0, context.Token);
+            }
+
+            // Also if nothing differs, because an earlier run may have ended before this step.
+            return new UndoResult(conflicts, await DeactivateAsync(context, registers, plan));
+        }
+        catch (Exception failure) when (failure is not OutputFailedException)
+        {
+            throw Job.Stopped(context, failure, ExportSource.AtOption(context, survey.Header), ExitCodes.Unknown);
+        }
+    }
+
+    private static async Task<DeactivatedSilos?> DeactivateAsync(
+        CommandContext context, RegisterClient registers, UndoPlan plan) => plan.Owner is { } owner
+        ? await new Deactivation(registers).RunAsync(
+            owner, isWholeType: context.Get(UndoTarget.GrainType) is not null, context.Token)
+        : null;
+
+    /// <summary>The register keeps its fence, so a former holder of its lock stays out.</summary>
+    private static async Task DeleteAsync(RegisterClient registers, RegisterKey key, CancellationToken stop)
+    {
+        for (var outcome = await registers.GetAsync(key, stop); ; outcome = await registers.GetAsync(key, stop))
+        {
+            var found = outcome as Outcome.Applied ?? throw registers.ToException(key, outcome);
+            var writer = found.Fence is null ? registers : registers.WithToken(found.Fence);
+            if (!found.Current.Exists
+                || (outcome = await writer.ExecuteAsync(key, new Change.Delete(null), stop)) is Outcome.Applied)
+            {
+                return;
+            }
+
+            _ = outcome as Outcome.Refused ?? throw registers.ToException(key, outcome);
+        }
+    }
+
+    private static int Report(CommandContext context, ExportHeader file, UndoPlan plan, UndoResult? applied)
+    {
+        var counts = Enum.GetValues<UndoAction>()
+            .ToDictionary(action => action, action => plan.Changes.Count(one => one.Action == action));
+        var (kept, conflicts) = (counts[UndoAction.Keep], applied?.Conflicts ?? []);
+        var numbers = $"{counts[UndoAction.Change]:N0} changed, {counts[UndoAction.Create]:N0} created, " +
+            $"{counts[UndoAction.Delete]:N0} deleted, {plan.Unchanged:N0} unchanged" +
+            $"{(kept > 0 ? $", {kept:N0} KEPT" : "")}.";
+        var again = $"{ExportSource.AtOption(context, file)} {Apply.Name}".Trim();
+        return context.Finish(
+            kept + conflicts.Count > 0 ? ExitCodes.Problems : ExitCodes.Applied,
+            new
+            {
+                file.ClusterId,
+                moment = file.Moment ?? file.Began,
+                applied = applied is not null,
+                plan.Changes,
+                plan.Unchanged,
+                conflicts,
+                applied?.Silos,
+            },
+            [
+                ExportSource.Describe(file),
+                applied is null
+                    ? $"Nothing was changed. With {again}, registers would be: {numbers}"
+                    : $"Registers: {numbers}",
+                .. conflicts.Select(static key =>
+                    $"NOT RESTORED, because it changes all the time or its lock is held: {ShellText.Escape(key)}"),
+                .. applied?.Silos is { } silos ? [silos.ToString()] : Array.Empty<string>(),
+            ]);
+    }
+
+    private static string NameOf(string key, GrainOwner? owner) =>
+        ShellText.Escape(owner is null ? key : $"{owner.Grain}, {owner.What}");
+
+    private static CommandFailedException NotFound(UndoTarget target, string where) => new(
+        ExitCodes.Absent,
+        target.Grains is null
+            ? $"There is no register '{ShellText.Escape(target.Key!)}' {where}."
+            : $"No such grain has stored anything {where}. The console's page of grains shows the types and keys.");
+
+    private sealed record UndoResult(List<string> Conflicts, DeactivatedSilos? Silos);
+}

@@ -1,0 +1,119 @@
+using CasPaxos.Changes;
+using CasPaxos.Logs;
+using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
+
+namespace CasPaxos.Orleans.PointInTime;
+
+/// <summary>A register of a backup, for people.</summary>
+/// <param name="Key">The register.</param>
+/// <param name="Owner">Its grain; null for none.</param>
+/// <param name="Content">Its whole value. For a log, a summary and then each entry.</param>
+internal sealed record PastRegister(string Key, GrainOwner? Owner, IReadOnlyList<string> Content);
+
+/// <summary>Shows what registers hold. It creates no objects of an application, so a backup can run no code.</summary>
+internal static class PastRegisters
+{
+    private const string Cleared = "(cleared)";
+
+    /// <summary>Returns the lines of the wanted registers, and of their parts.</summary>
+    /// <param name="lines">A backup.</param>
+    /// <param name="wants">Gets a key and its value. For a part, it gets the key of the root without a value.</param>
+    public static IEnumerable<ExportLine> Select(
+        IEnumerable<ExportLine> lines, Func<string, ReadOnlyMemory<byte>, bool> wants) =>
+        lines.Where(line => wants(line.IsOfPart ? line.Owner.Text : line.Key!, line.Value ?? default));
+
+    /// <summary>True for the marker of a state that was cleared.</summary>
+    public static bool IsCleared(string key, ReadOnlyMemory<byte> value) =>
+        value.Length < RegisterKey.BytesMax * 16 && Summarize(key, value) == Cleared
+            && GrainOwner.Of(key, value) is not null;
+
+    /// <summary>Describes a value without its parts.</summary>
+    public static string Summarize(string key, ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            if (RootImport.IsLog(value) && LogRootFormat.Decode(value) is var log)
+            {
+                return $"(a log of {log.Next - log.First:N0} entries" +
+                    $"{(log.LastAppend is { } time ? $", the last from {time:u}" : "")})";
+            }
+
+            return RootImport.ManifestOf(value) is { } large ? $"(a large value of {large.Length:N0} bytes)"
+                : GrainOwner.Of(key, value) is not { IsState: true } ? $"{ValueText.Of(value)}"
+                : GrainStateRecord.Parse(new RegisterKey(key), value) is { Cleared: false } state
+                    ? $"{ValueText.Of(state.Payload)}"
+                : Cleared;
+        }
+        catch (Exception wrong) when (wrong is FormatException or InvalidDataException)
+        {
+            return $"{ValueText.Of(value)}";
+        }
+    }
+
+    /// <summary>Reads a few registers whole, from a cluster in memory that has only these lines.</summary>
+    /// <param name="lines">The result of <see cref="Select"/>.</param>
+    /// <param name="entriesMax">How many of the last entries of each log.</param>
+    /// <param name="stop">Stops the work.</param>
+    public static async Task<List<PastRegister>> ReadAsync(
+        IEnumerable<ExportLine> lines, long entriesMax, CancellationToken stop)
+    {
+        var incarnation = Guid.NewGuid();
+        var memory = new RegisterClient(
+            Configuration.Majority(Guid.NewGuid(), epoch: 1, [incarnation]),
+            [new MemoryAcceptor(incarnation)],
+            new ChangeCatalog(64 * 1024 * 1024),
+            new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+        var (roots, found) = (new List<ExportLine>(), new List<PastRegister>());
+        foreach (var line in lines)
+        {
+            stop.ThrowIfCancellationRequested();
+            roots.AddRange(line.IsOfPart || line is { Value: null, Unreadable: null } ? [] : [line]);
+            if ((line.Part ?? line.Value) is { } value)
+            {
+                await memory.Slots.ExecuteOrThrowAsync(new RegisterKey(line.Key!), new Change.Put(value), stop);
+            }
+        }
+
+        foreach (var line in roots)
+        {
+            found.Add(new PastRegister(
+                line.Key!,
+                GrainOwner.Of(line.Key!, line.Value ?? default),
+                line.Value is { } value
+                    ? await ReadAsync(memory, new RegisterKey(line.Key!), value, entriesMax, stop)
+                    : [$"(unreadable: {line.Unreadable})"]));
+        }
+
+        return found;
+    }
+
+    private static async Task<List<string>> ReadAsync(
+        RegisterClient memory, RegisterKey key, ReadOnlyMemory<byte> value, long entriesMax, CancellationToken stop)
+    {
+        if (!RootImport.IsLog(value))
+        {
+            var (root, _) = await memory.Slots.ExecuteOrThrowAsync(key, new Change.Read(), stop);
+            var whole = Root.IsRoot(value.Span) ? await LargeValues.ReadAsync(memory, key, root, stop) : root;
+            return [whole.Exists ? Summarize(key.Text, whole.Payload) : "(no value)"];
+        }
+
+        await using var logs = new LogClient(memory);
+        var (stored, content) = (LogRootFormat.Decode(value), new List<string> { Summarize(key.Text, value) });
+        var isEvents = key.Text.StartsWith(GrainOwner.Events, StringComparison.Ordinal);
+        await foreach (var entry in logs.GetLog(stored.Name)
+            .ReadAsync(Math.Max(stored.First, stored.Next - entriesMax), cancellationToken: stop))
+        {
+            // The first byte of an entry of a journaled grain says that it is an event.
+            content.Add($"{entry.Index} {entry.Time:u} " +
+                ValueText.Of(isEvents && entry.Data.Span is [1, ..] ? entry.Data[1..] : entry.Data));
+        }
+
+        return content;
+    }
+}

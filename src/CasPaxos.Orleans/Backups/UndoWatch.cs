@@ -1,0 +1,96 @@
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Backups;
+
+/// <summary>
+/// Deactivates the grains of this silo after an undo, so that their next calls find the restored data.
+/// </summary>
+internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly DeactivationReason Reason =
+        new(DeactivationReasonCode.ApplicationRequested, "An operator restores the grain's data from a backup.");
+
+    /// <summary>Longer than the command waits, so that it warns of a grain that hangs.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly SiloRegisters _registers;
+    private readonly IServiceProvider _services;
+    private readonly ILogger _logger;
+    private readonly string _silo;
+    private readonly string _service;
+    private readonly PeriodicSweep _looks;
+    private readonly HashSet<Guid> _done = [];
+
+    public UndoWatch(
+        SiloRegisters registers,
+        IServiceProvider services,
+        ILocalSiloDetails silo,
+        IOptions<ClusterOptions> cluster,
+        ILogger<UndoWatch> logger)
+    {
+        (_registers, _services, _logger) = (registers, services, logger);
+        (_silo, _service) = (silo.SiloAddress.ToParsableString(), cluster.Value.ServiceId);
+        _looks = new(UndoNotices.Interval, static () => true, TryLookAsync);
+    }
+
+    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(UndoWatch));
+
+    public void Dispose() => _looks.Dispose();
+
+    private async Task TryLookAsync(CancellationToken stop)
+    {
+        try
+        {
+            var record = UndoNotices.In(_registers.Client);
+            var notices = (await record.ReadAsync(stop)).Value?.Notices ?? [];
+            _done.IntersectWith(notices.Select(static notice => notice.Id));
+            foreach (var notice in notices.Where(notice => notice.Service == _service && _done.Add(notice.Id)))
+            {
+                await DeactivateAsync(notice, stop);
+            }
+
+            if (notices.Any(IsUnconfirmed))
+            {
+                await record.UpdateAsync(found => found is null ? null : new([.. found.Notices.Select(Confirm)]), stop);
+            }
+        }
+        catch (Exception failure) when (stop.IsCancellationRequested || failure is RegisterException)
+        {
+            // The next look follows soon.
+        }
+    }
+
+    private bool IsUnconfirmed(UndoNotice notice) => _done.Contains(notice.Id) && !notice.Done.Contains(_silo);
+
+    /// <summary>A notice that stays would otherwise grow with each restart of a silo.</summary>
+    private UndoNotice Confirm(UndoNotice notice) => IsUnconfirmed(notice)
+        ? notice with { Done = [.. notice.Done.TakeLast(UndoNotices.SilosMax - 1), _silo] }
+        : notice;
+
+    /// <summary>Waits for the end, because a grain may still write while it deactivates.</summary>
+    private async Task DeactivateAsync(UndoNotice notice, CancellationToken stop)
+    {
+        var (type, key) = (GrainType.Create(notice.Type), notice.Key is null ? default : IdSpan.Create(notice.Key));
+        var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
+        var grains = ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)_services.GetRequiredService(directory))
+            .Where(one => one.Key.Type == type && (notice.Key is null || one.Key.Key == key)).ToList();
+        grains.ForEach(static one => one.Value.Deactivate(Reason));
+        if (grains.Count > 0)
+        {
+            LogDeactivated(grains.Count, notice.Type);
+        }
+
+        await Task.WhenAll(grains.Select(static one => one.Value.Deactivated)).WaitAsync(Patience, stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [LoggerMessage(2789, LogLevel.Information, "For an undo, {Count} grains of the type {Type} are deactivated.")]
+    private partial void LogDeactivated(int count, string type);
+}

@@ -1,0 +1,44 @@
+namespace CasPaxos.Registers.Maintenance;
+
+/// <summary>
+/// Files in the temporary folder that have no name, so that not even a kill leaves their data behind.
+/// </summary>
+internal static class ScratchFile
+{
+    /// <exception cref="IOException">The folder cannot be used.</exception>
+    public static FileStream Create()
+    {
+        try
+        {
+            var path = Path.GetTempFileName(); // Only its owner can read it.
+
+            // Without a buffer, a full disk does not fail again when the file is closed.
+            var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0);
+            File.Delete(path);
+            return file;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException(
+                $"No file can be made in {Path.GetTempPath()}: {failure.Message} Set TMPDIR to another folder.",
+                failure);
+        }
+    }
+
+    /// <summary>Returns a filled file, at its beginning.</summary>
+    public static async Task<FileStream> FillAsync(Func<FileStream, Task> fill)
+    {
+        var file = Create();
+        try
+        {
+            await fill(file);
+            file.Position = 0;
+            return file;
+        }
+        catch
+        {
+            await file.DisposeAsync();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Backups.Tests;
+
+/// <summary>Silo processes and the command line, as the manual uses them.</summary>
+public sealed class RestoreTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new("caspaxos-restore-");
+    private readonly HttpClient _http = new();
+    private readonly Dictionary<string, string> _environment = new(ObjectServer.S3Credentials)
+    {
+        ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
+        ["CASPAXOS_TIMEOUT"] = "60",
+        ["CASPAXOS_ALLOW_SHARED_SERVER"] = "true",
+        ["TZ"] = "Etc/GMT-2",
+    };
+
+    private string Keys => _folder.PathOf("keys");
+
+    [SkippableFact]
+    public async Task An_encrypted_backup_restores_a_chosen_moment_and_refuses_a_wrong_key_time_or_byte()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var place = _folder.PathOf("place");
+        await using var cluster = await StartAsync(place);
+        await using var target = await PostgresServer.StartAsync();
+        await cluster.RunCommandAsync("put basket right");
+        var at = await WaitForMomentAsync(cluster);
+        await cluster.RunCommandAsync("put basket wrong");
+        await WaitForMomentAsync(cluster);
+        _environment["CASPAXOS_DIRECT"] = await target.CreateDatabaseAsync("staging");
+        string[] restore = ["restore", place, "--init", "--backup-key-file", Keys, "--at"];
+
+        Assert.Contains("It is encrypted", await RunAsync(1, "check", "backup", place));
+        Assert.Contains("reaches from", await RunAsync(1, [.. restore, "2 days ago"]));
+        var file = Directory.GetFiles(place, "*-base.*", SearchOption.AllDirectories).Order().First();
+        var stored = await File.ReadAllBytesAsync(file);
+        await File.WriteAllBytesAsync(file, [.. stored[..^1], (byte)~stored[^1]]);
+        Assert.Contains(Path.GetFileName(file), await RunAsync(1, [.. restore, $"{at:O}"]));
+        await File.WriteAllBytesAsync(file, stored);
+        var printed = await RunAsync(0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}"]);
+
+        Assert.Contains(
+            $"{at:yyyy-MM-dd HH:mm:ss.fff} UTC, which is {at.AddHours(2):yyyy-MM-dd HH:mm:ss.fff} +02:00", printed);
+        Assert.Equal("right", (await RunAsync(0, "get", "basket")).Trim());
+        Assert.Contains(
+            "Silos that have deactivated the grains: 3",
+            await UndoGrainAsync(cluster, place, at));
+    }
+
+    [SkippableTheory]
+    [Trait("Category", "Slow")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Health_warns_while_the_storage_is_away_and_the_chain_outlasts_that_and_its_writer(bool isS3)
+    {
+        var reason = isS3 ? ObjectServer.S3SkipReason : ObjectServer.AzureSkipReason;
+        Skip.If(reason is not null, reason);
+        await using var server = await (isS3 ? ObjectServer.StartS3Async() : ObjectServer.StartAzureAsync());
+        await using var proxy = new TcpProxy(server.Port);
+        var connection = _environment["AZURE_STORAGE_CONNECTION_STRING"] = ObjectServer.AzureConnectionOf(proxy.Port);
+        await (isS3 ? Task.CompletedTask : new global::Azure.Storage.Blobs.BlobContainerClient(
+            connection, "backups", new(global::Azure.Storage.Blobs.BlobClientOptions.ServiceVersion.V2024_11_04))
+                .CreateAsync());
+        var place = isS3 ? ObjectServer.S3PlaceOf(proxy.Port) : "azure://backups/shop";
+        await using var cluster = await StartAsync(place);
+        await WaitForMomentAsync(cluster);
+
+        proxy.Mode = ProxyMode.Refuse;
+        proxy.CutAll();
+        await cluster.RunCommandAsync("put basket during");
+        await Eventually.HoldsAsync(async () => await ReadHealthAsync(cluster.Silos[0]) is var health
+            && (string?)health["status"] == "Degraded" && (bool)health["continuousBackup"]!["lastAttemptFailed"]!);
+        proxy.Mode = ProxyMode.Pass;
+        await WaitForMomentAsync(cluster);
+        foreach (var silo in cluster.Silos.Take(3))
+        {
+            await silo.KillAsync();
+            await silo.RestartAsync();
+        }
+
+        var at = await WaitForMomentAsync(cluster);
+        Assert.Contains("during", await RunAsync(
+            0, "undo", place, "--at", $"{at:O}", "--key", "basket", "--show", "--backup-key-file", Keys));
+        Assert.Contains(
+            "Its checksum is right", await RunAsync(0, "check", "backup", place, "--backup-key-file", Keys));
+        await Eventually.HoldsAsync(
+            async () => (string?)(await ReadHealthAsync(cluster.Silos[0]))["status"] == "Healthy");
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>The silos have no grains with state, so the marker of a cleared state stands for one.</summary>
+    private async Task<string> UndoGrainAsync(SiloProcessCluster cluster, string place, DateTimeOffset at)
+    {
+        _environment["CASPAXOS_DIRECT"] = string.Join('|', cluster.Nodes);
+        await RunAsync(0, "put", $"grains/{SiloProcessCluster.ClusterId}/basket/ada/state", "\u0001\u0001");
+        return await RunAsync(
+            0, "undo", place, "--at", $"{at:O}", "--grain", "basket/ada", "--apply", "--backup-key-file", Keys);
+    }
+
+    private async Task<SiloProcessCluster> StartAsync(string place)
+    {
+        await File.WriteAllTextAsync(Keys, $"{Guid.NewGuid():N}\n");
+        return await SiloProcessCluster.StartNodesAsync(new()
+        {
+            Settings = new Dictionary<string, string>(_environment.Where(one => one.Key[0] == 'A'))
+            {
+                ["CasPaxos:ContinuousBackup"] = place,
+                ["CasPaxos:ContinuousBackupInterval"] = "00:00:01",
+                ["CasPaxos:ContinuousBackupKeyFile"] = Keys,
+            },
+        });
+    }
+
+    private async Task<JsonNode> ReadHealthAsync(SiloProcess silo)
+    {
+        using var answer = await _http.GetAsync(new Uri(silo.HttpUrl!, "health/ready"));
+        return (await answer.Content.ReadFromJsonAsync<JsonNode>())!;
+    }
+
+    /// <summary>Waits until health shows a restorable moment after the present.</summary>
+    private async Task<DateTimeOffset> WaitForMomentAsync(SiloProcessCluster cluster)
+    {
+        var now = DateTimeOffset.UtcNow;
+        return (await Eventually.ReachedAsync(
+            async () => (DateTimeOffset?)(await ReadHealthAsync(cluster.Silos[0]))["continuousBackup"]?["lastGood"],
+            moment => moment > now))!.Value;
+    }
+
+    private async Task<string> RunAsync(int exitCode, params string[] arguments)
+    {
+        await using var command = new LoggedProcess(
+            _folder.PathOf($"{Guid.NewGuid()}.log"),
+            ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"), .. arguments],
+            _environment);
+        command.Start();
+        Assert.True(await command.WaitForExitAsync() == exitCode, command.ReadLog());
+        return command.ReadLog();
+    }
+}
