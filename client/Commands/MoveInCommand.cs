@@ -196,7 +196,7 @@ internal static class MoveInCommand
                     continue;
                 }
 
-                var record = GrainStateRecord.Parse(register.Key, whole.Payload);
+                var record = GrainStateRecord.Parse(register.Key, whole.Payload, withContent: false);
                 if ((record.FullName ?? register.Key.Text).Split('/') is [_, _, var type, _, var state])
                 {
                     var count = counts.GetValueOrDefault((type, state)) ?? new($"{query.Prefix}{type}/", state, 0, 0);

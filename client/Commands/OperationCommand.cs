@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 
@@ -58,10 +59,15 @@ internal static class OperationCommand
             Description = "For taking over from a dead owner: changes of the owner that the answer does not show are " +
                 "never applied. Costs a durable write in every slot.",
         };
+        var state = new Option<bool>("--state")
+        {
+            Description =
+                "For the key of a grain's state: prints the state itself, unpacked, and a binary one as JSON.",
+        };
         var command = new Command(
             "get", "Prints the value of a register, without changes. Linearizable. --json prints the ETag too.")
         {
-            Key, stale, isSealed,
+            Key, stale, isSealed, state,
         };
         Run(command, async (context, key) =>
         {
@@ -78,10 +84,26 @@ internal static class OperationCommand
                 var read = await (context.Get(stale)
                     ? service.Registers.ReadPossiblyStaleAsync(key, token)
                     : service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token));
-                return await LargeValues.CompleteAsync(service.Registers, key, read, token);
+                var whole = await LargeValues.CompleteAsync(service.Registers, key, read, token);
+                return context.Get(state) ? ShowState(key, whole) : whole;
             });
         });
         return command;
+    }
+
+    private static Outcome ShowState(RegisterKey key, Outcome read)
+    {
+        try
+        {
+            return read is Outcome.Applied { Current: { Exists: true } found } applied
+                && GrainStateRecord.Parse(key, found.Payload) is var record
+                    ? applied with { Current = found with { Payload = record.ToReadable() } }
+                    : read;
+        }
+        catch (InvalidDataException wrong)
+        {
+            throw CommandFailedException.Usage($"{wrong.Message} Leave out --state to get the value as it is.");
+        }
     }
 
     /// <summary>Commands that write a given value: put, create and append.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using CasPaxos.Logs.Formats;
 using CasPaxos.Logs.Storage;
 
@@ -14,6 +15,7 @@ public sealed class LogBatch
     public const int BytesMax = 1 << 30;
 
     private readonly Guid? _givenId;
+    private StrongBox<ReadOnlyMemory<byte>>? _stored;
     private ImmutableDictionary<RegisterKey, Attempt> _attempts = ImmutableDictionary<RegisterKey, Attempt>.Empty;
 
     /// <summary>Makes a batch from copies of the entries.</summary>
@@ -61,6 +63,10 @@ public sealed class LogBatch
     internal ReadOnlyMemory<byte> Content { get; }
 
     private Guid RandomId { get; }
+
+    /// <summary>The first call decides, because every attempt must upload the same bytes (rule 37).</summary>
+    internal ReadOnlyMemory<byte> ToStored(bool packs) =>
+        LazyInitializer.EnsureInitialized(ref _stored, () => new(packs ? PackedEntries.Pack(Content) : Content)).Value;
 
     internal Attempt AttemptOn(RegisterKey log) =>
         ImmutableInterlocked.GetOrAdd(ref _attempts, log, static (_, id) => new Attempt(id), Id);

@@ -24,9 +24,11 @@ internal sealed class HostedParts(
         var timeout = options.Limits.Timeout;
         var parts = new HostedParts(
             registers, timeout, stop => host.IsOpen ? Task.FromResult<string?>(null) : tryOpenAsync(timeout, stop));
+        var gate = new PartGate(host);
         return new PartStore(registers, parts)
         {
-            Gate = new PartGate(host).FindRefusalAsync,
+            Gate = gate.FindRefusalAsync,
+            Formats = gate,
             ValueBytesMax = options.LargeBytesMax,
             InlineBytesMax = () => options.Catalog().PayloadBytesMax,
         };

@@ -41,6 +41,9 @@ internal sealed record RegisterHostOptions(string Name, Func<IServiceProvider, I
     /// <summary>The largest value in parts, in bytes.</summary>
     public int LargeBytesMax { get; init; } = LargeValue.BytesMax;
 
+    /// <summary>True to pack grain states and events, once all silos can read them.</summary>
+    public bool Compresses { get; init; }
+
     /// <summary>The beginning of the keys that the host sweeps; empty for all.</summary>
     public string ErasePrefix { get; init; } = "";
 

@@ -123,6 +123,12 @@ public sealed class CasPaxosOptions
     public int BackupRate { get; set; } = Registers.Maintenance.Backup.RateDefault;
 
     /// <summary>
+    /// True to compress grain states and events from 1 KiB on, once no silo of release 0.3 is active. Compressed ones
+    /// stay readable when it is false. Default true.
+    /// </summary>
+    public bool Compress { get; set; } = true;
+
+    /// <summary>
     /// Where the continuous backup goes: a folder, <c>s3://BUCKET/PREFIX</c>, <c>azure://CONTAINER/PREFIX</c>, or the
     /// address of an Azure container. S3 and Azure need their packages. Default none.
     /// </summary>

@@ -25,6 +25,9 @@ internal static class Versions
     /// <summary>From this version on, nodes show their journals, and hold during a change of the members.</summary>
     public const int ProtocolWithJournals = 5;
 
+    /// <summary>From this version on, silos read packed states and events, and binary states.</summary>
+    public const int ProtocolWithPacking = 5;
+
     private const int CommitDigits = 7;
 
     /// <summary>The version of the package, with the beginning of its commit if the build knew it.</summary>

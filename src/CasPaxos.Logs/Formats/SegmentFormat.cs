@@ -49,6 +49,7 @@ internal static class SegmentFormat
     /// <exception cref="FormatException">The bytes do not fit the batch.</exception>
     public static List<LogEntry> DecodeEntries(Batch batch, ReadOnlyMemory<byte> content, long from, int maxCount)
     {
+        content = PackedEntries.Open(batch, content);
         var (reader, offset, entries) = (new ByteReader(content), batch.Start.Offset, new List<LogEntry>());
         for (var index = batch.Start.Index; index < batch.Next; index++)
         {

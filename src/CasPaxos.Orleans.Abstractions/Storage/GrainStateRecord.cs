@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -8,32 +9,62 @@ namespace CasPaxos.Orleans.Storage;
 /// <param name="FullName">See <see cref="GrainStateKey.FullName"/>.</param>
 /// <param name="Payload">The output of the serializer; empty if the state was cleared.</param>
 /// <remarks>
-/// Format: a format byte, 1; a byte of flags; if there is a full name, its length in four bytes, little-endian, and its
-/// UTF-8; and the payload.
+/// Format: a format byte; a byte of flags; the full name, if there is one; and the content, which may be packed (see
+/// <see cref="Packing"/>). The content is the shape, if there is one, and the payload. A name and a shape begin with
+/// their length in four bytes, little-endian. A record that is not packed and has no shape keeps format 1.
 /// </remarks>
 internal readonly record struct GrainStateRecord(bool Cleared, string? FullName, ReadOnlyMemory<byte> Payload)
 {
-    private const byte Format = 1;
-    private const byte ClearedFlag = 1;
-    private const byte FullNameFlag = 2;
+    private const byte Format = 2;
+    private const byte FirstFormat = 1;
     private const int HeadBytes = 2;
+    private const int UnpackedBytesMax = 64 * 1024 * 1024;
+
+    [Flags]
+    private enum Flags : byte
+    {
+        Cleared = 1,
+        FullName = 2,
+        Binary = 4,
+        Packed = 8,
+    }
+
+    /// <summary>Names the members, if Orleans' binary serializer has written the payload; otherwise empty.</summary>
+    public ReadOnlyMemory<byte> Shape { get; init; }
+
+    public bool IsBinary => !Shape.IsEmpty;
+
+    /// <summary>The size without packing, to which limits apply.</summary>
+    public int Length => HeadBytes + NameBytes + (IsBinary ? sizeof(int) + Shape.Length : 0) + Payload.Length;
+
+    private int NameBytes => FullName is null ? 0 : sizeof(int) + Encoding.UTF8.GetByteCount(FullName);
 
     /// <summary>Encodes the record.</summary>
-    public byte[] Encode()
+    /// <param name="packs">True to pack the content if that is worth it.</param>
+    public byte[] Encode(bool packs = false)
     {
-        var nameBytes = FullName is null ? 0 : sizeof(int) + Encoding.UTF8.GetByteCount(FullName);
-        var bytes = new byte[HeadBytes + nameBytes + Payload.Length];
-        bytes[0] = Format;
-        bytes[1] = (byte)((Cleared ? ClearedFlag : 0) | (FullName is null ? 0 : FullNameFlag));
+        var start = HeadBytes + NameBytes;
+        var plain = packs && !IsBinary ? null : WriteContent(start);
+        var packed = packs ? Packing.TryPack(plain is null ? Payload.Span : plain.AsSpan(start), start) : null;
+        var bytes = packed ?? plain ?? WriteContent(start);
+        bytes[0] = IsBinary || packed is not null ? Format : FirstFormat;
+        bytes[1] = (byte)((Cleared ? Flags.Cleared : 0) | (FullName is null ? 0 : Flags.FullName)
+            | (IsBinary ? Flags.Binary : 0) | (packed is null ? 0 : Flags.Packed));
         if (FullName is not null)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(HeadBytes), nameBytes - sizeof(int));
-            Encoding.UTF8.GetBytes(FullName, bytes.AsSpan(HeadBytes + sizeof(int)));
+            WriteCounted(Encoding.UTF8.GetBytes(FullName), bytes.AsSpan(HeadBytes));
         }
 
-        Payload.Span.CopyTo(bytes.AsSpan(HeadBytes + nameBytes));
         return bytes;
     }
+
+    /// <summary>Returns the payload for people and tools: that of the binary serializer as JSON.</summary>
+    public ReadOnlyMemory<byte> ToReadable() =>
+        IsBinary ? BinaryStateText.TryRender(Shape, Payload) ?? Payload : Payload;
+
+    /// <summary>False if a value is surely no state that this version can read.</summary>
+    public static bool HasKnownHead(ReadOnlySpan<byte> value) => value is [FirstFormat, < (byte)Flags.Binary, ..]
+        or [Format, >= (byte)Flags.Binary and < 2 * (byte)Flags.Packed, ..];
 
     /// <summary>Decodes the value of a key that <see cref="Encode"/> has written.</summary>
     /// <exception cref="InvalidDataException">
@@ -46,31 +77,63 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
                 $"state '{key.FullName ?? key.Register.Text}' was expected.");
 
     /// <summary>Does the same as <see cref="Decode"/> for the state of any grain.</summary>
-    public static GrainStateRecord Parse(RegisterKey key, ReadOnlyMemory<byte> bytes)
+    /// <param name="key">The register.</param>
+    /// <param name="bytes">Its value.</param>
+    /// <param name="withContent">False to leave the payload and the shape empty, and save the unpacking.</param>
+    public static GrainStateRecord Parse(RegisterKey key, ReadOnlyMemory<byte> bytes, bool withContent = true)
     {
-        var span = bytes.Span;
-        if (span.Length < HeadBytes || span[0] != Format || (span[1] & ~(ClearedFlag | FullNameFlag)) != 0)
+        if (!HasKnownHead(bytes.Span))
         {
             throw new InvalidDataException(
-                $"Register '{key}' does not contain a grain's state in a format that this version knows: " +
-                $"it begins with {Convert.ToHexString(span[..Math.Min(HeadBytes, span.Length)])}, not with " +
-                $"{Format:X2} and flags up to {ClearedFlag | FullNameFlag:X2}.");
+                $"Register '{key}' does not contain a grain's state in a format that this version knows: it begins " +
+                $"with {Convert.ToHexString(bytes.Span[..Math.Min(HeadBytes, bytes.Length)])}, not with a format up " +
+                $"to {Format:X2} and its flags.");
         }
 
+        var flags = (Flags)bytes.Span[1];
         var rest = bytes[HeadBytes..];
-        string? name = null;
-        if ((span[1] & FullNameFlag) != 0)
+        var name = flags.HasFlag(Flags.FullName) ? Encoding.UTF8.GetString(ReadCounted(key, ref rest).Span) : null;
+        var record = new GrainStateRecord(flags.HasFlag(Flags.Cleared), name, Payload: default);
+        if (!withContent)
         {
-            var length = rest.Length < sizeof(int) ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest.Span);
-            if (length < 0 || length > rest.Length - sizeof(int))
-            {
-                throw new InvalidDataException($"Register '{key}' contains a truncated grain state.");
-            }
-
-            name = Encoding.UTF8.GetString(rest.Span.Slice(sizeof(int), length));
-            rest = rest[(sizeof(int) + length)..];
+            return record;
         }
 
-        return new GrainStateRecord((span[1] & ClearedFlag) != 0, name, rest);
+        rest = !flags.HasFlag(Flags.Packed) ? rest : Packing.TryUnpack(rest.Span, UnpackedBytesMax)
+            ?? throw new InvalidDataException(
+                $"Register '{key}' contains a compressed grain state that is damaged, or larger than 64 MiB.");
+        var shape = flags.HasFlag(Flags.Binary) ? ReadCounted(key, ref rest) : default;
+        return record with { Shape = shape, Payload = rest };
+    }
+
+    private static void WriteCounted(ReadOnlySpan<byte> part, Span<byte> target)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(target, part.Length);
+        part.CopyTo(target[sizeof(int)..]);
+    }
+
+    private static ReadOnlyMemory<byte> ReadCounted(RegisterKey key, ref ReadOnlyMemory<byte> rest)
+    {
+        if (!BinaryPrimitives.TryReadInt32LittleEndian(rest.Span, out var length)
+            || length <= 0 || length > rest.Length - sizeof(int))
+        {
+            throw new InvalidDataException($"Register '{key}' contains a truncated grain state.");
+        }
+
+        var part = rest.Slice(sizeof(int), length);
+        rest = rest[(sizeof(int) + length)..];
+        return part;
+    }
+
+    private byte[] WriteContent(int start)
+    {
+        var bytes = new byte[Length];
+        if (IsBinary)
+        {
+            WriteCounted(Shape.Span, bytes.AsSpan(start));
+        }
+
+        Payload.Span.CopyTo(bytes.AsSpan(^Payload.Length));
+        return bytes;
     }
 }

@@ -70,7 +70,7 @@ internal static class ValueView
         try
         {
             var state = GrainStateRecord.Parse(key, value);
-            var content = state.Cleared ? Block("The state was cleared.") : Of(state.Payload, null)[0].Content;
+            var content = state.Cleared ? Block("The state was cleared.") : Of(state.ToReadable(), null)[0].Content;
             return H($"{(state.FullName is null ? null : Parts.Facts(("Full name", state.FullName)))}{content}");
         }
         catch (InvalidDataException)

@@ -50,8 +50,8 @@ internal sealed record GrainOwner(string Service, string Type, string Key, strin
 
         // A storage may have any key prefix, so only the value tells a state from an application's own register.
         var name = value.IsEmpty || Root.IsRoot(value.Span) ? key
-            : value.Span[0] != 1 ? ""
-            : GrainStateRecord.Parse(new RegisterKey(key), value).FullName ?? key;
+            : !GrainStateRecord.HasKnownHead(value.Span) ? ""
+            : GrainStateRecord.Parse(new RegisterKey(key), value, withContent: false).FullName ?? key;
         return Array.ConvertAll(name.Split('/'), Uri.UnescapeDataString)
             is [_, var service, var type, var id, var state]
             ? new(service, type, id, StateWord + state)

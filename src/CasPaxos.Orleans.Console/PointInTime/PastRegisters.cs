@@ -30,8 +30,8 @@ internal static class PastRegisters
 
     /// <summary>True for the marker of a state that was cleared.</summary>
     public static bool IsCleared(string key, ReadOnlyMemory<byte> value) =>
-        value.Length < RegisterKey.BytesMax * 16 && Summarize(key, value) == Cleared
-            && GrainOwner.Of(key, value) is not null;
+        GrainStateRecord.HasKnownHead(value.Span) && GrainOwner.Of(key, value) is { IsState: true }
+        && GrainStateRecord.Parse(new RegisterKey(key), value, withContent: false).Cleared;
 
     /// <summary>Describes a value without its parts.</summary>
     public static string Summarize(string key, ReadOnlyMemory<byte> value)
@@ -47,7 +47,7 @@ internal static class PastRegisters
             return RootImport.ManifestOf(value) is { } large ? $"(a large value of {large.Length:N0} bytes)"
                 : GrainOwner.Of(key, value) is not { IsState: true } ? $"{ValueText.Of(value)}"
                 : GrainStateRecord.Parse(new RegisterKey(key), value) is { Cleared: false } state
-                    ? $"{ValueText.Of(state.Payload)}"
+                    ? $"{ValueText.Of(state.ToReadable())}"
                 : Cleared;
         }
         catch (Exception wrong) when (wrong is FormatException or InvalidDataException)

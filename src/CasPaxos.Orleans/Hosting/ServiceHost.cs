@@ -64,6 +64,7 @@ internal static class ServiceHost
             },
             Catalog = () => new ChangeCatalog(options.ValueBytesMax, options.Changes.AsReadOnly()),
             LargeBytesMax = options.ValueLimit.StateBytes,
+            Compresses = options.Compress,
             TombstoneAge = options.TombstoneAge,
             EraseInterval = options.EraseInterval,
             FindCaretaker = () => services.GetRequiredService<AcceptorMap>().FindCaretaker(),

@@ -39,6 +39,7 @@ internal sealed partial class CasPaxosGrainStorage(
     string serviceId,
     CasPaxosGrainStorageOptions options,
     IRegisterClient registers,
+    StateCodec codec,
     IActivatorProvider activators,
     ILogger<CasPaxosGrainStorage> logger,
     Lazy<IGrainContextAccessor?>? contexts = null) : IGrainStorage
@@ -59,7 +60,7 @@ internal sealed partial class CasPaxosGrainStorage(
         var found = await ReadAsync(call);
         var record = found.Exists ? GrainStateRecord.Decode(call.Key, found.Payload) : default;
         var exists = found.Exists && !record.Cleared;
-        var state = exists ? options.GrainStorageSerializer.Deserialize<T>(record.Payload) : default;
+        var state = exists ? codec.Read<T>(record, grainState) : default;
         grainState.State = exists && state is not null ? state : New<T>();
         grainState.ETag = TextOf(found.ETag);
         grainState.RecordExists = exists;
@@ -73,9 +74,8 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
-        var payload = options.GrainStorageSerializer.Serialize(grainState.State).ToMemory();
-        var record = new GrainStateRecord(Cleared: false, call.Key.FullName, payload);
-        var etag = await ChangeAsync(call, record.Encode());
+        var value = await codec.WriteAsync(grainState, stateName, grainId, call.Key.FullName, cancellationToken);
+        var etag = await ChangeAsync(call, value);
         grainState.ETag = TextOf(etag);
         grainState.RecordExists = true;
     }

@@ -58,7 +58,26 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>
-    /// With databases: the largest state as stored, in bytes. Otherwise the service's
+    /// Which serializer writes the states. Each state says what wrote it, so you can change this at any time. Default
+    /// <c>Default</c>.
+    /// </summary>
+    public StateSerializer Serializer { get; set; }
+
+    /// <summary>
+    /// The <see cref="Serializer"/> of single grain types, by their type or class, such as <c>basket</c> or
+    /// <c>BasketGrain</c>. Default none.
+    /// </summary>
+    public IDictionary<string, StateSerializer> SerializerByGrainType { get; } =
+        new Dictionary<string, StateSerializer>(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>
+    /// With databases: true to compress states. Otherwise the service's <see cref="CasPaxosOptions.Compress"/> applies.
+    /// Default true.
+    /// </summary>
+    public bool Compress { get; set; } = true;
+
+    /// <summary>
+    /// With databases: the largest state before compression, in bytes. Otherwise the service's
     /// <see cref="CasPaxosOptions.ValueBytesMax"/> applies. Default 1 MiB, but unless it is set, states may have 64
     /// MiB; 1 KiB to 64 MiB; the same on every silo.
     /// </summary>
@@ -100,6 +119,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
             Limits = new() { Timeout = Timeout, ProposersMax = ProposersMax, ProposerBytesMax = ProposerBytesMax },
             Catalog = () => new ChangeCatalog(ValueBytesMax),
             LargeBytesMax = _valueLimit.StateBytes,
+            Compresses = Compress,
             TombstoneAge = TombstoneAge,
             EraseInterval = EraseInterval,
         };

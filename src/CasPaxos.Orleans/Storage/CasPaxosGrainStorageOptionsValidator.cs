@@ -41,6 +41,18 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
         errors.Within(options.ProposersMax, 1, int.MaxValue, nameof(options.ProposersMax));
         errors.Within(options.ProposerBytesMax, 1024 * 1024, long.MaxValue, nameof(options.ProposerBytesMax));
         errors.NotBelowZero(options.EraseInterval, nameof(options.EraseInterval));
+        foreach (var unknown in options.SerializerByGrainType.Values.Append(options.Serializer)
+            .Where(static one => !Enum.IsDefined(one)))
+        {
+            errors.AddError($"{unknown} is neither Default nor Binary.", nameof(options.Serializer));
+        }
+
+        if (!options.Compress && !options.HasDatabases)
+        {
+            errors.AddError(
+                "has no effect without databases. Set CasPaxos:Compress instead.", nameof(options.Compress));
+        }
+
         CheckMove(name, options, errors);
         return errors.Build();
     }

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
-using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -144,10 +143,10 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     {
         try
         {
-            var record = GrainStateRecord.Parse(register.Key, register.Value);
+            var record = GrainStateRecord.Parse(register.Key, register.Value, withContent: false);
             var name = range.IsHashed(register.Key) ? record.FullName : register.Key.Text;
             return !record.Cleared && name is not null && range.FindGrain(name) is { } grain
-                ? new Row(register.Key, grain, register.ETag.ToString(), record.Payload, Failure: null)
+                ? new Row(register.Key, grain, register.ETag.ToString(), register.Value, Failure: null)
                 : null;
         }
         catch (InvalidDataException failure)
@@ -169,7 +168,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         {
             if (failure is null)
             {
-                state = parts.Options.GrainStorageSerializer.Deserialize<TState>(row.Payload)
+                state = parts.Codec.Read<TState>(GrainStateRecord.Parse(row.Key, row.Value), owner: null)
                     ?? parts.Activators.GetActivator<TState>().Create();
             }
         }
@@ -190,7 +189,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     }
 
     private sealed record Row(
-        RegisterKey Key, GrainId Grain, string? ETag, ReadOnlyMemory<byte> Payload, Exception? Failure)
+        RegisterKey Key, GrainId Grain, string? ETag, ReadOnlyMemory<byte> Value, Exception? Failure)
     {
         /// <summary>The register, if its parts are still to be read.</summary>
         public Snapshot? Root { get; init; }

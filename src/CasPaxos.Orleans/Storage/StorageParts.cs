@@ -27,11 +27,13 @@ internal sealed class StorageParts : SiloMove
     {
         (ServiceId, Options) = (serviceId, options);
         Activators = services.GetRequiredService<IActivatorProvider>();
+        Codec = new StateCodec(options, Registers, services);
         var plain = new CasPaxosGrainStorage(
             name,
             serviceId,
             options,
             Registers,
+            Codec,
             Activators,
             new SummarizingLogger<CasPaxosGrainStorage>(services.GetRequiredService<ILogger<CasPaxosGrainStorage>>()),
             contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
@@ -43,6 +45,8 @@ internal sealed class StorageParts : SiloMove
     public CasPaxosGrainStorageOptions Options { get; }
 
     public IActivatorProvider Activators { get; }
+
+    public StateCodec Codec { get; }
 
     public IGrainStorage Storage { get; }
 

@@ -56,6 +56,9 @@ internal sealed class PartStore
     /// <summary>See <see cref="FindRefusalAsync"/>; null if this process cannot know.</summary>
     public Func<CancellationToken, ValueTask<string?>>? Gate { get; init; }
 
+    /// <summary>Null outside of silos.</summary>
+    public IFormatGate? Formats { get; init; }
+
     /// <summary>The largest value in parts that the settings allow.</summary>
     public int ValueBytesMax { get; init; } = LargeValue.BytesMax;
 

@@ -183,6 +183,22 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    public async Task A_packed_binary_state_is_printed_as_JSON_and_another_value_is_refused()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var file = Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/packed-format-1/binary-state");
+        await postgres.RunAsync("put", "direct/state", "--file", file);
+        await postgres.RunAsync("put", "direct/plain", "text");
+
+        var state = await postgres.RunAsync("get", "direct/state", "--state");
+        var plain = await postgres.RunAsync("get", "direct/plain", "--state");
+
+        Assert.Equal("line 99", state.Json.GetProperty("Lines")[99].GetProperty("Text").GetString());
+        Assert.Equal(1, plain.ExitCode);
+        Assert.Contains("grain's state", plain.Errors, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task A_retry_keeps_the_position_of_a_register_that_was_erased()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

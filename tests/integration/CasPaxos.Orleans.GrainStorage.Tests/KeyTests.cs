@@ -106,7 +106,10 @@ public sealed class KeyTests
     [Theory]
     [InlineData("")]
     [InlineData("01")]
-    [InlineData("0200AA")] // A newer format.
+    [InlineData("0300AA")] // A newer format.
+    [InlineData("0210AA")]
+    [InlineData("0208FFFFFF7F00")] // It would unpack to 2 GiB.
+    [InlineData("020400000000")] // An empty shape.
     [InlineData("0104")] // An unknown flag.
     [InlineData("010200")] // Cut off.
     [InlineData("0102FFFFFFFF")]

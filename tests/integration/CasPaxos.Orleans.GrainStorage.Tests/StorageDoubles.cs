@@ -247,7 +247,8 @@ internal static class Storages
     /// <summary>The timeout of operations that must succeed, even on a busy machine.</summary>
     public static readonly TimeSpan Ample = TimeSpan.FromSeconds(20);
 
-    private static readonly ServiceProvider Services = new ServiceCollection().AddSerializer().BuildServiceProvider();
+    private static readonly ServiceProvider Services =
+        new ServiceCollection().AddLogging().AddSerializer().BuildServiceProvider();
 
     private static long _ids;
 
@@ -263,6 +264,7 @@ internal static class Storages
             ServiceName,
             options,
             client,
+            new StateCodec(options, client, Services),
             Services.GetRequiredService<IActivatorProvider>(),
             NullLogger<CasPaxosGrainStorage>.Instance);
     }

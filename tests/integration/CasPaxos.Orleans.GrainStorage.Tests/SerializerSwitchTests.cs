@@ -1,0 +1,96 @@
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.GrainStorage.Tests;
+
+/// <summary>
+/// Storages of one silo share their registers, like the silos before and after a change of the setting.
+/// </summary>
+[Collection(SharedDatabasesTests.Name)]
+public sealed class SerializerSwitchTests(SharedDatabases databases)
+{
+    [SkippableFact]
+    public async Task States_are_converted_at_their_next_write_in_both_directions_and_never_lose_a_member()
+    {
+        SharedDatabases.Need();
+        await using var cluster = await StorageCluster.StartAsync(databases.ConnectionStrings, 1, service: true);
+        var services = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress);
+        var json = services.GetRequiredService<IGrainStorage>();
+        var binary = CasPaxosGrainStorageFactory.Create(
+            services, "binary", new() { SerializerByGrainType = { [nameof(ListenerGrain)] = StateSerializer.Binary } });
+        var (grain, other) = (GrainId.Create("listener", "1"), GrainId.Create("other", "1"));
+        var lines = Enumerable.Range(0, 20_000).Select(i => new Posting($"line {i}", i, default)).ToList();
+
+        await json.WriteStateAsync("s", grain, new GrainState<Invoice>(new() { Lines = lines }));
+        var packedJson = await ReadStoredAsync(grain);
+        await RewriteAsync<Invoice>(binary, grain);
+        await binary.WriteStateAsync("s", other, new GrainState<Invoice>(new()));
+        var (packedBinary, small) = (await ReadStoredAsync(grain), await ReadStoredAsync(other));
+        var listed = await services.GetRequiredService<IGrainStateLister>()
+            .ListAsync<Invoice>(new GrainStateQuery(grain.Type, "s")).SingleAsync();
+        var back = await RewriteAsync<Invoice>(json, grain);
+
+        byte[][] stored = [packedJson, packedBinary, small, await ReadStoredAsync(grain)];
+        Assert.Equal(["0208", "020C", "0100", "0208"], stored.Select(value => Convert.ToHexString(value[..2])));
+        Assert.InRange(packedJson.Length, 1, GrainStateRecord.Parse(new("k"), packedJson).Length / 10);
+        Assert.Equal([lines, lines], [listed.State.Lines, back.Lines]);
+
+        var (forgetful, secret) = (GrainId.Create("listener", "2"), GrainId.Create("listener", "3"));
+        await json.WriteStateAsync("s", forgetful, new GrainState<Forgetful>(new() { Note = "kept" }));
+        await binary.WriteStateAsync("s", secret, new GrainState<Secretive>(new("kept")));
+        var there = await Assert.ThrowsAsync<ArgumentException>(() => RewriteAsync<Forgetful>(binary, forgetful));
+        var home = await Assert.ThrowsAsync<ArgumentException>(() => RewriteAsync<Secretive>(json, secret));
+
+        Assert.Contains("Forgetful.Note", there.Message, StringComparison.Ordinal);
+        Assert.Contains("Secretive._secret", home.Message, StringComparison.Ordinal);
+        Assert.Equal("kept", (await RewriteAsync<Forgetful>(json, forgetful)).Note);
+        Assert.Equal("kept", (await RewriteAsync<Secretive>(binary, secret)).Tell());
+
+        async Task<byte[]> ReadStoredAsync(GrainId id) => ((Outcome.Applied)await services
+            .GetRequiredService<IRegisterClient>()
+            .GetAsync(GrainStateKey.Of("grains", cluster.Options.ServiceId, id, "s").Register))
+            .Current.Payload.ToArray();
+    }
+
+    [SkippableFact]
+    public async Task A_limit_applies_to_the_unpacked_size()
+    {
+        SharedDatabases.Need();
+        await using var cluster = await StorageCluster.StartAsync(
+            databases.ConnectionStrings, 1, service: false, configure: options => options.ValueBytesMax = 8192);
+        var storage = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress).GetRequiredService<IGrainStorage>();
+        var state = new GrainState<string>(new string('x', 8000));
+        var grain = Storages.NewGrain();
+        await storage.WriteStateAsync("s", grain, state);
+        state.State = new string('x', 9000);
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => storage.WriteStateAsync("s", grain, state));
+
+        Assert.Contains("8192", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task<T> RewriteAsync<T>(IGrainStorage storage, GrainId grain)
+    {
+        var state = new GrainState<T>();
+        await storage.ReadStateAsync("s", grain, state);
+        await storage.WriteStateAsync("s", grain, state);
+        return state.State!;
+    }
+}
+
+[GenerateSerializer]
+public sealed class Secretive
+{
+    [Id(0)]
+    private readonly string? _secret;
+
+    public Secretive()
+    {
+    }
+
+    public Secretive(string secret) => _secret = secret;
+
+    public string? Tell() => _secret;
+}
