@@ -16,9 +16,9 @@ internal sealed class ReplicatedServer : IAsyncDisposable
 
     public PostgresServer Primary { get; }
 
-    public static async Task<ReplicatedServer> StartAsync()
+    public static async Task<ReplicatedServer> StartAsync(Dictionary<string, string>? settings = null)
     {
-        var primary = await PostgresServer.StartAsync();
+        var primary = await PostgresServer.StartAsync(new PostgresServerOptions { Settings = settings ?? [] });
         await primary.StopAsync(); // The data of a running server cannot be copied.
         var standbys = new List<PostgresServer>();
         foreach (var name in (string[])["one", "two"])
@@ -27,7 +27,7 @@ internal sealed class ReplicatedServer : IAsyncDisposable
             {
                 CopyOf = primary,
                 AsReplica = true,
-                Settings = new Dictionary<string, string>
+                Settings = new Dictionary<string, string>(settings ?? [])
                 {
                     ["primary_conninfo"] =
                         $"host=127.0.0.1 port={primary.Port} user=postgres password={primary.Password} " +

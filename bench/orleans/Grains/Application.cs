@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Npgsql;
 
 namespace CasPaxos.Bench;
 
@@ -12,18 +13,31 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
 {
     private const int Silos = 3;
 
+    /// <summary>PostgreSQL's own defaults, in place of the smaller ones for tests.</summary>
+    private static readonly Dictionary<string, string> PostgresDefaults = new()
+    {
+        ["shared_buffers"] = "128MB",
+        ["min_wal_size"] = "80MB",
+        ["max_wal_size"] = "1GB",
+    };
+
     private readonly TemporaryFolder _folder = new("caspaxos-bench-");
     private readonly List<LoggedProcess> _silos = [];
     private PostgresServer? _postgres;
+    private ReplicatedServer? _replicated;
     private LoggedProcess? _redis;
     private IHost? _client;
+    private string _server = "";
 
     public GrainSystem System => system;
 
     public string Name => system switch
     {
         GrainSystem.Nodes => "nodes",
+        GrainSystem.Binary => "nodes, binary",
         GrainSystem.AdoNet => "ADO.NET",
+        GrainSystem.AdoNet3 => "ADO.NET, 3 copies",
+        GrainSystem.Json => "only JSON",
         GrainSystem.Redis => "Redis",
         _ => "no storage",
     };
@@ -50,14 +64,31 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     public long LogBytes =>
         _silos.Sum(static silo => new FileInfo(silo.Log).Length - ApplicationSilo.Started.Length - 1);
 
+    private bool HasNodes => system is GrainSystem.Nodes or GrainSystem.Binary;
+
+    /// <summary>The size of one copy of the states: a node's file without its log, or PostgreSQL's table.</summary>
+    public async Task<double> MeasureStoredBytesAsync()
+    {
+        if (system is not (GrainSystem.AdoNet or GrainSystem.AdoNet3))
+        {
+            return HasNodes
+                ? Directory.GetFiles(_folder.PathOf("node-0"), "*.db").Sum(path => new FileInfo(path).Length)
+                : 0;
+        }
+
+        await using var source = NpgsqlDataSource.Create(_server);
+        await using var size = source.CreateCommand("SELECT pg_total_relation_size('orleansstorage')");
+        return (long)(await size.ExecuteScalarAsync())!;
+    }
+
     public async Task StartAsync()
     {
         var (ports, gateways) = (NewPorts(), NewPorts());
         string[] nodes = [.. NewPorts().Select(port => $"http://127.0.0.1:{port}")];
-        var server = await StartServerAsync();
+        _server = await StartServerAsync();
         for (var i = 0; i < Silos; i++)
         {
-            string[] place = system == GrainSystem.Nodes ? [_folder.PathOf($"node-{i}"), nodes[i], .. nodes] : [server];
+            string[] place = HasNodes ? [_folder.PathOf($"node-{i}"), nodes[i], .. nodes] : [_server];
             _silos.Add(new LoggedProcess(
                 _folder.PathOf($"silo-{i}.log"),
                 [
@@ -67,7 +98,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
             _silos[i].Start();
         }
 
-        if (system == GrainSystem.Nodes)
+        if (HasNodes)
         {
             await TestNodes.InitializeAsync([.. nodes.Select(node => new Uri(node))]);
         }
@@ -96,6 +127,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
 
         _client?.Dispose();
         await (_postgres?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_replicated?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();
     }
 
@@ -112,17 +144,11 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
         switch (system)
         {
             case GrainSystem.AdoNet:
-                // PostgreSQL's own defaults, in place of the smaller ones for tests.
-                _postgres = await PostgresServer.StartAsync(new PostgresServerOptions
-                {
-                    Settings = new Dictionary<string, string>
-                    {
-                        ["shared_buffers"] = "128MB",
-                        ["min_wal_size"] = "80MB",
-                        ["max_wal_size"] = "1GB",
-                    },
-                });
+                _postgres = await PostgresServer.StartAsync(new PostgresServerOptions { Settings = PostgresDefaults });
                 return await GrainSilo.CreateTablesAsync(_postgres.ConnectionString());
+            case GrainSystem.AdoNet3:
+                _replicated = await ReplicatedServer.StartAsync(PostgresDefaults);
+                return await GrainSilo.CreateTablesAsync(_replicated.Primary.ConnectionString());
             case GrainSystem.Redis:
                 var port = FreePorts.Next();
                 _redis = new LoggedProcess(

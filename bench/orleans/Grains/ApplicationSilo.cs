@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -14,11 +15,20 @@ internal enum GrainSystem
     /// <summary>On the three silos themselves.</summary>
     Nodes,
 
+    /// <summary>The same with the binary serializer.</summary>
+    Binary,
+
     /// <summary>In Orleans' ADO.NET storage, on one PostgreSQL server.</summary>
     AdoNet,
 
+    /// <summary>The same with two standbys, of which one must confirm.</summary>
+    AdoNet3,
+
     /// <summary>In Orleans' Redis storage, on one server that syncs every write.</summary>
     Redis,
+
+    /// <summary>Nowhere, but they are serialized. This shows the limit of JSON.</summary>
+    Json,
 
     /// <summary>Nowhere. This shows the limit of Orleans itself.</summary>
     None,
@@ -45,7 +55,7 @@ internal static class ApplicationSilo
             .UseOrleans(silo =>
             {
                 silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]);
-                if (system != GrainSystem.Nodes)
+                if (system is not (GrainSystem.Nodes or GrainSystem.Binary))
                 {
                     silo.UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, ports[2]));
                 }
@@ -62,7 +72,7 @@ internal static class ApplicationSilo
     {
         switch (system)
         {
-            case GrainSystem.Nodes:
+            case GrainSystem.Nodes or GrainSystem.Binary:
                 silo.UseCasPaxosCluster(options =>
                 {
                     (options.DataDirectory, options.Node) = (place[0], place[1]);
@@ -70,9 +80,11 @@ internal static class ApplicationSilo
                     options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                     options.AllowSharedServer = options.AllowAnyFileSystem = true;
                 });
+                silo.AddCasPaxosGrainStorageAsDefault(options => options.Serializer =
+                    system == GrainSystem.Binary ? StateSerializer.Binary : StateSerializer.Default);
                 silo.AddCasPaxosLogConsistencyProviderAsDefault();
                 break;
-            case GrainSystem.AdoNet:
+            case GrainSystem.AdoNet or GrainSystem.AdoNet3:
                 silo.AddAdoNetGrainStorageAsDefault(
                     options => (options.Invariant, options.ConnectionString) = ("Npgsql", place[0]));
                 silo.AddLogStorageBasedLogConsistencyProviderAsDefault();
@@ -82,18 +94,22 @@ internal static class ApplicationSilo
                     options => options.ConfigurationOptions = StackExchange.Redis.ConfigurationOptions.Parse(place[0]));
                 break;
             default:
-                silo.Services.AddSingleton<IGrainStorage>(new NoStorage());
+                silo.Services.AddSingleton<IGrainStorage>(services => new NoStorage(
+                    system == GrainSystem.Json ? services.GetRequiredService<IGrainStorageSerializer>() : null));
                 break;
         }
     }
 
-    private sealed class NoStorage : IGrainStorage
+    private sealed class NoStorage(IGrainStorageSerializer? serializer) : IGrainStorage
     {
         public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
             Task.CompletedTask;
 
-        public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-            Task.CompletedTask;
+        public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
+        {
+            serializer?.Serialize(grainState.State);
+            return Task.CompletedTask;
+        }
 
         public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
             Task.CompletedTask;

@@ -10,6 +10,9 @@ internal sealed class GrainsBench(JsonLines json)
 {
     public const string Burst = "burst";
 
+    public const string Size = "size";
+
+    private const int Customers = 4000;
     private const int Turns = 4;
     private const int FillChunk = 200;
 
@@ -42,6 +45,13 @@ internal sealed class GrainsBench(JsonLines json)
         try
         {
             await StartAsync(systems);
+            if (Workloads.Contains(Size))
+            {
+                AddCost(
+                    $"one copy of {Customers:N0} customers with 300 orders, MB",
+                    await Task.WhenAll(_applications.Select(StoreCustomersAsync)));
+            }
+
             await Task.WhenAll(_applications.Select(FillAsync));
             foreach (var workload in Workload.All(Stored).Where(workload => Workloads.Contains(workload.Name)))
             {
@@ -115,8 +125,15 @@ internal sealed class GrainsBench(JsonLines json)
         return (seconds, calls.Count(call => !call.IsCompletedSuccessfully));
     }
 
+    private static async Task<double> StoreCustomersAsync(Application application)
+    {
+        await Parallel.ForAsync(0, Customers, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (i, _) =>
+            await application.Grains.GetGrain<ICustomerGrain>($"s/{i}").EditAsync(orders: 300, leaves: true));
+        return await application.MeasureStoredBytesAsync() / 1e6;
+    }
+
     private Task FillAsync(Application application) => Parallel.ForEachAsync(
-        Enumerable.Range(0, Workloads is [Burst or LargeNeighbour.Name] ? 0 : Stored)
+        Enumerable.Range(0, Workloads is [Burst or Size or LargeNeighbour.Name] ? 0 : Stored)
             .Select(i => Workload.StoredKey(i)).Chunk(FillChunk),
         new ParallelOptions { MaxDegreeOfParallelism = 6 },
         async (keys, _) =>

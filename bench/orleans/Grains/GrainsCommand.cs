@@ -11,7 +11,10 @@ internal static class GrainsCommand
     public static Command Create(Option<FileInfo?> json)
     {
         string[] names =
-            [GrainsBench.Burst, .. Workload.All(stored: 1).Select(workload => workload.Name), LargeNeighbour.Name];
+        [
+            GrainsBench.Burst, GrainsBench.Size, .. Workload.All(stored: 1).Select(workload => workload.Name),
+            LargeNeighbour.Name,
+        ];
         var workloads = Several("--workloads", "The workloads.", names).AcceptOnlyFromAmong(names);
         var systems = Several("--systems", "The first is compared with the others.", Enum.GetValues<GrainSystem>());
         var seconds = Number("--seconds", "Measured time of each workload on each system.", standard: 5, least: 1);
@@ -21,8 +24,8 @@ internal static class GrainsCommand
         var logs = new Option<DirectoryInfo?>("--logs") { Description = "Copy the logs of the silos to this folder." };
         var command = new Command(
             "grains",
-            "Runs the same grains on three silos with default settings: on nodes, on ADO.NET storage with one " +
-            "PostgreSQL server, on one Redis server that syncs every write, and without a storage.")
+            "Runs the same grains on three silos with default settings: on nodes, on ADO.NET storage with one or " +
+            "three PostgreSQL servers, on one Redis server that syncs every write, and without a storage.")
         {
             workloads, systems, seconds, stored, burst, logs, json,
         };

@@ -23,6 +23,9 @@ internal sealed record Workload(
         Write("write", "write 128 bytes", bytes: 128, callers: 64),
         Write("write-4k", "write 4 KiB", bytes: 4096, callers: 64),
         Write("write-32k", "write 32 KiB", bytes: 32_768, callers: 16),
+        Edit(orders: 20, callers: 64),
+        Edit(orders: 300, callers: 32),
+        Edit(orders: 5000, callers: 8),
         new("create", "create: activate, write 1 KiB, deactivate", 64, (application, call) =>
             application.Grains.GetGrain<IDocumentGrain>($"c/{call}").WriteAsync(StoredBytes, leaves: true)),
         new("wake", "wake: activate, read 1 KiB, deactivate", 64, (application, call) =>
@@ -32,6 +35,14 @@ internal sealed record Workload(
     ];
 
     public static string StoredKey(long number) => $"k/{number}";
+
+    private static Workload Edit(int orders, int callers) => new(
+        $"edit-{orders}",
+        $"change one of {orders:N0} orders",
+        callers,
+        (application, call) => application.Grains
+            .GetGrain<ICustomerGrain>($"e{orders}/{call % (4 * callers)}").EditAsync(orders, leaves: false),
+        4 * callers);
 
     private static Workload Write(string name, string title, int bytes, int callers) => new(
         name,
@@ -45,7 +56,7 @@ internal sealed record Workload(
     private static async Task WakeAsync(Application application, string key)
     {
         var bytes = await application.Grains.GetGrain<IDocumentGrain>(key).ReadAndLeaveAsync();
-        if (bytes != StoredBytes && application.System != GrainSystem.None)
+        if (bytes != StoredBytes && application.System is not (GrainSystem.None or GrainSystem.Json))
         {
             throw new InvalidDataException($"Grain {key} has {bytes} bytes, but {StoredBytes} were stored.");
         }
