@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Access;
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -40,14 +39,8 @@ internal sealed class ClientCallRelay(IServiceProvider services) : IOutgoingGrai
 
         services[services.IndexOf(runtime)] = ServiceDescriptor.Singleton(provider =>
         {
-            var filters = provider.GetServices<IOutgoingGrainCallFilter>().ToList();
-            return (IGrainReferenceRuntime)new CallRouter(
-                Create(filters.Where(static filter => filter is not EarlyCalls)),
-                Create(filters.Append(new ClientCallRelay(provider))),
-                filters.OfType<EarlyCalls>().FirstOrDefault());
-
-            IGrainReferenceRuntime Create(IEnumerable<IOutgoingGrainCallFilter> chosen) =>
-                (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(provider, type, chosen);
+            var filters = provider.GetServices<IOutgoingGrainCallFilter>().Append(new ClientCallRelay(provider));
+            return (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(provider, type, filters);
         });
     }
 
