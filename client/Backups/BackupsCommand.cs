@@ -38,6 +38,7 @@ internal static class BackupsCommand
         return context.Finish(
             orphans.Count > 0 ? ExitCodes.Problems : ranges.Count == 0 ? ExitCodes.Absent : ExitCodes.Applied,
             new { ranges, files = files.Count, encrypted, bytes, orphans },
+            !PlaceSource.IsPlace(context.Get(Place)) && files.Count == 0 ? ["There is no such folder."] :
             files.Count == 0 ? ["There is no continuous backup in this place."] :
             [
                 .. table.Lines(),

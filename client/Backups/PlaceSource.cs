@@ -11,7 +11,8 @@ internal sealed class PlaceSource : IDisposable
     public static readonly Option<string?> At = new("--at")
     {
         Description = "For a continuous backup: takes the last moment up to this time, such as 2026-12-21T14:05Z, " +
-            "'2026-12-21 14:05' in local time, or '20m ago'. Default: the newest moment.",
+            "'2026-12-21 14:05' in local time, or '20m ago'. Default: the newest moment, " +
+            "but undo needs a time.",
         HelpName = "TIME",
     };
 

@@ -3,6 +3,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -33,7 +34,7 @@ internal static class UndoCommand
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        var (target, pace) = (UndoTarget.Read(context), Job.ReadPace(context, "restored"));
+        var (target, pace) = (UndoTarget.Read(context), Job.ReadPace(context, "done"));
         if (context.Get(PlaceSource.At) is null && PlaceSource.IsPlace(context.Get(ExportSource.Argument)))
         {
             throw CommandFailedException.Usage("--at is missing. Name a time before the mistake, such as '20m ago'.");
@@ -57,6 +58,11 @@ internal static class UndoCommand
         if (plan.Changes.Count + plan.Unchanged == 0)
         {
             throw NotFound(target, "in the backup or in the cluster");
+        }
+
+        if (target.Grains?.Keys is [var typed, _] && plan.Owner is { Key: var stored } && stored != typed)
+        {
+            context.Printer.Note($"Orleans writes the key {typed} as {stored}.");
         }
 
         if (context.Get(Apply) && plan.Owner is not null)
@@ -110,7 +116,13 @@ internal static class UndoCommand
     private static async Task<UndoResult> ApplyAsync(
         CommandContext context, RegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Pace pace)
     {
-        var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses) { Overwrite = true, Insists = true };
+        var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses)
+        {
+            Overwrite = true,
+            Insists = true,
+            Purpose = $"to undo {plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
+        };
+        var began = TimeProvider.System.GetUtcNow();
         var importer = await RestoreCommand.CheckAsync(
             Importer.CheckAsync(registers, past, survey, options, context.Token));
         try
@@ -126,7 +138,7 @@ internal static class UndoCommand
             }
 
             // Also if nothing differs, because an earlier run may have ended before this step.
-            return new UndoResult(conflicts, await DeactivateAsync(context, registers, plan));
+            return new UndoResult(began, conflicts, await DeactivateAsync(context, registers, plan));
         }
         catch (Exception failure) when (failure is not OutputFailedException)
         {
@@ -182,7 +194,7 @@ internal static class UndoCommand
                 ExportSource.Describe(file),
                 applied is null
                     ? $"Nothing was changed. With {again}, registers would be: {numbers}"
-                    : $"Registers: {numbers}",
+                    : $"Registers: {numbers} To take this back, undo with --at {BackupCatalog.Format(applied.Began)}.",
                 .. conflicts.Select(static key =>
                     $"NOT RESTORED, because it changes all the time or its lock is held: {ShellText.Escape(key)}"),
                 .. applied?.Silos is { } silos ? [silos.ToString()] : Array.Empty<string>(),
@@ -198,5 +210,5 @@ internal static class UndoCommand
             ? $"There is no register '{ShellText.Escape(target.Key!)}' {where}."
             : $"No such grain has stored anything {where}. The console's page of grains shows the types and keys.");
 
-    private sealed record UndoResult(List<string> Conflicts, DeactivatedSilos? Silos);
+    private sealed record UndoResult(DateTimeOffset Began, List<string> Conflicts, DeactivatedSilos? Silos);
 }

@@ -29,8 +29,8 @@ internal sealed record UndoChange(UndoAction Action, string Key, GrainOwner? Own
 /// <summary>Compares the registers of a target with those in a backup. It changes nothing.</summary>
 internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
 {
-    /// <summary>The values of a whole grain type are shown only around their first difference.</summary>
-    private const int ExcerptChars = 160;
+    /// <summary>Longer values are shown only around their first difference. A whole grain type has many.</summary>
+    private const int CharsOfType = 160, CharsOfOne = 600;
 
     private readonly HashSet<string> _statePrefixes = [ReservedKeys.Grains.TrimEnd('/')];
     private readonly HashSet<string> _services = [];
@@ -46,6 +46,9 @@ internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
 
     /// <summary>The grain or the type that was found; null for none.</summary>
     public GrainOwner? Owner { get; private set; }
+
+    /// <summary>Names the target for people.</summary>
+    public string Subject => ShellText.Escape(Owner?.Grain ?? target.Key ?? "");
 
     /// <summary>Returns the target's lines, and learns from the others where grains have their registers.</summary>
     public IEnumerable<ExportLine> Select(IEnumerable<ExportLine> lines) => PastRegisters.Select(lines, (key, value) =>
@@ -98,13 +101,14 @@ internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
         await RespectMovesAsync(stop);
     }
 
-    private static (string?, string?) Excerpt(string? now, string? then)
+    private static (string?, string?) Excerpt(string? now, string? then, int chars)
     {
-        var start = Math.Max(0, (now ?? "").AsSpan().CommonPrefixLength(then) - (ExcerptChars / 4));
+        var start = Math.Max(0, (now ?? "").AsSpan().CommonPrefixLength(then) - (chars / 4));
         return (Cut(now), Cut(then));
 
-        string? Cut(string? text) => text is null || text.Length <= ExcerptChars ? text
-            : $"{(start > 0 ? "…" : "")}{string.Concat(text[start..].EnumerateRunes().Take(ExcerptChars))}…";
+        string? Cut(string? text) => text is null || text.Length <= chars ? text
+            : $"{(start > 0 ? "…" : "")}{string.Concat(text[start..].EnumerateRunes().Take(chars))}" +
+                (text.Length - start > chars ? "…" : "");
     }
 
     private void Add(string key, ReadOnlyMemory<byte>? now, ExportLine? line, ExportSurvey survey)
@@ -131,7 +135,7 @@ internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
 
         var texts =
             (Now: Summarize(now), Then: action == UndoAction.Keep ? "(unreadable in the backup)" : Summarize(then));
-        texts = target.Grains is { Keys: null } ? Excerpt(texts.Now, texts.Then) : texts;
+        texts = Excerpt(texts.Now, texts.Then, target.Grains is { Keys: null } ? CharsOfType : CharsOfOne);
         Changes.Add(new UndoChange(action.Value, key, owner, texts.Now, texts.Then));
 
         string? Summarize(ReadOnlyMemory<byte>? value) =>

@@ -80,8 +80,11 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
                 "Add --service-id.")
             : found.Count > 1 ? throw CommandFailedException.Usage(
                 $"This can mean {ShellText.Escape(string.Join(" or ", found.Select(static owner => owner.Grain)))}, " +
-                "because Orleans writes types in lower case, and integer keys in hexadecimal digits. Name one of " +
-                $"them, and add {Exact.Name}.")
+                "because Orleans writes types in lower case, and integer keys in hexadecimal digits. " +
+                (Grains?.Keys is [var typed, var written] && typed != written
+                    ? $"If your grain's key is the number {typed}, it is written {written}. "
+                    : "") +
+                $"Name the grain as it is written, and add {Exact.Name}.")
             : found.FirstOrDefault();
     }
 }

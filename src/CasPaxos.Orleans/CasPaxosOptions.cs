@@ -149,6 +149,9 @@ public sealed class CasPaxosOptions
     /// </summary>
     public string? ContinuousBackupKeyFile { get; set; }
 
+    /// <summary>How often the silo looks for the notices of an undo. Tests that count requests turn it off.</summary>
+    internal TimeSpan UndoInterval { get; set; } = Registers.Maintenance.UndoNotices.Interval;
+
     /// <summary>The <see cref="BackupDirectory"/> without white space around it; null for none.</summary>
     internal string? BackupFolder => string.IsNullOrWhiteSpace(BackupDirectory) ? null : BackupDirectory.Trim();
 

@@ -33,11 +33,12 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>,
         IServiceProvider services,
         ILocalSiloDetails silo,
         IOptions<ClusterOptions> cluster,
+        IOptions<CasPaxosOptions> options,
         ILogger<UndoWatch> logger)
     {
         (_registers, _services, _logger) = (registers, services, logger);
         (_silo, _service) = (silo.SiloAddress.ToParsableString(), cluster.Value.ServiceId);
-        _looks = new(UndoNotices.Interval, static () => true, TryLookAsync);
+        _looks = new(options.Value.UndoInterval, static () => true, TryLookAsync);
     }
 
     public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(UndoWatch));

@@ -64,11 +64,13 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     public StateSerializer Serializer { get; set; }
 
     /// <summary>
-    /// The <see cref="Serializer"/> of single grain types, by their type or class, such as <c>basket</c> or
-    /// <c>BasketGrain</c>. Default none.
+    /// The grain types that get the binary serializer, whatever <see cref="Serializer"/> says. Name their type or
+    /// class, such as <c>basket</c> or <c>BasketGrain</c>. Default none.
     /// </summary>
-    public IDictionary<string, StateSerializer> SerializerByGrainType { get; } =
-        new Dictionary<string, StateSerializer>(StringComparer.OrdinalIgnoreCase);
+    public IList<string> BinaryGrainTypes { get; } = [];
+
+    /// <summary>The grain types that keep the default serializer, in the same way. Default none.</summary>
+    public IList<string> DefaultGrainTypes { get; } = [];
 
     /// <summary>
     /// With databases: true to compress states. Otherwise the service's <see cref="CasPaxosOptions.Compress"/> applies.

@@ -41,10 +41,15 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
         errors.Within(options.ProposersMax, 1, int.MaxValue, nameof(options.ProposersMax));
         errors.Within(options.ProposerBytesMax, 1024 * 1024, long.MaxValue, nameof(options.ProposerBytesMax));
         errors.NotBelowZero(options.EraseInterval, nameof(options.EraseInterval));
-        foreach (var unknown in options.SerializerByGrainType.Values.Append(options.Serializer)
-            .Where(static one => !Enum.IsDefined(one)))
+        if (!Enum.IsDefined(options.Serializer))
         {
-            errors.AddError($"{unknown} is neither Default nor Binary.", nameof(options.Serializer));
+            errors.AddError($"{options.Serializer} is neither Default nor Binary.", nameof(options.Serializer));
+        }
+
+        foreach (var both in options.BinaryGrainTypes
+            .Intersect(options.DefaultGrainTypes, StringComparer.OrdinalIgnoreCase))
+        {
+            errors.AddError($"'{both}' is in DefaultGrainTypes too. Remove one.", nameof(options.BinaryGrainTypes));
         }
 
         if (!options.Compress && !options.HasDatabases)

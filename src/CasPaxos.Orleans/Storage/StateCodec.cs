@@ -31,10 +31,11 @@ internal sealed partial class StateCodec
         (_options, _logger) = (options, services.GetRequiredService<ILogger<StateCodec>>());
         _binary = new(() => new BinaryStates(options.GrainStorageSerializer, services));
         _parts = new(() => PartStore.Find(registers));
-        foreach (var (name, serializer) in options.SerializerByGrainType)
-        {
-            FindTypes(name.Trim(), services).ForEach(type => _byType[type] = serializer);
-        }
+        Choose(options.BinaryGrainTypes, StateSerializer.Binary);
+        Choose(options.DefaultGrainTypes, StateSerializer.Default);
+
+        void Choose(IList<string> names, StateSerializer serializer) => names
+            .SelectMany(name => FindTypes(name.Trim(), services)).ToList().ForEach(type => _byType[type] = serializer);
     }
 
     /// <param name="record">A record that is not cleared.</param>
@@ -128,7 +129,7 @@ internal sealed partial class StateCodec
     }
 
     [LoggerMessage(4005, LogLevel.Warning,
-        "SerializerByGrainType names '{Name}', but this silo has no grain of that type or class.")]
+        "BinaryGrainTypes or DefaultGrainTypes names '{Name}', but this silo has no grain of that type or class.")]
     private partial void LogUnknownType(string name);
 
     [LoggerMessage(4006, LogLevel.Warning,

@@ -79,7 +79,8 @@ internal static class BackupCipher
             : keys is null ? throw new InvalidDataException(
                 "It is encrypted. Name its key file, with --backup-key-file or CasPaxos:ContinuousBackupKeyFile.")
             : keys.Find(id) ?? throw new InvalidDataException(
-                $"It is encrypted with another key than those in '{keys.Path}'. Add the key with the id {id} there.");
+                $"It is encrypted with another key than those in '{keys.Path}'. Add the key that the silos " +
+                $"used at the time of this file. All its files have the key id {id}.");
     }
 
     private static AesGcm CipherOf(byte[] key, byte[] header) =>

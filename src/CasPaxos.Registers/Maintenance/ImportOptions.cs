@@ -24,6 +24,9 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>True to overwrite a register even while somebody changes it.</summary>
     public bool Insists { get; init; }
 
+    /// <summary>Says in the history of the cluster what the import is for; null for nothing.</summary>
+    public string? Purpose { get; init; }
+
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 

@@ -33,7 +33,7 @@ internal sealed class Importer
         (_registers, _history, _file, _options) = (registers, new(registers, new MembershipOptions()), file, options);
         (_survey, Summary) = (survey, new(survey.Header, options.DryRun));
         _name = $"{(options.IsRestore ? "restore" : "import")} of file {survey.Trailer.Sha256[..16]} from " +
-            $"cluster {survey.Header.ClusterId}";
+            $"cluster {survey.Header.ClusterId}{(options.Purpose is { } purpose ? $", {purpose}" : "")}";
         _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");

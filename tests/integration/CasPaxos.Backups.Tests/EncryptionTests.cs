@@ -38,7 +38,7 @@ public sealed class EncryptionTests : IDisposable
 
         await Assert.ThrowsAsync<InvalidDataException>(() => DecryptAsync([.. stored, 0], rotated));
         var wrong = await Assert.ThrowsAsync<InvalidDataException>(() => DecryptAsync(stored, Keys(Second)));
-        Assert.Contains($"Add the key with the id {Keys(First).Current.Id}", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains($"the key id {Keys(First).Current.Id}", wrong.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -39,9 +39,11 @@ public sealed class UndoTests : IDisposable
             ["change\tledger/1, events", "delete\tledger/1, state note", "create\tledger/1, reminder <b>right</b>",
                 "delete\tledger/1, reminder wrong", "a large value of 2,000,", "Nothing was changed"],
             text => Assert.True(preview.Contains(text, StringComparison.Ordinal), preview));
-        Assert.Matches("ledger/1, events\n.*\n  0 .*<b>right</b>(.|\n)*x{100000}", shown);
+        Assert.Matches("ledger/1, events\n.*\n  0 .*<b>right</b>(.|\n)*[a-zA-Z0-9]{100000}", shown);
         Assert.Contains("&lt;b&gt;right", page, StringComparison.Ordinal);
         Assert.Contains("3 changed, 1 created, 2 deleted", applied, StringComparison.Ordinal);
+        Assert.Contains(
+            $"to undo ledger/1 to {at[..19]}", await app.RunAsync(0, "cluster", "history"), StringComparison.Ordinal);
         await one.BookAsync("afterwards", 0);
         Assert.StartsWith("2 events", await one.DescribeAsync(), StringComparison.Ordinal);
         Assert.Contains(
@@ -133,10 +135,13 @@ public sealed class LedgerGrain(
     [PersistentState("note")] IPersistentState<List<string>> note)
     : JournaledGrain<List<string>, string>, ILedgerGrain, IRemindable
 {
+    /// <summary>So many that an attachment is not compressed, and needs parts.</summary>
+    private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+
     public async Task BookAsync(string text, int attachmentBytes)
     {
         RaiseEvent(text);
-        (last.State, attachment.State) = ([text], [new string('x', attachmentBytes)]);
+        (last.State, attachment.State) = ([text], [Random.Shared.GetString(Letters, attachmentBytes)]);
         await Task.WhenAll(ConfirmEvents(), last.WriteStateAsync(), attachment.WriteStateAsync());
         await Task.WhenAll((await this.GetReminders()).Select(this.UnregisterReminder));
         await this.RegisterOrUpdateReminder(text, TimeSpan.FromDays(1), TimeSpan.FromDays(1));

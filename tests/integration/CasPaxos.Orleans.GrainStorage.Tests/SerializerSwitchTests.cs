@@ -19,7 +19,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
         var services = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress);
         var json = services.GetRequiredService<IGrainStorage>();
         var binary = CasPaxosGrainStorageFactory.Create(
-            services, "binary", new() { SerializerByGrainType = { [nameof(ListenerGrain)] = StateSerializer.Binary } });
+            services, "binary", new() { BinaryGrainTypes = { nameof(ListenerGrain) } });
         var (grain, other) = (GrainId.Create("listener", "1"), GrainId.Create("other", "1"));
         var lines = Enumerable.Range(0, 20_000).Select(i => new Posting($"line {i}", i, default)).ToList();
 

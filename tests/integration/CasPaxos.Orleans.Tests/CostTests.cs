@@ -12,11 +12,14 @@ public sealed class CountsAlone : ICollectionFixture<CountedCluster>;
 /// <summary>A cluster whose databases write nothing by themselves, so that every commit belongs to a batch.</summary>
 public sealed class CountedCluster : ServiceCluster
 {
-    /// <summary>Turns off the cleaning of the databases, and the periodic read of the configuration register.</summary>
+    /// <summary>
+    /// Turns off the cleaning of the databases, and the periodic reads of the cluster's own registers.
+    /// </summary>
     public CountedCluster()
     {
         Settings["autovacuum"] = "off";
-        Configure = options => options.MemberChangeRest = TimeSpan.FromDays(1);
+        Configure = options =>
+            (options.MemberChangeRest, options.UndoInterval) = (TimeSpan.FromDays(1), TimeSpan.Zero);
     }
 }
 
