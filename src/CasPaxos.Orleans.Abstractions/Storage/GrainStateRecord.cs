@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using CasPaxos.Registers;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -18,7 +19,6 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
     private const byte Format = 2;
     private const byte FirstFormat = 1;
     private const int HeadBytes = 2;
-    private const int UnpackedBytesMax = 64 * 1024 * 1024;
 
     [Flags]
     private enum Flags : byte
@@ -99,7 +99,7 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
             return record;
         }
 
-        rest = !flags.HasFlag(Flags.Packed) ? rest : Packing.TryUnpack(rest.Span, UnpackedBytesMax)
+        rest = !flags.HasFlag(Flags.Packed) ? rest : Packing.TryUnpack(rest.Span, LargeValue.BytesMax)
             ?? throw new InvalidDataException(
                 $"Register '{key}' contains a compressed grain state that is damaged, or larger than 64 MiB.");
         var shape = flags.HasFlag(Flags.Binary) ? ReadCounted(key, ref rest) : default;

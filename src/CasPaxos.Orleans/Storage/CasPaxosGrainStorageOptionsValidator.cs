@@ -69,6 +69,15 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
             errors.AddError($"{options.MovePhase} is not None, Prepare, Move or Done.", nameof(options.MovePhase));
         }
 
+        // The proof of a move knows only the default serializer.
+        if (options.MovePhase is MovePhase.Prepare or MovePhase.Move
+            && (options.Serializer == StateSerializer.Binary || options.BinaryGrainTypes.Count > 0))
+        {
+            errors.AddError(
+                $"cannot be Binary for any grain in phase {options.MovePhase}. Switch when the move is done.",
+                nameof(options.Serializer));
+        }
+
         var problem = (options.MovePhase, options.MoveFrom) switch
         {
             (MovePhase.None, { Length: > 0 }) =>

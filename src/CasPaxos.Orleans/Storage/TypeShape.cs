@@ -46,7 +46,11 @@ internal sealed class TypeShape
 
     public static bool IsOfFramework(Type type) => StateLayout.IsLibrary(type)
         || type.IsAssignableTo(typeof(GrainReference))
-        || type.Assembly.GetName().Name!.StartsWith("Orleans.", StringComparison.Ordinal);
+        || ProductOf(type) == ProductOf(typeof(GrainId));
+
+    /// <summary>The name of an application's assembly may begin with "Orleans." too.</summary>
+    private static string? ProductOf(Type type) =>
+        type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 
     private static uint? IdOf(MemberInfo member) =>
         member.GetCustomAttribute<IdAttribute>(inherit: false)?.Id;
@@ -57,9 +61,10 @@ internal sealed class TypeShape
     private static bool IsRecord(Type type) =>
         type.GetMethod("op_Equality", [type, type])?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
 
-    /// <summary>Marks a cache, which JSON does not store either.</summary>
-    private static bool IsLeftOut(MemberInfo? member) => member?.GetCustomAttributes(inherit: false)
-        .Any(static one => one is NonSerializedAttribute or Newtonsoft.Json.JsonIgnoreAttribute) == true;
+    /// <summary>Marks a cache. JSON stores a property whatever the attributes of its hidden field say.</summary>
+    private static bool IsLeftOut(MemberInfo? member) => member?.Name is not ['<', ..]
+        && member?.GetCustomAttributes(inherit: false)
+            .Any(static one => one is NonSerializedAttribute or Newtonsoft.Json.JsonIgnoreAttribute) == true;
 
     private int IndexOf(Type type)
     {
@@ -102,6 +107,9 @@ internal sealed class TypeShape
         var groups = level.BaseType is { } parent && parent != typeof(object) && parent != typeof(ValueType)
             ? ListGroups(parent)
             : [];
+
+        // A base type such as List<T> stores items that no member declares.
+        Array.ForEach(level.GenericTypeArguments, argument => IndexOf(argument));
         var members = level.GetFields(Declared).Select(static field => ((MemberInfo)field, field.FieldType))
             .Concat(level.GetProperties(Declared).Select(static one => ((MemberInfo)one, one.PropertyType)))
             .Where(static one => IdOf(one.Item1) is not null)

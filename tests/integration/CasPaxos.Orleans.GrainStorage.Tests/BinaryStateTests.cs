@@ -60,6 +60,19 @@ public sealed class BinaryStateTests
     }
 
     [Fact]
+    public void Only_the_types_of_Orleans_itself_are_trusted() => Assert.Equal(
+        [true, true, false],
+        new[] { typeof(StreamId), typeof(Serializer), typeof(Crate) }.Select(TypeShape.IsOfFramework));
+
+    [Fact]
+    public void The_largest_state_that_may_be_packed_is_read_again()
+    {
+        var record = new GrainStateRecord(Cleared: false, FullName: null, new byte[Roots.LargeValue.BytesMax - 2]);
+
+        Assert.Equal(record.Length, GrainStateRecord.Parse(new("k"), record.Encode(packs: true)).Length);
+    }
+
+    [Fact]
     public void A_type_without_a_serializer_is_named() => Assert.Contains(
         nameof(BinaryStateTests),
         Assert.Throws<InvalidDataException>(
@@ -136,11 +149,13 @@ public sealed class BinaryStateTests
             for (var step = 0; step < 20; step++)
             {
                 var note = random.Next(3) == 0 ? "note" : null;
-                var (content, isLost) = random.Next(4) switch
+                var (content, isLost) = random.Next(6) switch
                 {
                     0 => (new Posting(note, 1, default), false),
                     1 => (new Forgetful { Note = note }, note is not null),
                     2 => (new List<Forgetful> { new() { Note = note } }, note is not null),
+                    3 => (new ForgetfulList { new() { Note = note } }, note is not null),
+                    4 => (new Unmarked { Note = note }, note is not null),
                     _ => ((object)new Heir { Note = note }, note is not null),
                 };
                 var refusal = Record.Exception(() => writer.GetMethod("Write")!.MakeGenericMethod(typeof(Crate)).Invoke(
@@ -224,6 +239,19 @@ public sealed class Forgetful
     [Id(0)]
     public int Kept { get; set; }
 
+    public string? Note { get; set; }
+}
+
+[GenerateSerializer]
+public sealed class ForgetfulList : List<Forgetful>;
+
+[GenerateSerializer]
+public sealed class Unmarked
+{
+    [Id(0)]
+    public int Kept { get; set; }
+
+    [field: NonSerialized]
     public string? Note { get; set; }
 }
 
