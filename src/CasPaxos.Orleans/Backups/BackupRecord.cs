@@ -1,7 +1,4 @@
-using System.Text.Json;
 using CasPaxos.Orleans.Health;
-using CasPaxos.Reconfiguration;
-using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Backups;
 
@@ -21,9 +18,6 @@ internal sealed record BackupRecord(DateTimeOffset Since)
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
-    /// <summary>One of the system keys, so neither applications nor backups see it.</summary>
-    public static RegisterKey Key { get; } = new($"{ConfigurationRecord.Key.Text}/backup");
-
     public RunningBackup? Running { get; init; }
 
     public GoodBackup? Good { get; init; }
@@ -37,19 +31,6 @@ internal sealed record BackupRecord(DateTimeOffset Since)
     /// <summary>How often a silo reads the record, and renews it while it writes a backup.</summary>
     public static TimeSpan LookInterval(TimeSpan interval) =>
         TimeSpan.FromSeconds(Math.Clamp(interval.TotalSeconds / 10, 0.2, 10));
-
-    /// <returns>Null if there is no readable record. It needs no migration: the next backup replaces it.</returns>
-    public static BackupRecord? Read(Snapshot stored)
-    {
-        try
-        {
-            return stored.Exists ? Documents.Read<BackupRecord>(stored.Payload.Span) : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>
     /// True if the last backup is dated in the future, and the record has stood for long enough to compare the clocks.

@@ -1,4 +1,3 @@
-using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Service;
@@ -43,6 +42,8 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 
     private RegisterClient Client => _registers.Client;
 
+    private SystemRecord<BackupRecord> Record => new(Client, "backup");
+
     private BackupFolder Folder => new(_options.BackupFolder!, Client.Configuration.ClusterId);
 
     public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(BackupSchedule));
@@ -70,11 +71,11 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 
     private async Task LookAsync(CancellationToken stop)
     {
-        var (stored, _) = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), stop);
+        var (stored, read) = await Record.ReadAsync(stop);
         var now = Client.Time.GetUtcNow();
-        var record = BackupRecord.Read(stored) ?? new BackupRecord(now);
+        var record = stored ?? new BackupRecord(now);
         _watch.Show(record);
-        _seen = _seen?.ETag == stored.ETag ? _seen : (stored.ETag, Client.Time.GetTimestamp());
+        _seen = _seen?.ETag == read ? _seen : (read, Client.Time.GetTimestamp());
         var run = new RunningBackup(Guid.NewGuid(), _silo);
         var unchanged = Client.Time.GetElapsedTime(_seen!.Value.At);
 
@@ -82,9 +83,10 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         // only once: two silos would answer each other's backups, and prune all earlier ones.
         var redates = !_hasRedated && _clocks.Health is null && record.IsMisdated(now, unchanged);
         record = redates ? record with { Written = null } : record;
-        if (record.IsDue(_silo, _options.BackupInterval, now, unchanged)
-            && await SwapAsync(stored, record with { Running = run }, stop))
+        var claimed = record with { Running = run };
+        if (record.IsDue(_silo, _options.BackupInterval, now, unchanged) && await Record.SwapAsync(read, claimed, stop))
         {
+            _watch.Show(claimed);
             _hasRedated |= redates;
             await RunAsync(run, stop);
         }
@@ -159,8 +161,8 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         // A run is recorded before its file exists. So look at the files first.
         if (Folder.FindPartial() is [_, ..] files)
         {
-            var (stored, _) = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), stop);
-            files.Remove(Folder.PartialOf(BackupRecord.Read(stored)?.Running?.Id ?? Guid.Empty));
+            var (stored, _) = await Record.ReadAsync(stop);
+            files.Remove(Folder.PartialOf(stored?.Running?.Id ?? Guid.Empty));
             files.ForEach(File.Delete);
         }
     }
@@ -189,32 +191,14 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     private async Task<bool> UpdateAsync(
         RunningBackup run, Func<BackupRecord, BackupRecord> change, CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var (stored, _) =
-                await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, new Change.Read(), cancellationToken);
-            if (BackupRecord.Read(stored) is not { } record || record.Running != run)
-            {
-                return false;
-            }
-
-            if (await SwapAsync(stored, change(record), cancellationToken))
-            {
-                return true;
-            }
-        }
-    }
-
-    private async Task<bool> SwapAsync(Snapshot stored, BackupRecord next, CancellationToken cancellationToken)
-    {
-        var swap = new Change.CompareAndSwap(stored.ETag, Documents.Write(next));
-        var isApplied = await Client.Slots.ExecuteOrThrowAsync(BackupRecord.Key, swap, cancellationToken) is (_, null);
-        if (isApplied)
+        var next = await Record.UpdateAsync(
+            record => record?.Running == run ? change(record) : null, cancellationToken);
+        if (next is not null)
         {
             _watch.Show(next);
         }
 
-        return isApplied;
+        return next is not null;
     }
 
     [LoggerMessage(2782, LogLevel.Information, "Wrote {Path}. Registers: {Registers}. One moment: {OneMoment}.")]
