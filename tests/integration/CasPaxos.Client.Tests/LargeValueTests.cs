@@ -84,6 +84,7 @@ public sealed class LargeValueTests : IAsyncLifetime
             .Configure<CasPaxosOptions>(static options =>
             {
                 (options.ValueBytesMax, options.ClientsMayUseReservedKeys) = (32 << 20, true);
+                options.Compress = false; // The test looks for the text in the stored value.
                 options.Timeout = options.AcceptorTimeout = TimeSpan.FromMinutes(1);
             })
             .UseCasPaxosCluster(options =>

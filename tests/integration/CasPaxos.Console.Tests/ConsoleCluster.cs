@@ -73,7 +73,8 @@ public sealed class ConsoleCluster : IAsyncLifetime
             },
             ConfigureClient = static client => client.AddCasPaxos(options => options.Token = Admin),
         });
-        var builder = WebApplication.CreateBuilder(["--urls=http://127.0.0.1:0", "--CasPaxos:Timeout=00:02:00"]);
+        var builder = WebApplication.CreateBuilder(
+            ["--urls=http://127.0.0.1:0", "--CasPaxos:Timeout=00:02:00", "--CasPaxos:Compress=false"]);
         builder.Logging.ClearProviders();
         builder.Configuration.AddInMemoryCollection(Rules.Concat(TestNodes.SettingsOf(Silos.Nodes, node: null, ""))!);
         builder.UseOrleans(silo => silo

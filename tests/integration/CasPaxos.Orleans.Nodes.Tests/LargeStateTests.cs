@@ -27,10 +27,13 @@ public sealed class LargeStateTests
 {
     private const int Mebibyte = 1024 * 1024;
 
-    [Fact]
-    public async Task States_of_64_MiB_are_stored_with_default_settings()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task States_of_64_MiB_are_stored_with_default_settings(bool compresses)
     {
         await using var cluster = new InProcessCluster(nodes: 3);
+        cluster.Configure = silo => silo.Configure<CasPaxosOptions>(one => one.Compress = compresses);
         await cluster.StartAsync(0, 1, 2);
         var plain = Bulk(cluster.GrainsOf(0));
 
@@ -64,9 +67,13 @@ public sealed class LargeStateTests
         var failure = await Assert.ThrowsAnyAsync<Exception>(
             () => Bulk(cluster.GrainsOf(0)).FillAsync('b', 25 * Mebibyte));
         Assert.Equal(0, await CountPartsAsync(cluster[0]));
+        var stored = await cluster[0].GetRequiredService<IRegisterClient>()
+            .GetAsync(new("grains/in-process/bulk/bulk/note"));
+        Assert.InRange(((Outcome.Applied)stored).Current.Payload.Length, 20 * Mebibyte, 21 * Mebibyte); // Not packed.
         await cluster.StopAsync(0, 1);
 
-        cluster.Configure = null;
+        // A packed text of one letter would need no parts.
+        cluster.Configure = static silo => silo.Configure<CasPaxosOptions>(one => one.Compress = false);
         await cluster.StartAsync(0, 1);
 
         Assert.Matches($"over the limit of {24 * Mebibyte} bytes.*ValueBytesMax", failure.Message);
@@ -79,7 +86,8 @@ public sealed class LargeStateTests
     public async Task A_writer_that_is_killed_leaves_a_whole_state_and_no_garbage()
     {
         const int Length = 4 * Mebibyte;
-        await using var cluster = new NodeCluster(silos: 1, nodes: 1);
+        await using var cluster =
+            new NodeCluster(silos: 1, nodes: 1, _ => new() { ["CasPaxos__Compress"] = "false" });
         cluster.Start(0);
         await cluster.InitializeAsync();
         var ended = 0L;
