@@ -54,6 +54,8 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["cluster history"] = ["moved to http://localhost", "/db4) joins"],
         ["--overwrite --dry-run"] = ["--dry-run: 0 created, 1 overwritten", "Registers: 0 created, 1 overwritten"],
         ["restore /backups/monday"] = ["10,001 created", "apples"],
+        ["undo s3://my-backups/shop --grain"] = ["shows 20"],
+        ["check backup s3://"] = ["Its checksum is right"],
         ["restore /backups/salvaged"] = ["pears"],
     };
 

@@ -21,7 +21,7 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     /// <summary>The empty node for the latest restore.</summary>
     public Uri NewNode { get; private set; } = null!;
 
-    public static async Task<Drill> StartAsync(bool withDatabases)
+    public static async Task<Drill> StartAsync(bool withDatabases, string? continuousBackup = null)
     {
         var server = withDatabases ? await PostgresServer.StartAsync(new() { InMemory = true }) : null;
         var settings = new Dictionary<string, string>
@@ -30,6 +30,12 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
             ["CasPaxos:Access:0:Token"] = Token,
             ["CasPaxos:Access:0:Rights"] = "Admin",
         };
+        if (continuousBackup is not null)
+        {
+            settings["CasPaxos:ContinuousBackup"] = continuousBackup;
+            settings["CasPaxos:ContinuousBackupInterval"] = "00:00:01";
+        }
+
         if (server is not null)
         {
             settings["CasPaxos:Cluster:Nodes:3"] = await server.CreateDatabaseAsync("lost");
@@ -49,7 +55,7 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     {
         (string Part, Func<Task> Cause)[] causes =
         [
-            ("--may-stop; do sleep 2", MissRegistersAsync),
+            ("--may-stop >/dev/null; do sleep 2", MissRegistersAsync),
             ("replace --slot 1 --with http", () => EmptyNodeAsync(1)),
             ("replace --slot 1 --with \"Host", LoseDatabaseAsync),
             ("move-to embedded", () => EmptyNodeAsync(2)),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text.Json;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.Testing.SiloProcessCluster;
 
@@ -39,6 +40,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/moving.md" => OfGrainStorageAsync(),
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
+        "docs/continuous-backup.md" => OfContinuousBackupAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
     };
@@ -113,6 +115,33 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("new0:7070", () => drill.NewNode.Authority),
                 new Filling("/backups", () => shell.Folder.FullName),
                 new Filling("/var/lib/caspaxos", () => drill.Silos.DataDirectoryOf(0)),
+            ],
+            drill);
+    }
+
+    /// <summary>A folder stands for the bucket, so that no command looks for credentials or servers of AWS.</summary>
+    private static async Task<PageReader> OfContinuousBackupAsync()
+    {
+        var shell = new PageShell();
+        var place = Path.Combine(shell.Folder.FullName, "place");
+        var drill = await Drill.StartAsync(withDatabases: false, place);
+
+        // The silos have no grains with a state, so a record in its format stands for one.
+        await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/ledger/1/book \u0001\u0001");
+        var written = DateTimeOffset.UtcNow;
+        using var store = new ChainStore(new FolderStorage(place));
+        await Eventually.HoldsAsync(
+            async () => (await store.ListAsync("", default)).Exists(one => one.Moment > written));
+        string[] times = ["'20m ago'", "2026-12-21T14:05:00.120Z", "'yesterday 14:05'", "'2026-12-21 14:05'"];
+        return new PageReader(
+            shell,
+            [
+                .. OfDrill(drill),
+                .. times.Select(time => new Filling(time, () => "latest")),
+                new Filling("s3://my-backups/shop", () => place),
+                new Filling("|http://new1:7070|http://new2:7070", () => ""),
+                new Filling("new0:7070", () => drill.NewNode.Authority),
+                new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
     }
