@@ -13,10 +13,17 @@ internal sealed class BackupChain(World world)
     private readonly HashSet<RegisterKey> _damaged = [];
     private IReadOnlyList<FollowedStore> _stores = [];
 
+    public int Files { get; private set; }
+
+    /// <param name="parent">
+    /// <see cref="Files"/> before the cut began. A writer chooses its parent first, so if another one was faster, its
+    /// file is on another branch (rule 47).
+    /// </param>
     /// <param name="configuration">The configuration of the cut.</param>
     /// <param name="began">See <see cref="CutJudge.Check"/>.</param>
     /// <param name="counted">By slot: the position before the hold, the journal, and all rows of the snapshot.</param>
     public void Extend(
+        int parent,
         Configuration configuration,
         long began,
         Dictionary<int, (int Position, StoreCopies Copies, List<CutRow> Rows)> counted)
@@ -38,7 +45,7 @@ internal sealed class BackupChain(World world)
             counted.ToList().ForEach(one => step.AddToBase(one.Key, one.Value.Position));
         }
 
-        if (step.IsPossible)
+        if (step.IsPossible && parent == Files)
         {
             var (rows, damaged, _) = step.Decide(counted.Where(one => step.Sources.Contains(one.Key)).ToDictionary(
                 static one => one.Key,
@@ -47,7 +54,7 @@ internal sealed class BackupChain(World world)
             rows.ToList().ForEach(row => _rows.Add(row.Key, row));
             _damaged.ExceptWith(keys);
             _damaged.UnionWith(damaged);
-            _stores = step.Finish()!;
+            (_stores, Files) = (step.Finish()!, Files + 1);
             world.Cuts!.Check(began, [.. _rows.Values], [.. _damaged]);
         }
     }

@@ -16,6 +16,7 @@ internal sealed class CutCoordinator
     private readonly List<CutRow> _rows = [];
     private readonly List<RegisterKey> _damaged = [];
     private readonly long _began;
+    private readonly int _parent;
     private readonly long _step; // About the longest time of a round without faults.
     private readonly double _faults;
     private readonly long[] _lags; // By slot: how much longer each request to it takes.
@@ -28,6 +29,7 @@ internal sealed class CutCoordinator
     {
         (_world, _configuration, _attempt) = (world, configuration, new CutAttempt(configuration));
         (_began, _step) = (world.Cuts!.Now, (2 * world.Scenario.LatencyMax) + world.Scenario.WriteMax);
+        _parent = world.Cuts.Chain.Files;
         _faults = world.Random.Pick([0, 0.1, 0.3]);
         _lags = [.. configuration.Members.Select(_ => Random.Chance(0.4) ? Random.NextInt64(10 * _step) : 0)];
         _isHasty = Random.Chance(0.3);
@@ -153,7 +155,7 @@ internal sealed class CutCoordinator
         }
 
         _world.Cuts!.Check(_began, _rows, _damaged);
-        _world.Cuts.Chain.Extend(_configuration, _began, (
+        _world.Cuts.Chain.Extend(_parent, _configuration, _began, (
             from one in _journals
             let opened = _opened[one.Key]
             where _attempt.Counted.Contains(one.Key) && opened.Store.Has(opened.Snapshot)
