@@ -82,15 +82,20 @@ var registers = new Option<int>("--registers")
 {
     Description = "The number of registers in the largest store.", DefaultValueFactory = _ => 1_000_000,
 };
+var bytes = new Option<int?>("--bytes") { Description = "Only the cases with values of this size, such as 1000." };
 var size = new Command(
     "size", "Measures the files, the start, the rate and the memory of an embedded store as it grows.")
 {
     folder,
     registers,
     seconds,
+    bytes,
 };
 size.SetAction(parsed => StoreSizeBench.RunAsync(
-    parsed.GetValue(folder)!, parsed.GetValue(registers), TimeSpan.FromSeconds(parsed.GetValue(seconds))));
+    parsed.GetValue(folder)!,
+    parsed.GetValue(registers),
+    TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+    parsed.GetValue(bytes)));
 
 JsonLines Json(ParseResult parsed) => new(parsed.GetValue(json));
 

@@ -23,17 +23,18 @@ internal sealed class StoreSizeBench(EmbeddedStores store, int registers, int by
     /// <param name="folder">Where to make the stores.</param>
     /// <param name="registers">The number of registers in the largest store.</param>
     /// <param name="duration">The time for each kind of request.</param>
-    public static async Task RunAsync(string folder, int registers, TimeSpan duration)
+    /// <param name="onlyBytes">Only the cases with values of this size; null for all.</param>
+    public static async Task RunAsync(string folder, int registers, TimeSpan duration, int? onlyBytes)
     {
         var table = new Table().AddColumns(
             "registers", "bytes", "batch", "file ÷ values", "start ms", "accept us", "disk ÷ value", "prepare us",
             "read us", "memory MiB");
         (int Registers, int Bytes, int Batch)[] cases =
         [
-            (Few, 128, 50), (registers, 128, 50), (registers / 20, 1_600, 50), (Few, 4_200, 50), (Few, 33_000, 1),
-            (Few, 33_000, 8), (Few / 10, 1 << 20, 1),
+            (Few, 128, 50), (registers, 128, 50), (registers / 2, 1_000, 50), (registers / 2, 1_000, 7),
+            (Few, 4_200, 50), (Few, 33_000, 1), (Few, 33_000, 8), (Few / 10, 1 << 20, 1),
         ];
-        foreach (var (count, bytes, batch) in cases)
+        foreach (var (count, bytes, batch) in cases.Where(one => one.Bytes == (onlyBytes ?? one.Bytes)))
         {
             await using var store = await EmbeddedStores.CreateAsync(folder);
             var figures = await new StoreSizeBench(store, count, bytes, batch).MeasureAsync(duration);

@@ -8,10 +8,14 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
     /// <summary>The greatest number of jobs in one transaction.</summary>
     private const int GroupMax = 512;
 
+    /// <summary>Groups with more requests than this show that many callers are at work.</summary>
+    private const int BusyRequests = 2;
+
     private readonly Queue<StoreJob> _waiting = new(); // Also the lock for this queue, _bytes and _ended.
     private readonly HashSet<RegisterKey> _passed = [];
     private long _bytes;
     private bool _ended;
+    private double _requests; // In the latest groups, on average.
 
     /// <summary>Adds a job, or lets it fail.</summary>
     public void Add(StoreJob job)
@@ -55,7 +59,18 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
 
                 Monitor.Wait(_waiting);
             }
+        }
 
+        // A commit costs much the same for any number of rows. If threads wait for a core, they probably bring more
+        // jobs, so they go first. With an idle core, this returns at once.
+        if (_requests > BusyRequests)
+        {
+            Thread.Yield();
+            Thread.Yield();
+        }
+
+        lock (_waiting)
+        {
             var bytes = 0L;
             while (group.Count < GroupMax && bytes < memory.Group && _waiting.TryDequeue(out var job))
             {
@@ -66,6 +81,7 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
             _bytes -= bytes;
         }
 
+        _requests += (group.Sum(static job => job.Batch.Count) - _requests) / 10;
         PutPromisesFirst(group);
         return true;
     }
