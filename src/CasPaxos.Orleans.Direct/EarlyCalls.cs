@@ -23,6 +23,9 @@ internal sealed class EarlyCalls(
     /// <summary>A grain storage can also be added to a client, which has no such start.</summary>
     private volatile bool _isEarly = services.IsService(typeof(ISiloLifecycle));
 
+    /// <summary>False once all calls pass.</summary>
+    public bool IsEarly => _isEarly;
+
     public static void AddTo(IServiceCollection services)
     {
         services.TryAddSingleton<EarlyCalls>();

@@ -42,6 +42,7 @@ internal sealed class ClientCallRelay(IServiceProvider services) : IOutgoingGrai
             var filters = provider.GetServices<IOutgoingGrainCallFilter>().Append(new ClientCallRelay(provider));
             return (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(provider, type, filters);
         });
+        CallRouter.AddTo(services);
     }
 
     public Task Invoke(IOutgoingGrainCallContext context) =>

@@ -1,3 +1,4 @@
+using System.Reflection;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -48,6 +49,16 @@ public sealed class GatewayDeliveryTests(GatewayApplication app) : IClassFixture
 
         Assert.Equal("hello", await observer.EchoAsync("hello"));
         await Eventually.HoldsAsync(() => Task.FromResult(_observer.Told.Contains(7)));
+    }
+
+    [Fact]
+    public void The_references_of_a_silo_choose_for_each_call_whether_it_needs_our_filters()
+    {
+        var runtime = typeof(GrainReference).GetProperty("Runtime", BindingFlags.Instance | BindingFlags.NonPublic)!;
+
+        var grain = app.Silo(0).GetRequiredService<IGrainFactory>().GetGrain<IEchoGrain>(0);
+
+        Assert.IsType<CallRouter>(runtime.GetValue(grain));
     }
 
     [Fact]
