@@ -2,7 +2,6 @@ using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.PointInTime;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
@@ -54,7 +53,10 @@ internal static class UndoCommand
             (header, lines) => new ExportContent(RequireBackup(header), plan.Select(lines))
                 .SpoolAsync(new Pace(TimeProvider.System), context.Token));
         var survey = ExportSource.Survey(past, wants: null, Refused, context.Token);
-        await plan.CompareAsync(past, survey, context.Token);
+        DeactivatedSilos? silos = null;
+        var undo = new Undo(service.Client, plan, past, survey, async owner => silos =
+            await new Deactivation(service.Client).RunAsync(owner, target.Grains is { Keys: null }, context.Token));
+        await undo.PlanAsync(context.Get(Apply), context.Token);
         if (plan.Changes.Count + plan.Unchanged == 0)
         {
             throw NotFound(target, "in the backup or in the cluster");
@@ -65,13 +67,6 @@ internal static class UndoCommand
             context.Printer.Note($"Orleans writes the key {typed} as {stored}.");
         }
 
-        if (context.Get(Apply) && plan.Owner is not null)
-        {
-            // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
-            await DeactivateAsync(context, service.Client, plan);
-            await plan.CompareAsync(past, survey, context.Token);
-        }
-
         foreach (var change in plan.Changes.Where(_ => !context.Printer.Json))
         {
             context.Printer.Line(
@@ -80,8 +75,16 @@ internal static class UndoCommand
                 $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
         }
 
-        var applied = context.Get(Apply) ? await ApplyAsync(context, service.Client, plan, past, survey, pace) : null;
-        return Report(context, survey.Header, plan, applied);
+        if (!context.Get(Apply))
+        {
+            return Report(context, survey.Header, plan, applied: null);
+        }
+
+        var began = TimeProvider.System.GetUtcNow();
+        var importer = await RestoreCommand.CheckAsync(
+            Importer.CheckAsync(service.Client, past, survey, OptionsOf(plan, survey.Header), context.Token));
+        var conflicts = await ApplyAsync(context, undo, importer, pace);
+        return Report(context, survey.Header, plan, new UndoResult(began, conflicts, silos));
     }
 
     /// <summary>Other files may lack registers that existed, and the undo would delete those.</summary>
@@ -113,60 +116,32 @@ internal static class UndoCommand
             ]);
     }
 
-    private static async Task<UndoResult> ApplyAsync(
-        CommandContext context, RegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Pace pace)
-    {
-        var options = new ImportOptions(Job.Operator, ReservedKeys.OfProcesses)
+    private static ImportOptions OptionsOf(UndoPlan plan, ExportHeader file) =>
+        new(Job.Operator, ReservedKeys.OfProcesses)
         {
             Overwrite = true,
             Insists = true,
-            Purpose = $"to undo {plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
+            Purpose = $"to undo {plan.Subject} to {BackupCatalog.Format(file.Moment ?? file.Began)}",
         };
-        var began = TimeProvider.System.GetUtcNow();
-        var importer = await RestoreCommand.CheckAsync(
-            Importer.CheckAsync(registers, past, survey, options, context.Token));
+
+    /// <returns>The keys that could not be restored.</returns>
+    private static async Task<List<string>> ApplyAsync(CommandContext context, Undo undo, Importer importer, Pace pace)
+    {
+        var conflicts = new List<string>();
         try
         {
-            var conflicts = await importer.RunAsync(pace, context.Token).SelectMany(static page => page)
-                .Where(static one => one.Result == ImportResult.Conflict).Select(static one => one.Key)
-                .ToListAsync(context.Token);
-            foreach (var page in plan.Changes.Where(static one => one.Action == UndoAction.Delete).Chunk(pace.PageSize))
-            {
-                await Task.WhenAll(page.Select(
-                    one => pace.RetryAsync(() => DeleteAsync(registers, new(one.Key), context.Token), context.Token)));
-                await pace.AddAsync(page.Length, bytes: 0, context.Token);
-            }
-
-            // Also if nothing differs, because an earlier run may have ended before this step.
-            return new UndoResult(began, conflicts, await DeactivateAsync(context, registers, plan));
+            await undo.ApplyAsync(ImportAsync, pace, context.Token);
+            return conflicts;
         }
         catch (Exception failure) when (failure is not OutputFailedException)
         {
-            throw Job.Stopped(context, failure, ExportSource.AtOption(context, survey.Header), ExitCodes.Unknown);
+            var at = ExportSource.AtOption(context, importer.Summary.File);
+            throw Job.Stopped(context, failure, at, ExitCodes.Unknown);
         }
-    }
 
-    private static async Task<DeactivatedSilos?> DeactivateAsync(
-        CommandContext context, RegisterClient registers, UndoPlan plan) => plan.Owner is { } owner
-        ? await new Deactivation(registers).RunAsync(
-            owner, isWholeType: context.Get(UndoTarget.GrainType) is not null, context.Token)
-        : null;
-
-    /// <summary>The register keeps its fence, so a former holder of its lock stays out.</summary>
-    private static async Task DeleteAsync(RegisterClient registers, RegisterKey key, CancellationToken stop)
-    {
-        for (var outcome = await registers.GetAsync(key, stop); ; outcome = await registers.GetAsync(key, stop))
-        {
-            var found = outcome as Outcome.Applied ?? throw registers.ToException(key, outcome);
-            var writer = found.Fence is null ? registers : registers.WithToken(found.Fence);
-            if (!found.Current.Exists
-                || (outcome = await writer.ExecuteAsync(key, new Change.Delete(null), stop)) is Outcome.Applied)
-            {
-                return;
-            }
-
-            _ = outcome as Outcome.Refused ?? throw registers.ToException(key, outcome);
-        }
+        async Task ImportAsync() => conflicts = await importer.RunAsync(pace, context.Token)
+            .SelectMany(static page => page).Where(static one => one.Result == ImportResult.Conflict)
+            .Select(static one => one.Key).ToListAsync(context.Token);
     }
 
     private static int Report(CommandContext context, ExportHeader file, UndoPlan plan, UndoResult? applied)

@@ -7,17 +7,6 @@ using CasPaxos.Roots;
 
 namespace CasPaxos.Client;
 
-/// <summary>What an undo does with one register.</summary>
-internal enum UndoAction
-{
-    Change,
-    Create,
-    Delete,
-
-    /// <summary>The backup does not show what the register held.</summary>
-    Keep,
-}
-
 /// <summary>A register that differs from the backup.</summary>
 /// <param name="Action">What happens to it.</param>
 /// <param name="Key">Its key.</param>
@@ -27,7 +16,7 @@ internal enum UndoAction
 internal sealed record UndoChange(UndoAction Action, string Key, GrainOwner? Owner, string? Now, string? Then);
 
 /// <summary>Compares the registers of a target with those in a backup. It changes nothing.</summary>
-internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
+internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
 {
     /// <summary>Longer values are shown only around their first difference. A whole grain type has many.</summary>
     private const int CharsOfType = 160, CharsOfOne = 600;
@@ -117,16 +106,15 @@ internal sealed class UndoPlan(RegisterClient registers, UndoTarget target)
         var owner = GrainOwner.Of(key, line?.Value ?? now ?? default);
         _owners.Add(target.Grains is { Keys: null } && owner is not null ? owner with { Key = "", What = "" } : owner);
         now = RootImport.ContentOf(now);
-        UndoAction? action = (now, then) switch
-        {
-            _ when line is null && _unowned.Contains(key) => UndoAction.Keep,
-            _ when line?.Unreadable is not null || survey.IsTorn(register) || survey.HasGap(register) =>
-                UndoAction.Keep,
-            (null, null) => null,
-            (null, _) => UndoAction.Create,
-            ({ } marker, null) => PastRegisters.IsCleared(key, marker) ? null : UndoAction.Delete,
-            ({ } one, { } other) => RegisterImport.IsSame(one, other, survey.Logs) ? null : UndoAction.Change,
-        };
+        var isUnknown = line is null ? _unowned.Contains(key)
+            : line.Unreadable is not null || survey.IsTorn(register) || survey.HasGap(register);
+        var action = UndoRule.Decide(
+            exists: now is not null,
+            isCleared: now is { } marker && PastRegisters.IsCleared(key, marker),
+            isUnknown ? PastState.Unknown
+                : then is not { } value ? PastState.Absent
+                : now is { } present && RegisterImport.IsSame(present, value, survey.Logs) ? PastState.Same
+                : PastState.Other);
         if (action is null)
         {
             Unchanged++;

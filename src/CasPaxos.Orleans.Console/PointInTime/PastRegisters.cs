@@ -40,7 +40,7 @@ internal static class PastRegisters
         {
             if (RootImport.IsLog(value) && LogRootFormat.Decode(value) is var log)
             {
-                return $"(a log of {log.Next - log.First:N0} entries" +
+                return $"(a log of {log.Next - log.First:N0} {(log.Next - log.First == 1 ? "entry" : "entries")}" +
                     $"{(log.LastAppend is { } time ? $", the last from {time:u}" : "")})";
             }
 

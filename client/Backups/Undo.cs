@@ -1,0 +1,67 @@
+using CasPaxos.Changes;
+using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Client;
+
+/// <summary>The steps of an undo, in their order (rule 50). After a failure, all of them can be repeated.</summary>
+/// <param name="registers">The cluster.</param>
+/// <param name="plan">Has selected the lines of the backup.</param>
+/// <param name="past">These lines, as a file.</param>
+/// <param name="survey">Of that file.</param>
+/// <param name="deactivate">Returns when the silos have deactivated a grain or a type, or have not answered.</param>
+internal sealed class Undo(
+    IRegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Func<GrainOwner, Task> deactivate)
+{
+    /// <summary>Fills the plan.</summary>
+    /// <param name="applies">False for a preview, which disturbs no grain.</param>
+    /// <param name="stop">Stops the work.</param>
+    public async Task PlanAsync(bool applies, CancellationToken stop)
+    {
+        await plan.CompareAsync(past, survey, stop);
+        if (applies && plan.Owner is { } owner)
+        {
+            // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
+            await deactivate(owner);
+            await plan.CompareAsync(past, survey, stop);
+        }
+    }
+
+    /// <param name="import">Gives the registers the values of the file.</param>
+    /// <param name="pace">Limits the rate of the deletions.</param>
+    /// <param name="stop">Stops the work.</param>
+    public async Task ApplyAsync(Func<Task> import, Pace pace, CancellationToken stop)
+    {
+        await import();
+        foreach (var page in plan.Changes.Where(static one => one.Action == UndoAction.Delete).Chunk(pace.PageSize))
+        {
+            await Task.WhenAll(page.Select(one => pace.RetryAsync(() => DeleteAsync(new(one.Key), stop), stop)));
+            await pace.AddAsync(page.Length, bytes: 0, stop);
+        }
+
+        // A call may have activated a grain meanwhile. Also if nothing differs: an earlier run may have ended here.
+        await (plan.Owner is { } owner ? deactivate(owner) : Task.CompletedTask);
+    }
+
+    /// <summary>
+    /// The register keeps its fence, so a former holder of its lock stays out. The deletion is conditional, so a
+    /// request that arrives after the undo removes no later state.
+    /// </summary>
+    private async Task DeleteAsync(RegisterKey key, CancellationToken stop)
+    {
+        while (true)
+        {
+            var outcome = await registers.GetAsync(key, stop);
+            var found = outcome as Outcome.Applied ?? throw registers.ToException(key, outcome);
+            var writer = found.Fence is null ? registers : registers.WithToken(found.Fence);
+            var delete = new Change.Delete(found.Current.ETag);
+            if (!found.Current.Exists || (outcome = await writer.ExecuteAsync(key, delete, stop)) is Outcome.Applied)
+            {
+                return;
+            }
+
+            _ = outcome as Outcome.Refused ?? throw registers.ToException(key, outcome);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+using CasPaxos.Changes;
+using CasPaxos.Journals.Tests.Simulated;
+using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Simulation;
+using CasPaxos.Simulation.Logs;
+
+namespace CasPaxos.Client.Tests.Undoing;
+
+/// <summary>
+/// One seed (rule 50). After a backup, many grains are damaged. An operator undoes one grain or one type, and repeats
+/// the command while messages are lost or late. Meanwhile calls activate the grains. At last the grains write again.
+/// </summary>
+internal sealed class UndoRun
+{
+    private readonly EventQueue _events = new();
+    private readonly SimulationRandom _random;
+    private readonly RegisterStore _store;
+    private readonly Process _client;
+    private readonly UndoWorld _world;
+    private readonly UndoTarget _target;
+    private readonly List<Place> _meant;
+    private readonly List<ExportLine> _backup = [];
+
+    /// <summary>What the active grains have read, and whether they hold damage that is not written yet.</summary>
+    private readonly Dictionary<Place, (ETag Read, bool IsDirty)> _active = [];
+
+    private (int Deleted, int Repeats) _counts;
+    private string? _moving;
+
+    private UndoRun(long seed)
+    {
+        _random = new SimulationRandom(seed);
+        _store = new RegisterStore(_events, _random);
+        _client = new Process(_events, _store, _random);
+        _world = new UndoWorld(_store, _random, _client);
+        var (service, type) = (_random.Pick<string>(UndoWorld.Services), _random.Pick<string>(UndoWorld.Types));
+        var key = _random.Chance(0.3) ? null : _random.Pick<string>(UndoWorld.Keys);
+        _target = new UndoTarget(new GrainScope([type], key is null ? null : [key]), Key: null, service);
+        _meant = _world.Places.FindAll(place =>
+            place.Service == service && $"{place.Grain.Type}" == type && (key is null || $"{place.Grain.Key}" == key));
+    }
+
+    /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
+    public static (string? Violation, int Deleted, int Repeats) Run(long seed)
+    {
+        var (run, context) = (new UndoRun(seed), SynchronizationContext.Current);
+        SynchronizationContext.SetSynchronizationContext(null);
+        string? violation = null;
+        var work = run._client.Threads.Start(async () => violation = await run.RunAsync());
+        while (!work.IsCompleted && run._events.RunNext())
+        {
+        }
+
+        SynchronizationContext.SetSynchronizationContext(context);
+        violation = work.IsCompletedSuccessfully ? violation : $"it has not ended: {work.Exception}";
+        return (violation, run._counts.Deleted, run._counts.Repeats);
+    }
+
+    private static ReadOnlyMemory<byte>? ValueOf(Snapshot state) =>
+        state.Exists ? state.Payload : default(ReadOnlyMemory<byte>?);
+
+    private Snapshot Read(Place place) => _store.Registers.GetValueOrDefault(place.Key);
+
+    private async Task<string?> RunAsync()
+    {
+        await _world.StirAsync(share: 0.7);
+        var then = _world.Places.ToDictionary(static place => place, place => ValueOf(Read(place)));
+        var unreadable = TakeBackup();
+        await _world.StirAsync(share: 0.5);
+        Activate(isDirty: true);
+
+        // Some registers get a value when their grains deactivate, which this does not know.
+        var before = _world.Places.ToDictionary(static place => place, Read);
+        var wasDirty = _active.Where(static one => one.Value.IsDirty).Select(static one => one.Key).ToHashSet();
+        for (_store.Faults = _random.Pick([0, 0.02, 0.05]); !await TryUndoAsync(); _counts.Repeats++)
+        {
+            _store.Faults *= 0.8;
+        }
+
+        foreach (var place in _world.Places)
+        {
+            var mayBeInSource = then[place] is null
+                && place.Key.Text.StartsWith(_moving ?? "?", StringComparison.Ordinal);
+            var stays = !_meant.Contains(place) || unreadable.Contains(place.Key) || mayBeInSource;
+            if (stays ? Read(place).ETag != before[place].ETag && !(wasDirty.Contains(place) && Read(place).Exists)
+                : !IsSame(ValueOf(Read(place)), then[place]))
+            {
+                return $"'{place.Key}' {(stays ? "has changed" : "is not back")}";
+            }
+
+            _counts.Deleted += before[place].Exists && !Read(place).Exists ? 1 : 0;
+        }
+
+        return _active.Any(one => one.Value.Read != Read(one.Key).ETag) ? "an active grain has its former state"
+            : await FindLateLossAsync();
+
+        static bool IsSame(ReadOnlyMemory<byte>? one, ReadOnlyMemory<byte>? other) => one is null || other is null
+            ? one is null == other is null
+            : RegisterImport.IsSame(one.Value, other.Value, new LogSurvey());
+    }
+
+    /// <returns>The registers whose copies were damaged.</returns>
+    private HashSet<RegisterKey> TakeBackup()
+    {
+        // A storage is known from its states in the backup.
+        var marker = new Place(new("archive/shop/other/1/a"), null, default, Encode: null);
+        _store.Execute(marker.Key, new Change.Put(new byte[] { 1, 0 }));
+        if (_random.Chance(0.2))
+        {
+            var subject = new MoveSubject(_target.Service!, "Default", UndoWorld.Storages[0]);
+            var move = MoveRecord.Begin(subject, DateTimeOffset.UnixEpoch) with { Stage = MoveStage.Moving };
+            _store.Execute(subject.Key, new Change.Put(move.Encode()));
+            _moving = subject.DataPrefix;
+        }
+
+        var damaged = _world.Places.Where(place => place.IsState && Read(place).Exists && _random.Chance(0.1))
+            .Select(static place => place.Key).ToHashSet();
+        _backup.AddRange(_store.Registers.Select(row => damaged.Contains(row.Key)
+            ? new ExportLine { Key = row.Key.Text, Unreadable = "damaged" }
+            : ExportLine.Of(row.Key, row.Value.ETag, row.Value.Payload)));
+        return damaged;
+    }
+
+    private async Task<bool> TryUndoAsync()
+    {
+        var (plan, pace) = (new UndoPlan(_client, _target), new Pace(_client.Time));
+        var header = new ExportHeader(1, ExportKind.Backup, Guid.Empty, DateTimeOffset.UnixEpoch, "", 0);
+        var lines = plan.Select(_backup).ToList();
+        using var past = new MemoryStream();
+        await new ExportContent(header, lines).WriteAsync(past, pace, default);
+        var survey = new ExportSurvey(past, wants: null, new LogSurvey(), default);
+        var undo = new Undo(_client, plan, past, survey, DeactivateAsync);
+        var options = new ImportOptions("a test", []) { Overwrite = true, Insists = true };
+        var import = new RegisterImport(_client, options, isOwn: true, survey.Logs, _random.NextGuid);
+        try
+        {
+            await undo.PlanAsync(applies: true, default);
+            Activate(isDirty: false);
+            await undo.ApplyAsync(ImportAsync, pace, default);
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+
+        Task ImportAsync() => Task.WhenAll(lines.Where(static line => line.Value is not null)
+            .Select(line => import.WriteAsync(new(new RegisterKey(line.Key!), line.Value), default)));
+    }
+
+    /// <summary>Only grains that have stored something, because an undo cannot find any others.</summary>
+    private void Activate(bool isDirty)
+    {
+        var states = _meant.Where(place => place.IsState
+            && _meant.Exists(other => other.Grain == place.Grain && Read(other).Exists));
+        foreach (var place in states.Where(_ => _random.Chance(0.4)))
+        {
+            _active.TryAdd(place, (Read(place).ETag, isDirty && _random.Chance(0.5)));
+        }
+    }
+
+    private Task DeactivateAsync(GrainOwner owner)
+    {
+        foreach (var (place, (read, isDirty)) in _active.Where(one => $"{one.Key.Grain.Type}" == owner.Type).ToList())
+        {
+            var value = _world.NewValue(place);
+            _ = !isDirty ? null : _store.Execute(
+                place.Key, read.IsAbsent ? new Change.Create(value) : new Change.CompareAndSwap(read, value));
+            _active.Remove(place);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Requests of the failed runs may still be on their way.</summary>
+    private async Task<string?> FindLateLossAsync()
+    {
+        var written = _meant.Where(static place => place.Encode is not null).ToDictionary(
+            static place => place,
+            place => ((Outcome.Applied)_store.Execute(place.Key, new Change.Put(_world.NewValue(place)))).ETag);
+        await Task.Delay(TimeSpan.FromSeconds(5), _client.Time);
+        return written.Any(one => Read(one.Key).ETag != one.Value) ? "a write after the undo is lost" : null;
+    }
+}
