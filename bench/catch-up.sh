@@ -17,6 +17,12 @@ for slot in 0 1 2; do answers $slot live; done
 caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
 answers 2 may-stop
 
+written() { awk '/^write_bytes/ { print $2 }' "/proc/${nodes[0]}/io"; }
+sleep 15 # The last pages of the restore are still being written.
+before=$(written)
+sleep 60
+echo "An idle node writes $((($(written) - before) * 1440 / 1000000)) MB a day."
+
 echo "Changing $missed of them, while one node and the standby are down ..."
 rows "$missed" "$(caspaxos status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["clusterId"])')"
 kill -9 "${nodes[2]}"

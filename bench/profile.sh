@@ -47,5 +47,12 @@ perf script -i "$samples" -F ip,sym,dso | awk -v cpu="$cpu" '
         found = ""
         for (i = 1; i <= NF && found == ""; i++) found = layer($i)
         count[found == "" ? "other" : found]++
+        journal += $0 ~ /Sqlite\.Journal\.(StoreJournal|JournalTable|JournalBlock)/
+        following += $0 ~ /Registers\.Copies\.|FollowingStore|GrpcJournal|JournalRequests/
     }
-    END { for (name in count) printf "%6.1f us  %s\n", cpu * count[name] / NR, name }' | sort -rn
+    END {
+        for (name in count) printf "%6.1f us  %s\n", cpu * count[name] / NR, name | "sort -rn"
+        close("sort -rn")
+        printf "Of all this, the journals take %.1f %%, and following them %.1f %%.\n",
+            100 * journal / NR, 100 * following / NR
+    }'

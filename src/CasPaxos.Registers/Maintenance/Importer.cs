@@ -4,12 +4,13 @@ using CasPaxos.Changes;
 using CasPaxos.Locks;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>
 /// Writes the registers of an export into a cluster, by ordinary conditional changes. So the cluster can be in use, and
-/// an interrupted import can be repeated.
+/// an interrupted import can be repeated. Only the first restore of a cluster takes a shorter way (rule 49).
 /// </summary>
 internal sealed class Importer
 {
@@ -27,6 +28,7 @@ internal sealed class Importer
     private readonly string _name;
     private readonly RootImport? _roots;
     private readonly RegisterImport _writes;
+    private FirstLoad? _load;
 
     private Importer(RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options)
     {
@@ -76,13 +78,14 @@ internal sealed class Importer
         pace.Expect(_survey.Wanted);
         await StepAsync(roots => roots.BeginAsync(Summary.File.Kind == ExportKind.Salvage, cancellationToken));
         using var reader = new ExportReader(_file);
-        foreach (var page in ReadPages(reader, pace.PageSize))
+        foreach (var (page, loading) in Load(ReadPages(reader, pace.PageSize), isAhead: !pace.HasRate))
         {
             await Task.WhenAll(page.Where(static line => line.Part is not null)
                 .Select(line => StepAsync(roots => roots.WriteAsync(line, cancellationToken))));
-            var results = await Task.WhenAll(page.Where(static line => line.Part is null).Select(
-                async line => new ImportProblem(line.Key!, await pace.RetryAsync(
-                    () => ImportAsync(line, raising, cancellationToken), cancellationToken))));
+            var loaded = await loading.WaitAsync(cancellationToken);
+            var results = await Task.WhenAll(page.Index().Where(static one => one.Item.Part is null).Select(
+                async one => new ImportProblem(
+                    one.Item.Key!, loaded[one.Index] ? ImportResult.Created : await WriteAsync(one.Item))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
             Summary.Parts += page.Count - results.Length;
             Summary.After = page.FindLast(static line => !line.IsOfPart)?.Key ?? Summary.After;
@@ -101,6 +104,9 @@ internal sealed class Importer
 
         await StepAsync(roots => roots.EndAsync(cancellationToken));
         await RecordAsync(Finished, cancellationToken);
+
+        Task<ImportResult> WriteAsync(ExportLine line) =>
+            pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken);
 
         Task StepAsync(Func<RootImport, Task> step) =>
             _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
@@ -178,8 +184,13 @@ internal sealed class Importer
     {
         var now = _registers.Time.GetUtcNow();
         var floor = FindRefusal(now) is { } refusal ? throw new InvalidOperationException(refusal) : FindFloor(now);
+        var before = _registers.Configuration;
         var raised = await _history.Commands.RecordAsync(
-            record => new(record.Configuration.RaiseVersionFloor(floor!.Value)), _options.By, Begun, cancellationToken);
+            record => new((before = record.Configuration).RaiseVersionFloor(floor!.Value)),
+            _options.By,
+            Begun,
+            cancellationToken);
+        _load = _options.IsRestore ? FirstLoad.Claim(before, raised.Configuration) : null;
         var raiser = new VersionRaiser(_registers, raised.Configuration.Floors.Version);
         await raiser.RaiseRowsAsync(_options, pace, cancellationToken);
         return raiser;
@@ -188,6 +199,35 @@ internal sealed class Importer
     private Task RecordAsync(string what, CancellationToken cancellation) => _options.DryRun
         ? Task.CompletedTask
         : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation);
+
+    /// <summary>Begins the load of each page, if there is a load.</summary>
+    /// <param name="pages">The pages.</param>
+    /// <param name="isAhead">True to stay one page ahead of the caller, so that the stores do not wait.</param>
+    private IEnumerable<(List<ExportLine> Page, Task<bool[]> Loaded)> Load(
+        IEnumerable<List<ExportLine>> pages, bool isAhead)
+    {
+        var sent = new Queue<(List<ExportLine>, Task<bool[]>)>();
+        foreach (var page in pages)
+        {
+            sent.Enqueue((page, _load is null
+                ? Task.FromResult(new bool[page.Count])
+                : PageLoad.RunAsync(_registers, _load, page.ConvertAll(ToLoad))));
+            if (_load is null || !isAhead || sent.Count > 1)
+            {
+                yield return sent.Dequeue();
+            }
+        }
+
+        while (sent.TryDequeue(out var last))
+        {
+            yield return last;
+        }
+
+        // A root must follow its parts, and a fence needs a look at its lock.
+        static (RegisterKey, ReadOnlyMemory<byte>?) ToLoad(ExportLine line) => (
+            new RegisterKey(line.Key!),
+            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span) ? line.Value : null);
+    }
 
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)
     {

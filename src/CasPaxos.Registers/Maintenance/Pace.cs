@@ -41,6 +41,8 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private long _done;
     private long _total;
 
+    public bool HasRate => rate is not null;
+
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
     public int PageSize => _users.Limit(Math.Clamp(rate / 10 ?? PageMax, 1, PageMax));
 

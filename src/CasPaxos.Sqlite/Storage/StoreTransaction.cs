@@ -35,6 +35,7 @@ internal sealed class StoreTransaction : IDisposable
     private readonly int _generationBytes;
     private readonly Dictionary<RegisterKey, AcceptorRow?> _changes = [];
     private readonly List<(RegisterKey Key, AcceptorRow Row)> _direct = [];
+    private readonly HashSet<RegisterKey> _bulk = []; // Come in the order of their keys, and so share pages.
     private readonly List<FileSnapshot> _snapshots = [];
     private StoredIdentity _identity;
     private AcceptorState _state;
@@ -140,7 +141,7 @@ internal sealed class StoreTransaction : IDisposable
         var (reply, persist) = _promises.Decide(key, _state with { Row = row }, request, now);
         if (persist is { } next)
         {
-            Change(key, row, next.Row);
+            Change(key, row, next.Row, isBulk: next.Accepted == FirstLoad.LowestBallot);
             Write(new Floors(next.Floor, next.VersionFloor));
         }
 
@@ -156,7 +157,7 @@ internal sealed class StoreTransaction : IDisposable
             return false;
         }
 
-        Change(copy.Key, row, installed);
+        Change(copy.Key, row, installed, isBulk: row is null);
         return true;
     }
 
@@ -248,7 +249,7 @@ internal sealed class StoreTransaction : IDisposable
         return _session.Registers.Read(key, valueOnlyOf);
     }
 
-    private void Change(RegisterKey key, AcceptorRow? before, AcceptorRow? after)
+    private void Change(RegisterKey key, AcceptorRow? before, AcceptorRow? after, bool isBulk)
     {
         for (var i = _snapshots.Count - 1; i >= 0 && Hold.MustSave(before, after); i--)
         {
@@ -258,12 +259,15 @@ internal sealed class StoreTransaction : IDisposable
             }
         }
 
-        _changes[key] = after is { Value.Length: < DirectBytes } small ? Copy(small) : after;
+        _ = isBulk && _bulk.Add(key);
+        _changes[key] = after is null || IsDirect(key, after) ? after : Copy(after);
         if (after is null)
         {
             Installs.OnErased(key);
         }
     }
+
+    private bool IsDirect(RegisterKey key, AcceptorRow row) => row.Value.Length >= DirectBytes || _bulk.Contains(key);
 
     private IEnumerable<CopiedRow> ListChanges() => _changes
         .Where(static change => !ReferenceEquals(change.Value, RecentRows.InTable))
@@ -282,6 +286,7 @@ internal sealed class StoreTransaction : IDisposable
     {
         _changes.Clear();
         _direct.Clear();
+        _bulk.Clear();
         (_isWriting, _raisesFloors, HurriedRows) = (false, false, 0);
         _session.RollBack();
     }
@@ -316,7 +321,7 @@ internal sealed class StoreTransaction : IDisposable
         return (moved, bytes);
     }
 
-    /// <summary>Separates the large rows that go into their table at once.</summary>
+    /// <summary>Separates the rows that go into their table at once.</summary>
     /// <remarks>
     /// Readers see the table a moment before <see cref="Recent"/> learns of the commit. No reader may show the new row
     /// while a later one could still get an older row or epoch from there. So the row must have no recent version, or
@@ -326,7 +331,7 @@ internal sealed class StoreTransaction : IDisposable
     {
         foreach (var (key, row) in _changes)
         {
-            if (row is { Value.Length: >= DirectBytes })
+            if (row is not null && IsDirect(key, row))
             {
                 _direct.Add((key, row));
             }

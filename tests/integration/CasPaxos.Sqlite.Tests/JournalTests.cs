@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Copies;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Sqlite.Journal;
@@ -43,6 +44,28 @@ public sealed class JournalTests
             var named = await ReadAllAsync(stores, position);
             Assert.All(expected, change => Assert.Equal(change.Value, named[change.Key]));
         }
+    }
+
+    [Fact]
+    public async Task Rows_of_a_load_and_of_a_copy_pass_the_recent_rows_and_survive_a_kill()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        var before = (await JournalOf(stores).ReadChangesAsync(1, null, default)).Next;
+        var lowest = FirstLoad.LowestBallot;
+        var ticket = await JournalOf(stores).BeginInstallAsync(default);
+
+        await stores.Acceptor.AskAsync(
+            [AcceptCall("loaded", lowest, "one"), AcceptCall("twice", lowest, "x")], default);
+        await JournalOf(stores).InstallAsync(1, ticket, [new(new("copied"), B(5), Bytes("two"))], default);
+        await stores.Acceptor.AcceptAsync("twice", B(6), "three");
+
+        Assert.Equal(3, await CountAsync(stores, "register"));
+        await (await Image.TakeAsync(stores)).PutAsync();
+        stores.Open();
+        var rows = (await stores.Acceptor.ScanAsync(new(1, "", null, 10), default)).Rows;
+        Assert.Equal(["two", "one", "three"], rows.Select(row => System.Text.Encoding.UTF8.GetString(row.Value.Span)));
+        Assert.Equal(
+            new() { ["loaded"] = lowest, ["copied"] = B(5), ["twice"] = B(6) }, await ReadAllAsync(stores, before));
     }
 
     [Fact]

@@ -118,11 +118,19 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             var next = DrawChange(configuration);
             if (world.Supply.TryPlan(next.Configuration))
             {
-                Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(next)));
+                Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(next)), Applied);
             }
             else
             {
                 Begin();
+            }
+
+            void Applied()
+            {
+                if (world.Loads && !next.Configuration.IsJoint)
+                {
+                    Loader.Begin(world, Node, configuration, next.Configuration);
+                }
             }
         }
         else if (_random.Chance(0.02))
@@ -235,9 +243,10 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         }
 
         var some = _random.Pick<int>([.. slots]);
-        if (lost is null && _random.Chance(0.1))
+        var restores = world.Loads && before.Epoch <= 2 && _random.Chance(0.8);
+        if (lost is null && (restores || _random.Chance(0.1)))
         {
-            return new ConfigurationRecord(some % 2 == 0
+            return new ConfigurationRecord(some % 2 == 0 && !restores
                 ? before.Readdress(some, $"address {before.Epoch}")
                 : before.RaiseVersionFloor(before.Floors.Version + (10 * before.Epoch)));
         }
@@ -254,11 +263,11 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             accept);
     }
 
-    private void Write(Change change) => Execute(
-        change, current => Proceed(ConfigurationCodec.Decode(current.Payload.Span), current.ETag));
+    private void Write(Change change, Action? onApplied = null) => Execute(
+        change, current => Proceed(ConfigurationCodec.Decode(current.Payload.Span), current.ETag), onApplied);
 
     /// <summary>Changes or reads the configuration register, and continues with its state.</summary>
-    private void Execute(Change change, Action<Snapshot> next)
+    private void Execute(Change change, Action<Snapshot> next, Action? onApplied = null)
     {
         if (!world.Nodes[Node].IsUp)
         {
@@ -271,6 +280,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             switch (outcome)
             {
                 case Outcome.Applied applied:
+                    onApplied?.Invoke();
                     next(applied.Current);
                     break;
                 case Outcome.Refused refused:

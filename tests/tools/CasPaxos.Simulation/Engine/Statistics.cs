@@ -82,6 +82,7 @@ internal enum Count
     RowsInstalled,
     StoresWhole,
     RewritesSaved,
+    RegistersLoaded,
     SlotNumbersReused,
     ChangesAborted,
     Reconfigurations,

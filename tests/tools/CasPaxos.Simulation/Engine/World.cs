@@ -42,6 +42,7 @@ internal sealed class World
         Invariants = new Invariants(this);
         Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
         CatchesUp = seed >= CatchUpPass.FirstSeed && !ScenarioDrawing.Restores(seed);
+        Loads = seed >= Loader.FirstSeed && ScenarioDrawing.Reconfigures(seed);
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
 
@@ -79,6 +80,9 @@ internal sealed class World
 
     /// <summary>True if the stores follow each other's journals.</summary>
     public bool CatchesUp { get; }
+
+    /// <summary>True if the first rise of the version floor is that of a restore.</summary>
+    public bool Loads { get; }
 
     /// <summary>The keys of all registers. The last one is the configuration register, which no client uses.</summary>
     public RegisterKey[] Keys { get; }
@@ -158,7 +162,14 @@ internal sealed class World
         faults.Begin();
         foreach (var client in _clients)
         {
-            client.Begin();
+            if (Loads)
+            {
+                Events.After(Random.NextInt64(3 * Scenario.Faults.ReconfigureEvery), client.Begin);
+            }
+            else
+            {
+                client.Begin();
+            }
         }
 
         if (Scenario.Faults.ReconfigureEvery > 0)

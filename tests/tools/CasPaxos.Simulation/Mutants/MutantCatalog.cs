@@ -7,7 +7,7 @@ internal static class MutantCatalog
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
-        .. CutMutants.All, .. CatchUpMutants.All, .. LogMutants.All,
+        .. CutMutants.All, .. CatchUpMutants.All, .. LoadMutants.All, .. LogMutants.All,
         .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All, .. ChainMutants.All,
     ];
 
