@@ -26,7 +26,7 @@ internal sealed class ContinuousBackupBench(SiloProcessCluster silos, SteadyUser
         var registers = new Option<int>("--registers") { DefaultValueFactory = static _ => 1_000_000 };
         var command = new Command(
             "continuous-backup",
-            "Measures an increment, the latency of users meanwhile, an idle day, and the reading of its chain.")
+            "Measures an increment, the latency of users meanwhile, an idle day, and the restore of its chain.")
         {
             registers,
         };
@@ -94,16 +94,16 @@ internal sealed class ContinuousBackupBench(SiloProcessCluster silos, SteadyUser
         }
 
         Console.WriteLine($"{DayOfSteps:N0} increments without users have {await CountBytesAsync() - bytes:N0} bytes.");
-        var file = await CheckAsync(Directory.GetFiles(place, "*-base.*", SearchOption.AllDirectories).Single());
-        var chain = await CheckAsync(place);
-        Console.WriteLine(
-            $"'check backup' takes {file:N1} s for the base alone, and {chain:N1} s for the whole chain.");
+        var file = await RestoreAsync(Directory.GetFiles(place, "*-base.*", SearchOption.AllDirectories).Single());
+        var chain = await RestoreAsync(place);
+        Console.WriteLine($"A restore takes {file:N1} s for the base alone, and {chain:N1} s for the whole chain.");
     }
 
-    private async Task<double> CheckAsync(string source)
+    private static async Task<double> RestoreAsync(string source)
     {
+        await using var empty = await SiloProcessCluster.StartNodesAsync();
         var clock = Stopwatch.StartNew();
-        await silos.RunCommandAsync($"check backup {source}");
+        await empty.RunCommandAsync($"restore {source}");
         return clock.Elapsed.TotalSeconds;
     }
 

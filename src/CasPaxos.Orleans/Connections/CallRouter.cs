@@ -60,9 +60,15 @@ internal sealed class CallRouter : IGrainReferenceRuntime
         _early is { IsEarly: true } || GrainCallers.IsClient(target.GrainId) ? _filtered : _usual;
 
     /// <summary>The services of the silo, with the router as the runtime of grain references.</summary>
-    private sealed class Routed(IServiceProvider services) : IServiceProvider
+    private sealed class Routed(IServiceProvider services) : IKeyedServiceProvider
     {
         public object? GetService(Type serviceType) => serviceType == typeof(IServiceProvider) ? this
             : services.GetService(serviceType == typeof(IGrainReferenceRuntime) ? typeof(CallRouter) : serviceType);
+
+        public object? GetKeyedService(Type serviceType, object? serviceKey) =>
+            services.GetKeyedService(serviceType, serviceKey);
+
+        public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+            services.GetRequiredKeyedService(serviceType, serviceKey);
     }
 }

@@ -82,7 +82,8 @@ internal sealed class Importer
         {
             await Task.WhenAll(page.Where(static line => line.Part is not null)
                 .Select(line => StepAsync(roots => roots.WriteAsync(line, cancellationToken))));
-            var loaded = await loading.WaitAsync(cancellationToken);
+            var (loaded, isRefused) = await loading.WaitAsync(cancellationToken);
+            _load = isRefused ? null : _load;
             var results = await Task.WhenAll(page.Index().Where(static one => one.Item.Part is null).Select(
                 async one => new ImportProblem(
                     one.Item.Key!, loaded[one.Index] ? ImportResult.Created : await WriteAsync(one.Item))));
@@ -203,14 +204,14 @@ internal sealed class Importer
     /// <summary>Begins the load of each page, if there is a load.</summary>
     /// <param name="pages">The pages.</param>
     /// <param name="isAhead">True to stay one page ahead of the caller, so that the stores do not wait.</param>
-    private IEnumerable<(List<ExportLine> Page, Task<bool[]> Loaded)> Load(
+    private IEnumerable<(List<ExportLine> Page, Task<LoadedPage> Loaded)> Load(
         IEnumerable<List<ExportLine>> pages, bool isAhead)
     {
-        var sent = new Queue<(List<ExportLine>, Task<bool[]>)>();
+        var sent = new Queue<(List<ExportLine>, Task<LoadedPage>)>();
         foreach (var page in pages)
         {
             sent.Enqueue((page, _load is null
-                ? Task.FromResult(new bool[page.Count])
+                ? Task.FromResult(new LoadedPage(new bool[page.Count]))
                 : PageLoad.RunAsync(_registers, _load, page.ConvertAll(ToLoad))));
             if (_load is null || !isAhead || sent.Count > 1)
             {

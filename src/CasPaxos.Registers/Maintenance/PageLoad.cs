@@ -5,68 +5,79 @@ using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Maintenance;
 
-/// <summary>Carries the messages of a <see cref="FirstLoad"/> for one page of a file. It makes no decisions.</summary>
+/// <summary>The result of a <see cref="PageLoad"/>.</summary>
+/// <param name="Created">For each register, whether it is known to be created.</param>
+/// <param name="IsRefused">
+/// True if a slot has refused all of them. It has restarted or erased a row, and would miss all further pages too.
+/// </param>
+internal readonly record struct LoadedPage(bool[] Created, bool IsRefused = false);
+
+/// <summary>Carries the messages of a <see cref="FirstLoad"/> for one page of a file.</summary>
 internal sealed class PageLoad : IReplyTarget
 {
     private readonly Lock _gate = new();
-    private readonly TaskCompletionSource<bool[]> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly FirstLoad _load;
-    private readonly (SlotSet Answered, SlotSet Accepted, bool IsOver)[] _rows;
+    private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Dictionary<int, int> _refusals = []; // By slot.
+    private readonly SlotSet[] _accepted;
 
     /// <summary>They are awaited beyond the quorum. Otherwise the slowest slot would keep falling behind.</summary>
     private readonly SlotSet _well;
 
-    private int _open;
+    private int _awaited;
 
-    private PageLoad(FirstLoad load, SlotSet well, int count) =>
-        (_load, _well, _rows, _open) = (load, well, new (SlotSet, SlotSet, bool)[count], count);
+    private PageLoad(SlotSet well, int rows, int offered) =>
+        (_well, _accepted, _awaited) = (well, new SlotSet[rows], offered * well.Count);
 
     /// <summary>Sends the requests before it returns. So pages may overlap, but must begin in their order.</summary>
     /// <param name="registers">The cluster.</param>
     /// <param name="load">Makes the requests.</param>
     /// <param name="page">The registers; a null value for one that needs an ordinary change.</param>
-    /// <returns>For each register, whether it is known to be created.</returns>
-    public static Task<bool[]> RunAsync(
-        RegisterClient registers, FirstLoad load, IReadOnlyList<(RegisterKey Key, ReadOnlyMemory<byte>? Value)> page)
+    public static async Task<LoadedPage> RunAsync(
+        RegisterClient registers, FirstLoad load, List<(RegisterKey Key, ReadOnlyMemory<byte>? Value)> page)
     {
+        var requests =
+            page.ConvertAll(row => row.Value is { } value ? load.Offer(row.Key, value, Guid.NewGuid()) : null);
         var well = registers.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
             .Aggregate(default(SlotSet), static (slots, queue) => slots.With(queue.Slot));
-        var host = new PageLoad(load, well.Intersect(load.Configuration.All), page.Count);
-        using var together = BatchScope.Begin();
-        foreach (var (index, (key, value)) in page.Index())
+        var offered = requests.Count(static request => request is not null);
+        var host = new PageLoad(well.Intersect(load.Configuration.All), page.Count, offered);
+        using (BatchScope.Begin())
         {
-            var request = value is { } payload ? load.Offer(key, payload, Guid.NewGuid()) : null;
-            foreach (var slot in load.Configuration.All)
+            foreach (var (index, request) in requests.Index().Where(static one => one.Item is not null))
             {
-                if (request is null)
+                foreach (var slot in load.Configuration.All)
                 {
-                    host.Count(slot, index, isAccepted: false);
-                }
-                else
-                {
-                    registers.ShardOf(key).Send(key, new Effect.Send(slot, index, request, load.Configuration), host);
+                    var send = new Effect.Send(slot, Attempt: index, request!, load.Configuration);
+                    registers.ShardOf(page[index].Key).Send(page[index].Key, send, host);
                 }
             }
         }
 
-        return page.Count == 0 ? Task.FromResult<bool[]>([]) : host._end.Task;
+        if (offered * host._well.Count > 0)
+        {
+            await host._answered.Task.WaitAsync(registers.Options.Timeout, registers.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        lock (host._gate)
+        {
+            return new(Array.ConvertAll(host._accepted, load.IsCreated), host._refusals.ContainsValue(offered));
+        }
     }
 
-    public void Receive(int slot, long attempt, AcceptorReply reply) =>
-        Count(slot, (int)attempt, reply is AcceptorReply.Accepted);
-
-    private void Count(int slot, int index, bool isAccepted)
+    public void Receive(int slot, long attempt, AcceptorReply reply)
     {
         lock (_gate)
         {
-            ref var row = ref _rows[index];
-            row.Answered = row.Answered.With(slot);
-            row.Accepted = isAccepted ? row.Accepted.With(slot) : row.Accepted;
-            var awaited = _load.IsCreated(row.Accepted) ? _well : _load.Configuration.All;
-            if (!row.IsOver && awaited.Except(row.Answered).Count == 0)
+            _accepted[attempt] = reply is AcceptorReply.Accepted ? _accepted[attempt].With(slot) : _accepted[attempt];
+            if (reply is AcceptorReply.Refused or AcceptorReply.Fenced)
             {
-                row.IsOver = true;
-                _ = --_open == 0 && _end.TrySetResult(Array.ConvertAll(_rows, one => _load.IsCreated(one.Accepted)));
+                _refusals[slot] = _refusals.GetValueOrDefault(slot) + 1;
+            }
+
+            if (_well.Contains(slot) && --_awaited == 0)
+            {
+                _answered.SetResult();
             }
         }
     }

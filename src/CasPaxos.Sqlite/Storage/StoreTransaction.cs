@@ -310,7 +310,7 @@ internal sealed class StoreTransaction : IDisposable
         // as many rows as were written, it ends when that generation is full.
         if (_bytes + bytes >= _generationBytes / 2 || HurriedRows > 0)
         {
-            moved = Move(HurriedRows + Math.Max(2 * _changes.Count, bytes / BytesPerMove));
+            moved = Move(HurriedRows + Math.Max(2 * (_changes.Count + _direct.Count), bytes / BytesPerMove));
         }
 
         foreach (var (key, row) in _direct)

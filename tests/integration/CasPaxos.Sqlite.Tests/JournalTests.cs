@@ -69,6 +69,21 @@ public sealed class JournalTests
     }
 
     [Fact]
+    public async Task A_slow_load_lets_its_entries_leave_the_recent_rows()
+    {
+        await using var stores = await TestStores.CreateAsync(
+            configure: options => options with { GenerationBytes = 500 }, inMemory: true);
+        await stores.Acceptor.AcceptAsync("ordinary", B(1), "v");
+
+        for (var i = 0; i < 200; i++)
+        {
+            await stores.Acceptor.AcceptAsync($"loaded {i}", FirstLoad.LowestBallot, "v");
+        }
+
+        Assert.InRange(await CountAsync(stores, "recent"), 0, 50);
+    }
+
+    [Fact]
     public async Task A_trimmed_or_future_position_is_unknown_and_the_journal_stays_small()
     {
         await using var stores = await TestStores.CreateAsync(

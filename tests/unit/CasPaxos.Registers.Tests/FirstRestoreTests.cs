@@ -1,3 +1,4 @@
+using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
 using static CasPaxos.Registers.Tests.Imports;
@@ -39,6 +40,31 @@ public sealed class FirstRestoreTests
         _slots[1].Down = true;
 
         Assert.Equal($"{Registers} Created", await ImportAsync(_target, await FileAsync(), Restore));
+        await RequireSourceAsync();
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_slot_that_hangs_stops_nothing()
+    {
+        var importer = await CheckAsync(_target, await FileAsync(), Restore);
+        _slots[1].Hold();
+
+        await importer.RunAsync(new Pace(TimeProvider.System), default).CountAsync();
+
+        await RequireSourceAsync();
+    }
+
+    [Fact]
+    public async Task A_slot_that_refuses_the_ballot_gets_the_later_pages_by_ordinary_changes()
+    {
+        var file = await FileAsync();
+        await _slots[1].AskAsync([new(new("gone"), new AcceptorRequest.Prepare(1, new Ballot(9, default)))], default);
+        await _slots[1].AskAsync([new(new("gone"), new AcceptorRequest.Erase(1, Ballot.Zero, 0))], default);
+
+        await ImportAsync(_target, file, Restore);
+
+        await Wait.UntilAsync(() => _slots[1].Inner.Count >= Registers - 2000);
         await RequireSourceAsync();
     }
 
