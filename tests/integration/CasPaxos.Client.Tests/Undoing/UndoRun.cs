@@ -138,6 +138,11 @@ internal sealed class UndoRun
         try
         {
             await undo.PlanAsync(applies: true, default);
+            if (plan.Owner is null && _counts.Repeats > 0)
+            {
+                _active.Clear(); // A known limit: the failed run has deleted all that would show the grain.
+            }
+
             Activate(isDirty: false);
             await undo.ApplyAsync(ImportAsync, pace, default);
             return true;
