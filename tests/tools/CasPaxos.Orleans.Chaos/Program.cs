@@ -109,7 +109,7 @@ upgrade.SetAction(async parsed =>
         foreach (var older in new[] { latest, compatible })
         {
             await using var rolling = new UpgradeRun(kind, "CasPaxos.Orleans.Chaos.dll", parsed.GetValue(seed));
-            await rolling.RollAsync(older, migratesFiles: older.Contains(Baseline.WithOldFiles));
+            await rolling.RollAsync(older);
         }
 
         await using var refusing = new UpgradeRun(kind, "caspaxos-silo.dll", parsed.GetValue(seed));

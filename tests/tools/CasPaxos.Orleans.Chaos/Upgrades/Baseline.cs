@@ -7,9 +7,6 @@ internal static class Baseline
 {
     public const string Latest = "latest";
 
-    /// <summary>The release whose files a node migrates. Later ones have today's format.</summary>
-    public const string WithOldFiles = "5e1264c";
-
     private const string Project = "tests/tools/CasPaxos.Orleans.Chaos";
     private const string Application = $"{Project}.Application";
 

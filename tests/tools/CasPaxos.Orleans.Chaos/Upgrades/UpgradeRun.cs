@@ -30,8 +30,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     /// go back: the older program must refuse the file, and do it no harm.
     /// </summary>
     /// <param name="older">The folder with the programs of the older commit.</param>
-    /// <param name="migratesFiles">True if the files of that commit's nodes have an older format.</param>
-    public async Task RollAsync(string older, bool migratesFiles)
+    public async Task RollAsync(string older)
     {
         _verifies = true;
         await StartAsync(older);
@@ -50,7 +49,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             for (var slot = 0; slot < Slots; slot++)
             {
                 Expect.That(await _silos[slot].StopAsync() == 0, $"a silo did not stop well: {_silos[slot].ReadLog()}");
-                var isRefused = programs == older && migratesFiles && store == StoreKind.Embedded;
+                var isRefused = programs == older && store == StoreKind.Embedded;
                 await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
                 await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);
