@@ -67,7 +67,8 @@ internal static class UndoCommand
             context.Printer.Note($"Orleans writes the key {typed} as {stored}.");
         }
 
-        foreach (var change in plan.Changes.Where(_ => !context.Printer.Json))
+        // Deletions come last, where they are seen even among thousands of changes.
+        foreach (var change in plan.Changes.Where(_ => !context.Printer.Json).OrderBy(static one => one.Action))
         {
             context.Printer.Line(
                 $"{Job.NameOf(change.Action)}\t{NameOf(change.Key, change.Owner)}\n" +
@@ -169,7 +170,12 @@ internal static class UndoCommand
                 ExportSource.Describe(file),
                 applied is null
                     ? $"Nothing was changed. With {again}, registers would be: {numbers}"
-                    : $"Registers: {numbers} To take this back, undo with --at {BackupCatalog.Format(applied.Began)}.",
+                    : $"Registers: {numbers}",
+                applied is null
+                    ? "The present values may be in no backup yet. To keep them, run 'caspaxos backup' before the undo."
+                    : "To take this back, wait for the next increment, and undo with --at " +
+                        $"{BackupCatalog.Format(applied.Began)}. That gives the last moment before this time, so it " +
+                        "lacks the writes of up to one backup interval.",
                 .. conflicts.Select(static key =>
                     $"NOT RESTORED, because it changes all the time or its lock is held: {ShellText.Escape(key)}"),
                 .. applied?.Silos is { } silos ? [silos.ToString()] : Array.Empty<string>(),
