@@ -96,7 +96,8 @@ internal sealed record StoredIdentity
 {
     /// <summary>What to do with a store that may have lost promises.</summary>
     public const string Remedy =
-        "It may have lost promises. Replace the slot by a new member with an empty store. Never restore an old store.";
+        "It may have lost promises. Replace the slot by a new member with an empty store. Never restore an old " +
+        "store. A cluster of nodes that heals itself replaces the slot without a command.";
 
     /// <summary>
     /// Why this version cannot read the identity, for example because of another format; null if it can.
@@ -152,7 +153,9 @@ internal sealed record StoredIdentity
                 "replace the slot by a new member with an empty store.",
             { Configuration: { } known } when known.FindSlot(incarnation) is { } meant
                 && known.FindSlot(identity.Incarnation) is { } held && held != meant =>
-                $"it is slot {held}, not slot {meant}. Put the store of slot {meant} back in its place.",
+                $"it is slot {held}, not slot {meant}. " + (known.Halves[^1].Slots.Contains(meant)
+                    ? $"Put the store of slot {meant} back in its place."
+                    : "A change of the members is replacing that slot, and this ends with the change."),
             _ when identity.Incarnation != incarnation =>
                 $"it is incarnation {identity.Incarnation}, not {incarnation}. {Remedy}",
             { Displaced: { } what } =>
