@@ -31,11 +31,7 @@ internal static class Packing
         var buffer = ArrayPool<byte>.Shared.Rent(Share(plain.Length));
         try
         {
-            // A sample shows noise at a fraction of the cost. One of them may be an exception, such as a picture.
-            var isNoise = plain.Length >= 8 * SampleBytes
-                && Compress(plain[..SampleBytes], buffer) is null
-                && Compress(plain.Slice(plain.Length / 2, SampleBytes), buffer) is null;
-            if (isNoise || Compress(plain, buffer) is not { } length)
+            if (IsNoise(plain, buffer) || Compress(plain, buffer) is not { } length)
             {
                 return null;
             }
@@ -64,6 +60,15 @@ internal static class Packing
             ? plain
             : null;
     }
+
+    /// <summary>
+    /// A sample shows noise at a fraction of the cost. It may be an exception, such as a picture, so a value with much
+    /// to gain gets a second one.
+    /// </summary>
+    private static bool IsNoise(ReadOnlySpan<byte> plain, byte[] buffer) => plain.Length >= 8 * SampleBytes
+        ? Compress(plain[..SampleBytes], buffer) is null
+            && Compress(plain.Slice(plain.Length / 2, SampleBytes), buffer) is null
+        : plain.Length >= 3 * BytesMin && Compress(plain.Slice(plain.Length / 2, BytesMin), buffer) is null;
 
     private static int Share(int bytes) => (int)((long)bytes * PercentMax / 100);
 
