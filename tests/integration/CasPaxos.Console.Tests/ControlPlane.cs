@@ -50,7 +50,7 @@ internal sealed class ControlPlane : IAsyncDisposable
             : (await TryAsync("get", "--raw", "/readyz")).ExitCode == 0);
         Start(
             "kube-controller-manager", $"--kubeconfig={PathOf("config")}", "--secure-port=0", "--leader-elect=false",
-            "--controllers=statefulset,disruption,job");
+            "--controllers=statefulset,disruption,job,pvc-protection");
     }
 
     /// <summary>Runs kubectl, which must succeed.</summary>
