@@ -23,7 +23,8 @@ if [ -r "$disk" ]; then
     sleep 15 && sync # The last pages of the restore are still being written.
     before=$(awk '{ print $7 }' "$disk")
     sleep 60 && sync
-    awk -v before="$before" '{ printf "The disk gets %d MB a day for each idle node.\n", ($7 - before) * 512 * 1440 / 3e6 }' "$disk"
+    awk -v before="$before" \
+        '{ printf "The disk gets %d MB a day for each idle node.\n", ($7 - before) * 512 * 1440 / 3e6 }' "$disk"
 fi
 
 echo "Changing $missed of them, while one node and the standby are down ..."
