@@ -17,16 +17,6 @@ for slot in 0 1 2; do answers $slot live; done
 caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
 answers 2 may-stop
 
-# The count of a process includes whole folios of the page cache, of which the disk gets only the changed blocks.
-disk=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
-if [ -r "$disk" ]; then
-    sleep 15 && sync # The last pages of the restore are still being written.
-    before=$(awk '{ print $7 }' "$disk")
-    sleep 60 && sync
-    awk -v before="$before" \
-        '{ printf "The disk gets %d MB a day for each idle node.\n", ($7 - before) * 512 * 1440 / 3e6 }' "$disk"
-fi
-
 echo "Changing $missed of them, while one node and the standby are down ..."
 rows "$missed" "$(caspaxos status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["clusterId"])')"
 kill -9 "${nodes[2]}"
