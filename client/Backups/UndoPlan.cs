@@ -110,7 +110,7 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
             : line.Unreadable is not null || survey.IsTorn(register) || survey.HasGap(register);
         var action = UndoRule.Decide(
             exists: now is not null,
-            isCleared: now is { } marker && PastRegisters.IsCleared(key, marker),
+            isCleared: then is null && now is { } marker && PastRegisters.IsCleared(key, marker),
             isUnknown ? PastState.Unknown
                 : then is not { } value ? PastState.Absent
                 : now is { } present && RegisterImport.IsSame(present, value, survey.Logs) ? PastState.Same

@@ -31,7 +31,7 @@ internal enum PastState
 internal static class UndoRule
 {
     /// <param name="exists">True if the register has a value now.</param>
-    /// <param name="isCleared">True if that value only marks a state as cleared.</param>
+    /// <param name="isCleared">True if that value only marks a cleared state. It matters only for absence.</param>
     /// <param name="then">The register in the backup.</param>
     /// <returns>Null if the register already is as it was.</returns>
     public static UndoAction? Decide(bool exists, bool isCleared, PastState then) => then switch
