@@ -12,10 +12,7 @@ source bench/nodes.sh
 echo "Filling both systems with $registers values ..."
 fill "$registers"
 server pg_basebackup -R -c fast -D "$work/pg/standby"
-for slot in 0 1 2; do start $slot; done
-for slot in 0 1 2; do answers $slot live; done
-caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
-answers 2 may-stop
+start_filled
 
 echo "Changing $missed of them, while one node and the standby are down ..."
 rows "$missed" "$(caspaxos status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["clusterId"])')"

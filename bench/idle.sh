@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures what three nodes without users write to their disk. It reads the counter of the whole disk, because that of a
-# process includes unchanged parts of the page cache. So it needs an idle machine, and a Release build.
+# process may include unchanged parts of the page cache. It needs an idle machine and a Release build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source bench/nodes.sh
@@ -10,10 +10,7 @@ disk=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
 sectors() { sync && awk '{ print $7 }' "$disk"; }
 
 rows 100000 ""
-for slot in 0 1 2; do start $slot; done
-for slot in 0 1 2; do answers $slot live; done
-caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
-answers 2 may-stop
+start_filled
 
 sleep 15 # The last pages of the restore are still being written.
 before=$(sectors)

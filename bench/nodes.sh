@@ -89,3 +89,11 @@ fill() {
     postgres primary "$PGPORT"
     psql -q -c 'create table state (key text primary key, value bytea)' -c "\\copy state from $work/rows.tsv"
 }
+
+# Starts three nodes, restores the export into them, and waits until they are whole.
+start_filled() {
+    for slot in 0 1 2; do start $slot; done
+    for slot in 0 1 2; do answers $slot live; done
+    caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
+    answers 2 may-stop
+}
