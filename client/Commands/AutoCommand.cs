@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Healing;
 using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;
 
@@ -21,22 +22,42 @@ internal static class AutoCommand
         HelpName = "TIME",
     };
 
+    private static readonly Option<bool> Grow = new("--grow")
+    {
+        Description = "With 'on': spares form teams and take their share without a further command. No earlier " +
+            "release can use the cluster after that. 'on' without it ends this.",
+    };
+
+    private static readonly Option<int?> Spares = new("--spares")
+    {
+        Description = "With --grow: so many spares form no team, so that they can replace members. Default: 0.",
+    };
+
     public static Command Create() => CommandLineProgram.Of(
         "auto",
         "Shows whether the cluster replaces lost nodes by itself, with its zones and spares. Or changes this.",
         RunAsync,
         Action,
-        For);
+        For,
+        Grow,
+        Spares);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
         var (action, pause) = (context.Get(Action), ReadPause(context));
+        if ((context.Get(Grow) && action != "on")
+            || (context.Get(Spares) is { } kept && (kept < 0 || !context.Get(Grow))))
+        {
+            throw CommandFailedException.Usage("Use 'caspaxos cluster auto on --grow --spares N', with 0 or more.");
+        }
+
         await using var service = await context.ConnectDirectAsync();
         var commands = new HealingCommands(service.Client);
         var healing = await ClusterCommand.DecideAsync(action switch
         {
             "show" => HealingRecord.ReadAsync(service.Client, context.Token),
             "pause" => commands.PauseAsync(pause, Job.Operator, context.Token),
+            _ when context.Get(Grow) => commands.LetGrowAsync(context.Get(Spares) ?? 0, Job.Operator, context.Token),
             _ => commands.SwitchAsync(on: action == "on", Job.Operator, context.Token),
         });
         var record = await new MembershipChanges(service.Client, new()).ReadAsync(context.Token);
@@ -48,7 +69,7 @@ internal static class AutoCommand
         nodes.ForEach(node => table.Add(node.Address, node.Role, node.State, node.Zone ?? "-"));
         return context.Finish(
             ExitCodes.Applied,
-            new { on = healing.On == true, pausedUntil, nodes },
+            new { on = healing.On == true, grows = healing.Grows, pausedUntil, nodes },
             [healing.Describe(now), .. table.Lines(), .. Advise(view, healing)]);
     }
 
@@ -71,13 +92,17 @@ internal static class AutoCommand
         {
             var address = members[member.Slot].Address ?? "-";
             var state = member.Serves ? "serves" : empty.ContainsKey(address) ? "empty" : "down";
-            yield return new(address, $"slot {member.Slot}", state, member.Zone);
+            var team = view.Record.Configuration is { Map: not null } grown
+                ? $", team {grown.TeamOf(member.Slot).Holder.Team}"
+                : "";
+            yield return new(address, $"slot {member.Slot}{team}", state, member.Zone);
         }
 
         foreach (var spare in healing.Spares.Where(spare => members.All(member => member.Address != spare)))
         {
             var node = empty.GetValueOrDefault(spare);
             var state = node is not { IsSpare: true } ? "down"
+                : healing.Draining.Contains(spare) ? "drained"
                 : node.FreeBytes > view.Members.Max(static member => member.Bytes) ? "ready"
                 : "too small";
             yield return new(spare, "spare", state, node?.Zone);

@@ -89,6 +89,8 @@ internal static class ClusterCommand
         {
             ShowCommand.Create(),
             AutoCommand.Create(),
+            GrowCommand.Create(),
+            DrainCommand.Create(),
             Of("history", "Shows who has changed the members, when and why.", HistoryAsync),
             Of("watch", "Shows the progress of the change under way until it has ended.", WatchAsync),
             Of(

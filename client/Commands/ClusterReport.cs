@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using CasPaxos.Orleans;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
@@ -99,16 +100,21 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
 
     public static IEnumerable<string> MemberLines(ClusterMembers cluster)
     {
-        var slots = cluster.Members.Count(member => member.State != MemberState.Leaves);
-        var table = new TextTable("SLOT", "ADDRESS", "STATE");
+        var slots = cluster.Members.Count(member => member is { State: not MemberState.Leaves, Team: 0 });
+        var teams = cluster.Teams.ToDictionary(static team => team.Number);
+        string[] columns = ["SLOT", "ADDRESS", "STATE"];
+        var table = new TextTable(teams.Count == 0 ? columns : [.. columns, "TEAM", "SHARE", "CHANGE"]);
         foreach (var member in cluster.Members)
         {
-            table.Add($"{member.Slot}", member.Address ?? "-", member.State.ToString().ToLowerInvariant());
+            string[] cells = [$"{member.Slot}", member.Address ?? "-", member.State.ToString().ToLowerInvariant()];
+            table.Add(teams.GetValueOrDefault(member.Team) is { } team && TeamStatusInfo.Of(team, [], 0) is var info
+                ? [.. cells, $"{team.Number}", info.Share, info.Activity]
+                : cells);
         }
 
         var lines = table.Lines().Prepend(
             $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}; prepare needs {cluster.PrepareQuorum}, accept " +
-            $"{cluster.AcceptQuorum} of {slots} slots");
+            $"{cluster.AcceptQuorum} of {slots} slots{(teams.Count > 1 ? " in team 0" : "")}");
         return cluster.Change is not { } change ? lines : lines.Append(
             $"A change is under way, begun by {change.By}: {Describe(change)}. Continue it with 'caspaxos cluster " +
             "resume', or take it back with 'caspaxos cluster abort'.");

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 
@@ -27,12 +28,20 @@ internal static class InitCommand
         DefaultValueFactory = static _ => WaitSecondsDefault,
     };
 
+    public static Option<int?> Teams { get; } = new("--teams")
+    {
+        Description = "How many teams the nodes of the new cluster form, in their order. Each team holds a share of " +
+            "the registers. All but the first have three nodes. Default: 1.",
+    };
+
     public static Command Create() => CommandLineProgram.Of(
         "init",
         "Makes a new cluster from running, empty nodes or databases, once. Name all of them with --direct. Refused " +
         "if one of them already belongs to a cluster.",
         RunAsync,
-        Resume, Wait);
+        Resume,
+        Wait,
+        Teams);
 
     /// <summary>
     /// Makes a cluster whose silos wait for a restore. Does nothing if an earlier run has made it, so that an
@@ -86,6 +95,14 @@ internal static class InitCommand
     private static async Task<(Configuration Made, string[] Warnings)> MakeAsync(
         CommandContext context, ConnectionSettings.Direct settings, ClusterInit init, int seconds, string resume)
     {
+        init = init with { Teams = context.Get(Teams) ?? 1 };
+        if (init.Teams == 1 && settings.Slots.Count > Configuration.SlotsMax)
+        {
+            throw CommandFailedException.Usage(
+                $"A team has 1 to {Configuration.SlotsMax} slots, not {settings.Slots.Count}. Divide them with " +
+                "--teams.");
+        }
+
         var stores = DirectService.Find(settings);
         try
         {
@@ -95,6 +112,10 @@ internal static class InitCommand
                 reason => context.Printer.Note($"Waiting, for {seconds} s at most. {reason}"),
                 context.Token);
             return (made, made.AcceptQuorum < made.Slots ? [.. shared] : [.. shared, TooFew]);
+        }
+        catch (ArgumentException wrong) when (init.Teams != 1)
+        {
+            throw CommandFailedException.Usage($"--teams is {init.Teams}. {wrong.Message}");
         }
         catch (ClusterException refused)
         {
@@ -131,8 +152,9 @@ internal static class InitCommand
     private static string[] Describe(Configuration made, IEnumerable<string> warnings) =>
     [
         $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must " +
-        $"promise, {made.AcceptQuorum} must accept.",
-        .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}"),
+        $"promise, {made.AcceptQuorum} must accept{(made.Map is null ? "" : " in team 0")}.",
+        .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}")
+            .Select((line, slot) => made.Map is null ? line : $"{line}, team {made.TeamOf(slot).Holder.Team}"),
         .. warnings.Select(static warning => $"Warning: {warning}"),
     ];
 

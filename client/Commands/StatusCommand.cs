@@ -27,7 +27,9 @@ internal static class StatusCommand
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
         deadline.CancelAfter(context.Settings.Timeout);
         var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
-        var exitCode = !status.HasQuorum ? ExitCodes.Unavailable
+        var stopped =
+            status.Teams?.Where(team => team.Partitions > 0 && !team.HasQuorum(status.Serving)).ToList() ?? [];
+        var exitCode = !status.HasQuorum || stopped.Count > 0 ? ExitCodes.Unavailable
             : context.Get(MayStop) && !status.MayStop ? ExitCodes.Problems
             : ExitCodes.Applied;
         var now = TimeProvider.System.GetUtcNow();
@@ -47,7 +49,14 @@ internal static class StatusCommand
             Print(context.Printer, status, warnings);
         }
 
-        if (!status.HasQuorum)
+        foreach (var team in stopped)
+        {
+            context.Printer.Note(
+                $"Team {team.Number} has no quorum: {team.Share} of the registers cannot be read or changed until " +
+                $"more of the slots {string.Join(", ", team.Slots)} serve.");
+        }
+
+        if (!status.HasQuorum && stopped.Count == 0)
         {
             context.Printer.Note("No quorum: registers cannot be read or changed until more slots serve.");
         }
@@ -63,6 +72,7 @@ internal static class StatusCommand
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum})"));
         printer.Line(StopRule.Describe(status.StopObstacle));
+        TeamTable.Lines(status.Teams, status.Serving).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
         {
             printer.Line("");
@@ -177,6 +187,12 @@ internal static class StatusCommand
         json.WriteNumber("epoch", status.Epoch);
         json.WriteNumber("prepareQuorum", status.PrepareQuorum);
         json.WriteNumber("acceptQuorum", status.AcceptQuorum);
+        if (status.Teams is { } teams)
+        {
+            json.WritePropertyName("teams");
+            JsonSerializer.Serialize(json, teams, JsonSerializerOptions.Web);
+        }
+
         json.WritePropertyName("silos");
         JsonSerializer.Serialize(json, status.Silos, JsonSerializerOptions.Web);
         json.WritePropertyName("slots");

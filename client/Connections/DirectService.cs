@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Partitions;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -104,9 +105,11 @@ internal sealed class DirectService : IRegisterService
     /// <summary>Returns the stores that the settings name, without connecting to them.</summary>
     public static List<ISlotStore> Find(ConnectionSettings.Direct settings)
     {
-        return settings.Slots.Count > Configuration.SlotsMax
+        const int NodesMax = PartitionMap.TeamsMax * Team.Size;
+        return settings.Slots.Count > (settings.Databases.Any() ? Configuration.SlotsMax : NodesMax)
             ? throw CommandFailedException.Usage(
-                $"A cluster has 1 to {Configuration.SlotsMax} slots, not {settings.Slots.Count}.")
+                $"A cluster has 1 to {Configuration.SlotsMax} slots, not {settings.Slots.Count}. Only nodes can be " +
+                $"more, up to {NodesMax}.")
             : [.. settings.Slots.Select((text, slot) => FindStore(settings, text, slot)!)];
     }
 

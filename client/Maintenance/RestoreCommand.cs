@@ -61,7 +61,8 @@ internal static class RestoreCommand
         "Imports a whole backup, or one moment of a continuous backup, into a new, empty cluster, and refuses any " +
         "other cluster. Silos do not start until it is complete; repeat it if it is interrupted. Needs --direct.",
         context => RunAsync(context, isRestore: true),
-        ExportSource.Argument, Init, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax, PlaceSource.At,
+        ExportSource.Argument, Init, InitCommand.Teams, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax,
+        PlaceSource.At,
         PlaceSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context, bool isRestore)
@@ -73,6 +74,11 @@ internal static class RestoreCommand
             : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
         await using var file = await ExportSource.OpenAsync(context, Refused);
         var survey = ExportSource.Survey(file, options.Wants, Refused, context.Token);
+        if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
+        {
+            throw CommandFailedException.Usage("--teams belongs to --init. A cluster that exists keeps its teams.");
+        }
+
         if (context.Get(Init))
         {
             await (options.FindRefusal(survey, limits) is { } refusal

@@ -34,7 +34,14 @@ public sealed record ServiceStatus
     public required IReadOnlyList<SlotStatusInfo> Slots { get; init; }
 
     /// <summary>True if enough slots serve for every operation.</summary>
-    public bool HasQuorum => Slots.Count(slot => slot.Serves) >= Math.Max(PrepareQuorum, AcceptQuorum);
+    /// <remarks>With several teams, this is the quorum of team 0, which every silo needs.</remarks>
+    public bool HasQuorum => Teams is [var home, ..]
+        ? home.HasQuorum(Serving)
+        : Serving.Count() >= Math.Max(PrepareQuorum, AcceptQuorum);
+
+    /// <summary>The teams and their shares; null unless the cluster has grown.</summary>
+    [Id(7)]
+    public IReadOnlyList<TeamStatusInfo>? Teams { get; init; }
 
     /// <summary>True while the members are being changed.</summary>
     [Id(6)]
@@ -45,7 +52,9 @@ public sealed record ServiceStatus
 
     /// <summary>Why no further node or database may stop; null if one may.</summary>
     public string? StopObstacle =>
-        StopRule.FindObstacle(Slots.Select(SlotHealth.Of), Math.Max(PrepareQuorum, AcceptQuorum), IsChanging);
+        StopRule.FindObstacle(Slots.Select(SlotHealth.Of), Math.Max(PrepareQuorum, AcceptQuorum), IsChanging, Teams);
+
+    internal IEnumerable<int> Serving => Slots.Where(static slot => slot.Serves).Select(static slot => slot.Slot);
 
     /// <summary>Removes what is not public: addresses, names, and messages of databases and sockets.</summary>
     internal ServiceStatus WithoutPlaces() => this with

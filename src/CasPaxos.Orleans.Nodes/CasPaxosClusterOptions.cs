@@ -88,6 +88,13 @@ public sealed class CasPaxosClusterOptions
     public bool CanBeSpare { get; set; }
 
     /// <summary>
+    /// True to activate each grain on a node of the team that has its state. A silo then sends its writes to one team,
+    /// and so in larger batches. Silos without a store get grains only if no such node can. It replaces Orleans'
+    /// default placement, and not that of an attribute. Default false.
+    /// </summary>
+    public bool PlaceGrainsNearState { get; set; }
+
+    /// <summary>
     /// The zone of this node, such as a rack or an availability zone. Self-healing keeps the members in different zones
     /// as far as the spares allow. Up to 63 characters. Default null: each machine is a zone of its own.
     /// </summary>

@@ -3,7 +3,9 @@ using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Partitions;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
@@ -47,7 +49,7 @@ internal sealed partial class SiloNode
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
         _catchUp = new NodeCatchUp(_cluster.CatchUpInterval, _logger);
-        _offer = new NodeOffer(_cluster);
+        _offer = new NodeOffer(_cluster) { KnowAllTeams = KnowAllTeams };
         _cluster.Tls?.WatchFiles(loggers);
 
         // Each session reads the current secrets, so that they can be replaced while the silo runs.
@@ -223,10 +225,23 @@ internal sealed partial class SiloNode
     private bool HaveQuorum(IReadOnlyList<SiloAddress> silos)
     {
         var map = _services.GetRequiredService<AcceptorMap>();
-        return !Service.IsOpen || (Service.View is var view && view.Configuration.IsReadQuorum(
-            silos.Select(map.FindSlot).OfType<int>()
-                .Aggregate(view.Configuration.All.Except(view.Nodes), static (slots, slot) => slots.With(slot))));
+        if (!Service.IsOpen)
+        {
+            return true;
+        }
+
+        var view = Service.View;
+        var left =
+            view.Configuration.All.Except(view.Nodes).Union(SlotSet.Of(silos.Select(map.FindSlot).OfType<int>()));
+        var own = _server?.Slot.Slot is { } slot ? view.Configuration.FindSlot(slot.Incarnation) : null;
+        return view.Configuration.TeamOf(own ?? -1).IsReadQuorum(left);
     }
+
+    /// <summary>Only an active silo has seen the others, and a stopping one may have disposed its services.</summary>
+    private bool KnowAllTeams() => _role is not null
+        && _server is not null
+        && _services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active
+        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.ProtocolWithTeams;
 
     private AcceptorServerOptions ServerOptions() => new()
     {

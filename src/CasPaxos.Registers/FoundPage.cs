@@ -5,9 +5,19 @@ namespace CasPaxos.Registers;
 /// <summary>The pages of several slots, combined.</summary>
 internal sealed class FoundPage
 {
-    public FoundPage(Configuration configuration, SlotSet answered, Dictionary<int, ScanPage> pages)
+    /// <param name="configuration">The configuration of the scan.</param>
+    /// <param name="answered">The slots that answered.</param>
+    /// <param name="pages">Their pages.</param>
+    /// <param name="counts">Tells which rows count; null for all.</param>
+    /// <param name="limit">The most registers. Each of several teams may fill a page by itself.</param>
+    public FoundPage(
+        Configuration configuration,
+        SlotSet answered,
+        Dictionary<int, ScanPage> pages,
+        Func<FoundRow, bool>? counts = null,
+        int? limit = null)
     {
-        (Configuration, Answered) = (configuration, answered);
+        (Configuration, Answered, Asked) = (configuration, answered, configuration.All);
         HasErased = pages.Values.Any(static page => !page.Floors.Ballot.IsZero);
 
         // If a page is not the last one, its slot has not reported what it holds after the end of the page.
@@ -20,12 +30,24 @@ internal sealed class FoundPage
         }
 
         Rows = pages.SelectMany(page => page.Value.Rows.Select(row => new FoundRow(page.Key, row)))
-            .Where(found => Next is null || found.Row.Key <= Next)
+            .Where(found => (Next is null || found.Row.Key <= Next) && counts?.Invoke(found) != false)
             .GroupBy(found => found.Row.Key)
             .OrderBy(group => group.Key);
+        if (limit is { } most)
+        {
+            var (all, bytes) = (Rows.ToList(), 0L);
+            var kept = all.Take(most)
+                .TakeWhile(rows => (bytes += rows.First().Row.Value.Length) - rows.First().Row.Value.Length
+                    < ScanRequest.ValueBytesMax)
+                .ToList();
+            (Rows, Next) = (kept, kept.Count < all.Count ? kept[^1].Key : Next);
+        }
     }
 
     public Configuration Configuration { get; }
+
+    /// <summary>The slots of the teams that can have the keys of the query.</summary>
+    public SlotSet Asked { get; init; }
 
     /// <summary>The slots that answered.</summary>
     public SlotSet Answered { get; }

@@ -27,6 +27,9 @@ public sealed record ListQuery(string Prefix)
     /// <summary>True to list the parts of roots, and no other registers.</summary>
     internal bool OfParts { get; init; }
 
+    /// <summary>Only the registers of this team; null for all.</summary>
+    internal int? Team { get; init; }
+
     /// <summary>Returns the time limit of a page: the timeout of an operation, plus some time for each row.</summary>
     /// <param name="timeout">The timeout of an operation.</param>
     internal TimeSpan PageTime(TimeSpan timeout) => timeout + (Limit * TimePerRow);

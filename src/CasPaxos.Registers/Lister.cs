@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using CasPaxos.Changes;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Roots;
@@ -12,7 +14,10 @@ internal sealed class Lister(RegisterClient client)
     /// <summary>How long to wait for further wanted slots after a quorum has answered.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(1);
 
-    private readonly ScanQueue _scans = new(client.Options.ScansMax, client.Time);
+    /// <summary>
+    /// By team, so that the listings of a silent team keep no others waiting. -1 is for those of several.
+    /// </summary>
+    private readonly ConcurrentDictionary<int, ScanQueue> _scans = new();
 
     /// <inheritdoc cref="RegisterClient.ListAsync"/>
     public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken)
@@ -115,7 +120,9 @@ internal sealed class Lister(RegisterClient client)
         ListQuery query, SlotSet awaited, bool isPatient, CancellationToken cancellationToken)
     {
         var time = query.PageTime(client.Options.Timeout);
-        return _scans.RunAsync(ScanInTurnAsync, patience: time, cancellationToken);
+        var team = query.Team ?? (client.Configuration.ForPrefix(query.Prefix) is [var only] ? only.Holder.Team : -1);
+        return _scans.GetOrAdd(team, _ => new ScanQueue(client.Options.ScansMax, client.Time))
+            .RunAsync(ScanInTurnAsync, patience: time, cancellationToken);
 
         async Task<FoundPage> ScanInTurnAsync()
         {
@@ -159,15 +166,13 @@ internal sealed class Lister(RegisterClient client)
         bool isPatient,
         CancellationToken cancellationToken)
     {
-        var request = new ScanRequest(configuration.Epoch, query.Prefix, query.After, query.Limit)
-        {
-            Through = query.Through,
-            WithValues = query.WithValues,
-        };
+        var scope = new ScanScope(configuration, query);
+        var request = scope.Request;
+        awaited = awaited.Intersect(scope.Slots);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var deadline = client.Time.CreateTimer(
             static source => ((CancellationTokenSource)source!).Cancel(), cancellation, time, Timeout.InfiniteTimeSpan);
-        var queues = client.Configurations.Shards[0].Queues.ToArray();
+        var queues = client.Configurations.QueuesOf(scope.Slots).ToArray();
         var scans = Array.ConvertAll(queues, queue => queue.Acceptor.ScanAsync(request, cancellation.Token));
         var pages = new Dictionary<int, ScanPage>();
         var answered = default(SlotSet);
@@ -187,12 +192,12 @@ internal sealed class Lister(RegisterClient client)
                 failures.AddRange(scan.Exception?.InnerExceptions ?? []);
             }
 
-            if (configuration.IsReadQuorum(answered))
+            if (scope.AreEnough(answered))
             {
                 if (awaited == default)
                 {
                     await cancellation.CancelAsync(); // The other pages are not needed.
-                    return new FoundPage(configuration, answered, pages);
+                    return scope.Combine(answered, pages);
                 }
 
                 if (!isHurried && !isPatient)
@@ -204,10 +209,10 @@ internal sealed class Lister(RegisterClient client)
         }
 
         cancellationToken.ThrowIfCancellationRequested();
-        return configuration.IsReadQuorum(answered)
-            ? new FoundPage(configuration, answered, pages)
+        return scope.AreEnough(answered)
+            ? scope.Combine(answered, pages)
             : throw new AcceptorUnavailableException(
-                $"Only {pages.Count} of the {configuration.ReadQuorum} needed acceptors answered. " +
+                scope.DescribeLack(answered) +
                 string.Join(' ', failures.Select(failure => failure.Message)), // One may be down, another cannot list.
                 mayHaveTakenEffect: false,
                 failures.FirstOrDefault());

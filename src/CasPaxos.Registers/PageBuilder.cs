@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 
@@ -41,7 +42,7 @@ internal sealed class PageBuilder(ListQuery query, Configuration configuration)
             var found = query.WithValues ? Whole(key, latest) : Head(key, latest);
             var agreeing = rows.Where(found => found.Holds(latest))
                 .Aggregate(default(SlotSet), static (slots, found) => slots.With(found.Slot));
-            if (configuration.IsReadQuorum(agreeing))
+            if (configuration.For(key).IsReadQuorum(agreeing))
             {
                 List(found);
             }

@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Erasing;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Erasing;
@@ -152,6 +153,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         // The code below does not need the caller's scheduler, and must not keep it busy: it may belong to a grain or
         // to a user interface.
         var outcome = await ExecuteUntilAsync(key, operation, timeout, cancellationToken).ConfigureAwait(false);
+        outcome = outcome is Outcome.Applied || Configuration.Map is null ? outcome : NameTeam(key, outcome);
         var duration = _time.GetElapsedTime(began);
         Telemetry.Operated(operation.Change, outcome, duration, activity);
         Counter.Add(key, outcome, duration);
@@ -320,6 +322,19 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
 
             _hosts.Forget(key, host); // Retired between the two lines above.
         }
+    }
+
+    private Outcome NameTeam(RegisterKey key, Outcome outcome)
+    {
+        return outcome switch
+        {
+            Outcome.Unavailable failure => failure with { Reason = Name(failure.Reason) },
+            Outcome.Unknown failure => failure with { Reason = Name(failure.Reason) },
+            _ => outcome,
+        };
+
+        string Name(string reason) =>
+            $"{reason.TrimEnd('.')}. The register is in {Configuration.For(key).DescribeTeam()}.";
     }
 
     private ProposerHost NewHost(RegisterKey key) => new(

@@ -28,6 +28,9 @@ internal static class Versions
     /// <summary>From this version on, silos read packed states and events, and binary states.</summary>
     public const int ProtocolWithPacking = 5;
 
+    /// <summary>From this version on, processes know teams.</summary>
+    public const int ProtocolWithTeams = 5;
+
     private const int CommitDigits = 7;
 
     /// <summary>The version of the package, with the beginning of its commit if the build knew it.</summary>

@@ -37,7 +37,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
         servers.Add(_who.Incarnation, new StoreWitness(_shared, _who));
         _marks = new SlotMarks(
             _who.Incarnation,
-            () => servers.Witnesses.Where(other => other.Key != _who.Incarnation).ToDictionary(),
+            () => servers.FindWitnesses(_who.Incarnation),
             use => _who.ExplainAsync(async () =>
             {
                 // The node may have been emptied, and filled again. The marks of this store say nothing about that one.
@@ -256,7 +256,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
         {
             var (key, request) = batch[i];
             var row = recent.Rows.TryGetValue(key, out var found) ? found : table!.Read(key);
-            replies[i] = Acceptor.Decide(recent.State with { Row = row }, request).Reply;
+            replies[i] = Acceptor.Decide(recent.State.For(key, row), request).Reply;
         }
 
         return replies;

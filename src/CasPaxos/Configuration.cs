@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos;
@@ -9,7 +10,7 @@ namespace CasPaxos;
 /// </summary>
 public sealed class Configuration
 {
-    /// <summary>The most slots a configuration can have.</summary>
+    /// <summary>The most slots that one team can have. A cluster that has not grown is one team.</summary>
     public const int SlotsMax = 9;
 
     /// <summary>Describes a cluster of acceptors.</summary>
@@ -65,6 +66,25 @@ public sealed class Configuration
         Check();
     }
 
+    /// <summary>Makes a configuration with teams. Its own halves are those of home.</summary>
+    /// <exception cref="ArgumentException">The configuration is not possible.</exception>
+    internal Configuration(Guid clusterId, long epoch, ImmutableArray<Member> members, PartitionMap map, Floors floors)
+        : this(clusterId, epoch, members, floors)
+    {
+        map.Check();
+        (Map, All, Halves) = (map, SlotSet.UnionOf(map.Teams.Select(static team => team.Slots)), map.Teams[0].Halves);
+        Check();
+        Routes = new Routes(this, map);
+    }
+
+    /// <summary>Makes a view; see <see cref="Partitions.Routes"/>.</summary>
+    internal Configuration(Configuration whole, Holder holder, ImmutableArray<Half> halves)
+    {
+        (ClusterId, Epoch, Floors) = (whole.ClusterId, whole.Epoch, whole.Floors);
+        (Members, Incarnations, Whole, Map, Holder) = (whole.Members, whole.Incarnations, whole, whole.Map, holder);
+        (All, Halves) = (halves[0].Slots.Union(halves[^1].Slots), halves);
+    }
+
     private Configuration(Guid clusterId, long epoch, ImmutableArray<Member> members, Floors floors)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(epoch, 1);
@@ -73,6 +93,7 @@ public sealed class Configuration
         Members = members;
         Incarnations = [.. members.Select(static member => member.Incarnation)];
         Floors = floors;
+        Whole = this;
     }
 
     /// <summary>Makes a configuration whose quorums are both the smallest majority.</summary>
@@ -101,11 +122,12 @@ public sealed class Configuration
         Member? added = null, int? removed = null, int? prepareQuorum = null, int? acceptQuorum = null)
     {
         CheckStable();
-        var (members, slots) = (Members, All);
+        var team = removed is { } leaving ? Whole.TeamOf(leaving) : Whole.Teams[0];
+        var (members, slots) = (Members, team.All);
         if (removed is { } gone)
         {
             CheckHas(gone);
-            slots = All.Except(default(SlotSet).With(gone));
+            slots = slots.Except(default(SlotSet).With(gone));
         }
 
         if (added is { } member)
@@ -113,14 +135,13 @@ public sealed class Configuration
             member = member with { Since = Epoch + 1 };
 
             // Not the number of the slot that is leaving: for some time, both are members.
-            var free = members.IndexOf(default);
-            (members, free) = free < 0 ? (members.Add(member), members.Length) : (members.SetItem(free, member), free);
+            (members, var free) = Add(members, member);
             slots = slots.With(free);
         }
 
         var majority = (slots.Count / 2) + 1;
         var after = new Half(slots, prepareQuorum ?? majority, acceptQuorum ?? majority);
-        return new Configuration(ClusterId, Epoch + 1, members, [Halves[0], after], Floors);
+        return team.Next(members, [team.Halves[0], after], Floors);
     }
 
     /// <summary>Ends a change: makes the stable configuration with the slots after it.</summary>
@@ -145,7 +166,7 @@ public sealed class Configuration
         CheckStable();
         CheckHas(slot);
         var members = Members.SetItem(slot, Members[slot] with { Address = address });
-        return new Configuration(ClusterId, Epoch + 1, members, Halves, Floors);
+        return Next(members, Halves, Floors);
     }
 
     /// <summary>
@@ -157,7 +178,7 @@ public sealed class Configuration
     public Configuration RaiseVersionFloor(long version)
     {
         CheckStable();
-        return new Configuration(ClusterId, Epoch + 1, Members, Halves, Floors.Merge(new Floors(default, version)));
+        return Next(Members, Halves, Floors.Merge(new Floors(default, version)));
     }
 
     /// <summary>The id of the cluster.</summary>
@@ -183,6 +204,7 @@ public sealed class Configuration
 
     /// <summary>
     /// One half if the configuration is stable. Two while it is joint: the slots before the change, and those after it.
+    /// In a cluster with several teams, these and all quorums are those of the first team.
     /// </summary>
     public ImmutableArray<Half> Halves { get; }
 
@@ -193,7 +215,7 @@ public sealed class Configuration
     public Floors Floors { get; }
 
     /// <summary>True while the slots or quorums of the cluster are being changed.</summary>
-    public bool IsJoint => Halves.Length > 1;
+    public bool IsJoint => Halves.Length > 1 || Routes is { Joint.IsEmpty: false };
 
     /// <summary>How many slots must promise. While the configuration is joint: after the change.</summary>
     public int PrepareQuorum => Halves[^1].PrepareQuorum;
@@ -203,6 +225,18 @@ public sealed class Configuration
 
     /// <summary>See <see cref="Half.ReadQuorum"/>.</summary>
     public int ReadQuorum => Halves[^1].ReadQuorum;
+
+    /// <summary>The teams and their partitions; null for a cluster that has never had a second team.</summary>
+    internal PartitionMap? Map { get; }
+
+    /// <summary>Null without a map, and in a view.</summary>
+    internal Routes? Routes { get; }
+
+    /// <summary>The configuration of the cluster. It differs from this one only if this is a view.</summary>
+    internal Configuration Whole { get; }
+
+    /// <summary>The team of a view; home for the whole configuration.</summary>
+    internal Holder Holder { get; }
 
     /// <summary>Returns the slot that a store holds; null if the store is no member.</summary>
     public int? FindSlot(Guid incarnation) =>
@@ -215,7 +249,7 @@ public sealed class Configuration
     /// </remarks>
     public bool IsPrepareQuorum(SlotSet slots) =>
         Suffices(slots, static half => half.PrepareQuorum)
-        && (!IsJoint || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum);
+        && (Halves.Length == 1 || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum);
 
     /// <summary>Returns true if a value that these slots have accepted is chosen (paper §2.2, step 6).</summary>
     public bool IsAcceptQuorum(SlotSet slots) => Suffices(slots, static half => half.AcceptQuorum);
@@ -229,8 +263,15 @@ public sealed class Configuration
         ArgumentNullException.ThrowIfNull(other);
         return (ClusterId, Epoch, Floors) == (other.ClusterId, other.Epoch, other.Floors)
             && Members.SequenceEqual(other.Members)
-            && Halves.SequenceEqual(other.Halves);
+            && Halves.SequenceEqual(other.Halves)
+            && (Map is null ? other.Map is null : other.Map is not null && Map.IsSameAs(other.Map));
     }
+
+    /// <summary>Gives a store the lowest free number.</summary>
+    internal static (ImmutableArray<Member> Members, int Slot) Add(ImmutableArray<Member> members, Member member) =>
+        members.IndexOf(default) is >= 0 and var free
+            ? (members.SetItem(free, member), free)
+            : (members.Add(member), members.Length);
 
     private Configuration EndChange(int half, Floors floors)
     {
@@ -240,18 +281,26 @@ public sealed class Configuration
                 $"No change is under way: the configuration of epoch {Epoch} is stable.");
         }
 
-        var left = Halves[half];
-        return new Configuration(
-            ClusterId,
-            Epoch + 1,
-            [.. Members.Select((member, slot) => left.Slots.Contains(slot) ? member : default)],
-            [left],
-            floors);
+        if (Whole.IsHandingOver)
+        {
+            return new Configuration(ClusterId, Epoch + 1, Members, Map!.EndHandOver(half == 1, Epoch + 1), floors);
+        }
+
+        var team = Whole.Changing;
+        var left = team.Halves[half];
+        var gone = team.All.Except(left.Slots);
+        return team.Next([.. Members.Select((member, slot) => gone.Contains(slot) ? default : member)], [left], floors);
     }
 
-    private void CheckStable()
+    /// <summary>Returns the configuration of the next epoch, in which this team has other halves.</summary>
+    private Configuration Next(ImmutableArray<Member> members, ImmutableArray<Half> halves, Floors floors) =>
+        Map is null
+            ? new(ClusterId, Epoch + 1, members, halves, floors)
+            : new(ClusterId, Epoch + 1, members, Map.With(Map.Find(Holder.Team) with { Halves = halves }), floors);
+
+    internal void CheckStable()
     {
-        if (IsJoint)
+        if (Whole.IsJoint)
         {
             throw new InvalidOperationException(
                 $"A change is under way: the configuration of epoch {Epoch} is joint. Finish or abort it first.");

@@ -14,7 +14,7 @@ internal sealed class KeyFollower(WatchHub hub, RegisterKey key) : Follower(hub,
 
     private readonly Signal _changed = new(hub.Process.Time);
     private readonly Signal _rescheduled = new(hub.Process.Time);
-    private readonly long[] _noticed = new long[Configuration.SlotsMax + 1];
+    private long[] _noticed = new long[Configuration.SlotsMax + 1];
     private ChosenState? _latest;
     private long _readsBegun;
     private long _lastRead; // The number of the last read that succeeded. The latest state is not older than it.
@@ -49,6 +49,7 @@ internal sealed class KeyFollower(WatchHub hub, RegisterKey key) : Follower(hub,
     {
         lock (Gate)
         {
+            Array.Resize(ref _noticed, Math.Max(_noticed.Length, slot + 1));
             var (wasBehind, isNew) = (Ahead.Count > 0, _noticed[slot] != version);
             _noticed[slot] = version;
             if (isNew && Ahead is var ahead && ahead.Contains(slot))

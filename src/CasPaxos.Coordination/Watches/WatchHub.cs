@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Coordination.Watches;
@@ -75,7 +76,7 @@ internal sealed class WatchHub : IDisposable
             {
                 var (target, prefixes) = (new WatchTarget(key.Text, IsPrefix: false), PrefixesOf(key));
                 var follower = prefixes.Length > 0 ? TryEnter(target, subscribes: false) : Find(target);
-                ((KeyFollower?)follower)?.TakeNotice(configuration, slot, version);
+                ((KeyFollower?)follower)?.TakeNotice(configuration.For(key), slot, version);
                 if (follower is null)
                 {
                     Array.ForEach(prefixes, static prefix => prefix.TakeGap());

@@ -20,7 +20,7 @@ internal static class WireSlots
     /// <exception cref="MalformedException">The configuration is invalid, or has an unknown format.</exception>
     public static Configuration? ToConfiguration(this ByteString json)
     {
-        WireValues.CheckCount(json.Length, 0, ConfigurationCodec.BytesMax, "bytes in a configuration");
+        WireValues.CheckCount(json.Length, 0, ConfigurationCodec.MapBytesMax, "bytes in a configuration");
         try
         {
             return json.IsEmpty ? null : ConfigurationCodec.Decode(json.Span).Configuration;
@@ -41,7 +41,13 @@ internal static class WireSlots
         Identity = facts.Identity?.ToWire(),
         Zone = facts.Zone ?? "",
         Offer = facts.Offer is { } offer
-            ? new Offer { ClusterId = offer.ClusterId.ToWire(), IsSpare = offer.IsSpare, FreeBytes = offer.FreeBytes }
+            ? new Offer
+            {
+                ClusterId = offer.ClusterId.ToWire(),
+                IsSpare = offer.IsSpare,
+                FreeBytes = offer.FreeBytes,
+                MayFormTeam = offer.MayFormTeam,
+            }
             : null,
     };
 
@@ -60,6 +66,9 @@ internal static class WireSlots
         Zone = NullIfEmpty(description.Zone),
         Offer = description.Offer is { } offer
             ? new StoreOffer(offer.ClusterId.ToGuid("The cluster's id"), offer.IsSpare, offer.FreeBytes)
+            {
+                MayFormTeam = offer.MayFormTeam,
+            }
             : null,
     };
 

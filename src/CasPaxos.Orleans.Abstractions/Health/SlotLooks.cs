@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
@@ -29,7 +30,8 @@ internal static class SlotLooks
             Epoch = configuration.Epoch,
             PrepareQuorum = configuration.PrepareQuorum,
             AcceptQuorum = configuration.AcceptQuorum,
-            IsChanging = configuration.IsJoint,
+            IsChanging = configuration.Changing.IsJoint,
+        Teams = TeamStatusInfo.Of(configuration),
             Silos = [],
             Slots = await Task.WhenAll(
                 Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains).Select(askAsync)),

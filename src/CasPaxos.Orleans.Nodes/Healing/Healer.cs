@@ -3,10 +3,12 @@ using CasPaxos.Healing;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
+using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Registers.Teams;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -23,15 +25,20 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     /// <summary>A spare that has not answered for so long leaves the list, until it returns.</summary>
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(1);
 
+    /// <summary>A drained node that has not answered for so long is taken for removed.</summary>
+    private static readonly TimeSpan RemovedAfter = TimeSpan.FromMinutes(5);
+
     private readonly SiloRegisters _registers;
     private readonly SiloCluster _members;
     private readonly RegisterHost _stores;
-    private readonly HealingPlanner _planner;
+    private readonly ClusterPlanner _planner;
     private readonly PeriodicSweep _looks;
     private readonly ILogger _logger;
     private readonly WaitReasons _reasons = new(TimeProvider.System);
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private Dictionary<string, TimeSpan> _offeredAt = [];
+    private Dictionary<string, TimeSpan> _drainedAt = [];
+    private Task _cleaning = Task.CompletedTask;
     private TimeSpan _due;
 
     public Healer(
@@ -45,7 +52,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
         ILogger<Healer> logger)
     {
         (_registers, _members, _stores, _logger) = (registers, members, stores, logger);
-        _planner = new HealingPlanner(options.Value.ReplaceAfter, service.Value.AllowSharedServer);
+        _planner = new ClusterPlanner(options.Value.ReplaceAfter, service.Value.AllowSharedServer);
         _looks = new PeriodicSweep(
             Interval,
             isMine: () => _clock.Elapsed >= _due && stores.View.Nodes.Count > 0
@@ -72,9 +79,10 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
             }
 
             var survey = new HealingSurvey(StatusAsync, _stores.FindNewMember);
-            var view = await survey.TakeAsync(await Changes.ReadAsync(stop), healing.Spares, stop);
+            var view =
+                await survey.TakeAsync(await Changes.ReadAsync(stop), healing.Spares.Union(healing.Draining), stop);
             _due = view.Members.All(static member => member.Serves) ? _due : TimeSpan.Zero;
-            await TakeAsync(_planner.Plan(view, _clock.Elapsed), view, stop);
+            await TakeAsync(_planner.Plan(view, healing.ToWishes(), _clock.Elapsed), view, stop);
             await PruneAsync(healing, view, stop);
         }
         catch (Exception failure) when (failure is RegisterException || stop.IsCancellationRequested)
@@ -104,15 +112,41 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
         switch (step)
         {
             case HealingStep.Replace replace:
-                await ReplaceAsync(replace, view.Record.Configuration, stop);
+                await ReplaceAsync(replace, view.Record.Configuration.TeamOf(replace.Slot), stop);
                 break;
             case HealingStep.TakeBack:
                 await Changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop);
                 LogTakenBack(step.Why);
                 break;
             case HealingStep.Warn:
-                Warn($"{step.Why} Start that node again, or start a spare.");
+                Warn(step.Why);
                 break;
+            case HealingStep.Clean:
+                // It reads whole stores. The members are watched meanwhile.
+                _cleaning = _cleaning.IsCompleted ? GrowAsync(step, view, stop) : _cleaning;
+                break;
+            case not null:
+                await GrowAsync(step, view, stop);
+                break;
+        }
+    }
+
+    private async Task GrowAsync(HealingStep step, HealingView view, CancellationToken stop)
+    {
+        try
+        {
+            var commands = new TeamCommands(_registers.Client, _stores.FindNewMember, HealingPlanner.Name)
+            {
+                FindStore = (slot, incarnation) => _stores.Find(slot, incarnation)?.Acceptor,
+            };
+            LogGrows((await commands.TakeAsync(step, view, stop)).History[^1].What, step.Why);
+            _due = TimeSpan.Zero;
+            await _members.ResumeAsync(stop);
+        }
+        catch (Exception failure) when (
+            failure is MemberRefusedException or InvalidOperationException or RegisterException)
+        {
+            Warn(failure.Message);
         }
     }
 
@@ -142,15 +176,30 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     private async Task PruneAsync(HealingRecord healing, HealingView view, CancellationToken stop)
     {
         var (now, members) = (_clock.Elapsed, view.Record.Configuration.Members);
+
+        // A drained node that has gone may return as a spare, as when a set of replicas grows again.
+        _drainedAt = healing.Draining.Distinct().ToDictionary(
+            static node => node,
+            node => members.Any(member => member.Address == node) || view.Empty.Any(one => one.Address == node)
+                ? now
+                : _drainedAt.GetValueOrDefault(node, now));
+        var removed =
+            _drainedAt.Where(node => now - node.Value > RemovedAfter).Select(static node => node.Key).ToList();
         _offeredAt = healing.Spares.Distinct().ToDictionary(
             static spare => spare,
             spare => view.Empty.Any(node => node.Address == spare) ? now : _offeredAt.GetValueOrDefault(spare, now));
         var gone = _offeredAt.Where(spare => now - spare.Value > ForgetAfter
             || members.Any(member => member.Address == spare.Key)).Select(static spare => spare.Key).ToList();
-        if (gone.Count > 0)
+        if (gone.Count + removed.Count > 0)
         {
             await HealingRecord.ChangeAsync(
-                _registers.Client, record => record with { Spares = [.. record.Spares.Except(gone)] }, stop);
+                _registers.Client,
+                record => record with
+                {
+                    Spares = [.. record.Spares.Except(gone)],
+                    Draining = [.. record.Draining.Except(removed)],
+                },
+                stop);
         }
     }
 
@@ -168,6 +217,9 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     [LoggerMessage(2054, LogLevel.Warning, "Self-healing has taken its change of the members back. {Reason}")]
     private partial void LogTakenBack(string reason);
 
-    [LoggerMessage(2055, LogLevel.Warning, "The cluster cannot heal itself. {Reason}")]
+    [LoggerMessage(2055, LogLevel.Warning, "The cluster cannot heal or balance itself. {Reason}")]
     private partial void LogCannot(string reason);
+
+    [LoggerMessage(2059, LogLevel.Information, "The teams have changed: {What}. {Reason}")]
+    private partial void LogGrows(string what, string reason);
 }

@@ -19,6 +19,9 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     /// <summary>Why the node offers nothing although it has found a cluster; null if there is no such reason.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>See <see cref="StoreOffer.MayFormTeam"/>.</summary>
+    public Func<bool> KnowAllTeams { get; init; } = static () => false;
+
     /// <summary>True if the node has found its cluster.</summary>
     public bool IsMade => _cluster is not null;
 
@@ -59,7 +62,9 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     {
         Zone = options.Zone?.Trim() is [_, ..] zone ? zone : null,
         MayBeSpare = options.CanBeSpare,
-        Offer = _cluster is { } cluster ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) : null,
+        Offer = _cluster is { } cluster
+            ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = KnowAllTeams() }
+            : null,
     };
 
     /// <summary>The data directory may not exist yet.</summary>

@@ -103,6 +103,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Healer>();
         services.AddSingleton<IInitStores, NodeInitStores>();
         StoppableHost.AddTo(services);
+        NearStatePlacement.AddTo(services);
         DescriptorReserve.AddTo(services);
         services.AddSingleton<ICertificateSource, NodeCertificates>();
         services.AddSingleton<INodeSlots>(provider => provider.GetRequiredService<SiloNode>());

@@ -31,7 +31,7 @@ internal abstract class AcceptorGrain(
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _address = AcceptorAddress.Parse(this.GetPrimaryKeyString());
-        if (_address.Slot > Configuration.SlotsMax)
+        if (_address.Slot >= SlotSet.NumbersMax)
         {
             throw new ArgumentException($"There is no slot {_address.Slot}.");
         }

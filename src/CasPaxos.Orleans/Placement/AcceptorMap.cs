@@ -172,7 +172,7 @@ internal sealed class AcceptorMap(
         var policy = Nodes.Contains(acceptor.Slot) && silos.Any(static silo => silo.Slot is not null)
             ? AcceptorPlacementPolicy.Strict
             : options.Value.Placement;
-        return configuration?.Halves is [var before, var after]
+        return configuration is { Map: null, Halves: [var before, var after] }
             ? Place(acceptor, before.Slots, after.Slots, policy, silos)
             : Place(acceptor, All, policy, silos);
     }

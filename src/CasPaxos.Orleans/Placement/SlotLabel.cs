@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Partitions;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 
@@ -76,7 +77,7 @@ internal sealed class SlotLabels(RegisterHost host, IOptions<CasPaxosOptions> op
 
     /// <summary>If a store is replaced at its own address, the silo there belongs to the new one.</summary>
     private static IEnumerable<string?> AddressesOf(SlotView view) => view.Slots.Select((slot, number) =>
-        view.Configuration.Halves[^1].Slots.Contains(number)
+        view.Configuration.After.Contains(number)
         || view.Slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
 
     private sealed record Known(SlotView? View, Dictionary<string, int> Slots);

@@ -57,7 +57,7 @@ public sealed class MemoryAcceptor : IAcceptor
                     continue;
                 }
 
-                var (reply, persist) = Acceptor.Decide(_state with { Row = _rows.GetValueOrDefault(key) }, request);
+                var (reply, persist) = Acceptor.Decide(_state.For(key, _rows.GetValueOrDefault(key)), request);
                 if (persist is { } state)
                 {
                     Keep(key, state);
@@ -139,7 +139,7 @@ public sealed class MemoryAcceptor : IAcceptor
 
     private void Keep(RegisterKey key, AcceptorState state)
     {
-        _state = state with { Row = null };
+        _state = state with { Row = null, IsForeign = false };
         if (state.Row is { } row)
         {
             _rows[key] = row;

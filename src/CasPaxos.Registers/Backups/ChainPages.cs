@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Cuts;
 using CasPaxos.Increments;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 
@@ -19,10 +20,10 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
     public async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadAllAsync(
         [EnumeratorCancellation] CancellationToken stop)
     {
-        RegisterKey? after = null;
+        var (after, share) = (default(RegisterKey?), Math.Max(1, pageSize / cut.Configuration.Teams.Length));
         do
         {
-            var page = await ReadAsync((store, id, token) => store.ReadAsync(id, after, pageSize, token), stop);
+            var page = await ReadAsync((store, id, token) => store.ReadAsync(id, after, share, token), stop);
             yield return [.. Exporter.LinesOf(page).Where(static line => !SystemKeys.IsOwn(line.Key!))];
             after = page.Next;
         }
@@ -66,8 +67,9 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
         {
             lock (pages)
             {
+                var wereEnough = CutPage.Suffices(cut.Configuration, SlotSet.Of(pages.Keys));
                 pages.Add(slot.Slot, page);
-                if (pages.Count == cut.Configuration.Halves[0].PrepareQuorum)
+                if (!wereEnough && CutPage.Suffices(cut.Configuration, SlotSet.Of(pages.Keys)))
                 {
                     late.CancelAfter(Grace);
                 }

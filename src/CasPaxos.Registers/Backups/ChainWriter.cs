@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using CasPaxos.Increments;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
@@ -32,7 +33,7 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
     {
         var configuration = registers.Configuration;
         var able = (await AskAsync(configuration, stop)).Where(static one => one.Value.HasJournal);
-        return configuration.IsReadQuorum(able.Aggregate(default(SlotSet), static (set, one) => set.With(one.Key)));
+        return configuration.Views.All(view => view.IsReadQuorum(SlotSet.Of(able.Select(static one => one.Key))));
     }
 
     /// <param name="number">The number of the file.</param>
@@ -122,7 +123,8 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
 
     /// <summary>Returns the slots that a cut can read, and that have given a position.</summary>
     private static IEnumerable<int> ListNodes(Dictionary<Guid, long> positions, Cut cut) => positions.Keys
-        .Select(cut.Configuration.FindSlot).OfType<int>().Where(cut.Configuration.Halves[0].Slots.Contains);
+        .Select(cut.Configuration.FindSlot).OfType<int>()
+        .Where(SlotSet.UnionOf(cut.Configuration.Views.Select(static view => view.Halves[0].Slots)).Contains);
 
     private async Task<WrittenCut> WriteAsync(
         ChainFile file, ExportContent content, ChainStep step, Pace pace, CancellationToken stop)

@@ -1,4 +1,5 @@
 using CasPaxos.Copies;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Copies;
@@ -128,9 +129,11 @@ internal sealed class CatchUp : IAsyncDisposable
             return;
         }
 
+        configuration = configuration.TeamOf(own);
         var store = _store = (IFollowingStore)JournalOf(slots[own]!);
         var peers = slots.Index()
-            .Where(slot => slot.Index != own && slot.Item?.Acceptor is IJournalSource)
+            .Where(slot => slot.Index != own && configuration.All.Contains(slot.Index))
+            .Where(static slot => slot.Item?.Acceptor is IJournalSource)
             .Select(static slot => (Slot: slot.Item!, Source: new CopySource(slot.Index, JournalOf(slot.Item!))))
             .ToList();
         lock (_gate)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
 using CasPaxos.Copies;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
@@ -47,7 +48,8 @@ internal sealed class RowCopier(RegisterClient registers)
     public static async Task<List<(CopiedRow Named, Ballot Own)>> FindLackingAsync(
         CopyRoute route, IEnumerable<CopiedRow> named, CancellationToken cancellationToken)
     {
-        List<CopiedRow> rows = [.. named.Where(static row => !row.Accepted.IsZero)];
+        List<CopiedRow> rows =
+            [.. named.Where(row => !row.Accepted.IsZero && !route.Configuration.IsLeftover(row.Key, route.Peer.Slot))];
         var own = await ReadHeadsAsync(route, route.Own, rows.ConvertAll(static row => row.Key), cancellationToken);
 
         // A lost row takes no copy. The verification reports it (rule M15).

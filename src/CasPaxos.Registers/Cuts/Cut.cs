@@ -1,4 +1,5 @@
 using CasPaxos.Cuts;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Registers.Cuts;
@@ -51,7 +52,8 @@ internal sealed class Cut : IAsyncDisposable
     /// <summary>The slots whose snapshots show the moment.</summary>
     public IReadOnlyList<CutSlot> Counted => _counted;
 
-    private int Quorum => _configuration.Halves[0].PrepareQuorum;
+    private string Quorum =>
+        _configuration.Teams.Length > 1 ? "a quorum of a team's" : $"{_configuration.Halves[0].PrepareQuorum}";
 
     /// <summary>Takes a cut. Writes pause for about one round trip and one commit.</summary>
     /// <exception cref="CutException">No cut is possible now.</exception>
@@ -157,12 +159,13 @@ internal sealed class Cut : IAsyncDisposable
         RegisterKey? after, int limit, bool isLast, CancellationToken cancellationToken)
     {
         var pages = new Dictionary<int, CutPage>();
-        var unasked = new Queue<CutSlot>(_order.Where(static slot => !slot.IsGone));
+        var unasked = _order.FindAll(static slot => !slot.IsGone);
+        limit = Math.Max(1, limit / _configuration.Teams.Length);
         RegisterPage? page = null;
         while (unasked.Count > 0 && page is not { Unreadable: [] })
         {
-            var wanted = Math.Clamp(Quorum - pages.Count, 1, unasked.Count);
-            var asked = Enumerable.Range(0, wanted).Select(_ => unasked.Dequeue()).ToList();
+            var asked = ChooseNext(unasked, SlotSet.Of(pages.Keys));
+            unasked.RemoveAll(asked.Contains);
             var answers = await Task.WhenAll(asked.Select(AskAsync));
             cancellationToken.ThrowIfCancellationRequested();
             foreach (var (slot, answer) in asked.Zip(answers))
@@ -177,7 +180,7 @@ internal sealed class Cut : IAsyncDisposable
                 }
             }
 
-            if (pages.Count >= Quorum)
+            if (CutPage.Suffices(_configuration, SlotSet.Of(pages.Keys)))
             {
                 var (rows, damaged, next) = CutPage.Combine(_configuration, pages);
                 page = ToPage(rows, damaged, next);
@@ -197,6 +200,15 @@ internal sealed class Cut : IAsyncDisposable
                 cancellationToken);
             return answer;
         }
+    }
+
+    /// <summary>Returns the slots that each team still lacks for its quorum, or else one more.</summary>
+    private List<CutSlot> ChooseNext(List<CutSlot> unasked, SlotSet answered)
+    {
+        var lacking = _configuration.Views.Select(static view => view.Halves[0]).Distinct().SelectMany(
+            half => unasked.Where(slot => half.Slots.Contains(slot.Slot))
+                .Take(half.PrepareQuorum - answered.Intersect(half.Slots).Count));
+        return [.. lacking.DefaultIfEmpty(unasked[0])];
     }
 
     /// <summary>
@@ -223,7 +235,7 @@ internal sealed class Cut : IAsyncDisposable
         CutPage.Suffices(_configuration, CutSlot.SetOf(_counted.Where(static slot => !slot.IsGone)))
             ? new CutException(
                 CutProblem.TooFewStores,
-                $"Fewer than {Quorum} of the slots with a snapshot answer. " +
+                $"Fewer than {Quorum} slots with a snapshot answer. " +
                 CutSlot.Explain(_counted))
             : new CutException(
                 CutProblem.Expired,

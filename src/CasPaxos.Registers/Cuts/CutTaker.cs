@@ -1,4 +1,5 @@
 using CasPaxos.Cuts;
+using CasPaxos.Partitions;
 
 namespace CasPaxos.Registers.Cuts;
 
@@ -51,7 +52,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         // An operator must act if the others are too few even when all of them answer.
         var unable = slots.FindAll(
             static slot => slot.Failure is CutException { Problem: not CutProblem.TooFewStores });
-        var problem = unable.Count == 0 || configuration.IsPrepareQuorum(CutSlot.SetOf(slots.Except(unable)))
+        var problem = unable.Count == 0 || CutAttempt.AreEnough(configuration, CutSlot.SetOf(slots.Except(unable)))
             ? CutProblem.TooFewStores
             : unable.Max(static slot => ((CutException)slot.Failure!).Problem);
         return new CutException(
@@ -59,7 +60,9 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             $"One moment needs snapshots of {DescribeQuorum(configuration)}. {CutSlot.Explain(slots)}");
     }
 
-    private static string DescribeQuorum(Configuration configuration) => configuration.Halves is [var before, var after]
+    private static string DescribeQuorum(Configuration configuration) => configuration.Teams.Length > 1
+        ? "a quorum of each team"
+        : configuration.Halves is [var before, var after]
         ? $"{before.ReadQuorum} of the {before.Slots.Count} slots before the change of the members, and " +
             $"{after.PrepareQuorum} of the {after.Slots.Count} after it"
         : $"{configuration.PrepareQuorum} of the {configuration.Slots} slots";
@@ -67,7 +70,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
     private async Task<Cut> TryAsync(Configuration configuration, TimeSpan limit)
     {
         var slots = new List<CutSlot>();
-        foreach (var number in configuration.All)
+        foreach (var number in SlotSet.UnionOf(configuration.Views.Select(static view => view.All)))
         {
             slots.Add(new CutSlot(registers, configuration, number));
         }
@@ -79,7 +82,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             CancellationToken.None));
         try
         {
-            bool IsReady() => configuration.IsPrepareQuorum(CutSlot.SetOf(ready));
+            bool IsReady() => CutAttempt.AreEnough(configuration, CutSlot.SetOf(ready));
             await GatherAsync(slots, slot => openings[slot], ready.Add, IsReady, Pause);
             if (!IsReady())
             {
@@ -133,12 +136,16 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         {
             throw new CutException(
                 CutProblem.TooSlow,
-                $"No {configuration.PrepareQuorum} slots stood still together within {limit.TotalMilliseconds} ms. " +
+                (configuration.Teams.Length > 1
+                    ? "No quorums of all teams"
+                    : $"No {configuration.PrepareQuorum} slots") +
+                $" stood still together within {limit.TotalMilliseconds} ms. " +
                 $"Run the backup nearer to the slots, or when they have less load. {CutSlot.Explain(ready)}".Trim());
         }
 
         // A member that joins had to stand still, but is not read.
-        var sources = attempt.Counted.Intersect(configuration.Halves[0].Slots);
+        var sources =
+            attempt.Counted.Intersect(SlotSet.UnionOf(configuration.Views.Select(view => view.Halves[0].Slots)));
         counted.AddRange(ready.Where(slot => sources.Contains(slot.Slot)));
         return moment;
     }

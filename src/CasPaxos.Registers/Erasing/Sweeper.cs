@@ -1,5 +1,8 @@
+using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
 using CasPaxos.Changes;
 using CasPaxos.Erasing;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
@@ -11,10 +14,7 @@ namespace CasPaxos.Registers.Erasing;
 /// <summary>Erases deleted registers, and rows that hold only a promise (rules 15, 16 and 20).</summary>
 internal sealed class Sweeper(RegisterClient client)
 {
-    private PromiseSweep? _lastSweep;
-    private RepairSweep? _lastLaggards;
-    private TombstoneSweep? _lastTombstones;
-    private bool _wasDenied; // The last sweep was refused, so the next one begins with one register.
+    private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.
 
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
@@ -37,15 +37,37 @@ internal sealed class Sweeper(RegisterClient client)
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
-        var counts = default(ErasureCounts);
-        var sweep = new PromiseSweep(_lastSweep, Ballot.CounterLimit(client.Time.GetUtcNow()));
-        var laggards = new RepairSweep(_lastLaggards);
-        var tombstones = new TombstoneSweep(_lastTombstones, tombstoneAge, client.Time);
+        var (counts, failure) = (default(ErasureCounts), default(ExceptionDispatchInfo));
+        foreach (var team in client.Configuration.Teams)
+        {
+            try
+            {
+                counts = await SweepAsync(team, prefix, tombstoneAge, counts, cancellationToken);
+            }
+            catch (AcceptorUnavailableException outage)
+            {
+                failure ??= ExceptionDispatchInfo.Capture(outage); // The other teams need not wait for this one.
+            }
+        }
+
+        failure?.Throw();
+        return counts;
+    }
+
+    private async Task<ErasureCounts> SweepAsync(
+        Configuration team, string prefix, TimeSpan tombstoneAge, ErasureCounts counts,
+        CancellationToken cancellationToken)
+    {
+        var last = _last.GetValueOrDefault(team.Holder.Team);
+        var sweep = new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow()));
+        var laggards = new RepairSweep(last?.Laggards);
+        var tombstones = new TombstoneSweep(last?.Tombstones, tombstoneAge, client.Time);
         var awaited = client.Configuration.All;
         var erasing = new ErasingPace(
-            client.Configurations.Shards.SelectMany(shard => shard.Queues).Select(queue => queue.Health),
-            maySweep: !_wasDenied);
-        var query = new ListQuery(prefix);
+            client.Configurations.Shards.SelectMany(shard => shard.Queues).Where(queue => team.All.Contains(queue.Slot))
+                .Select(queue => queue.Health),
+            maySweep: last?.WasDenied != true);
+        var query = new ListQuery(prefix) { Team = team.Holder.Team };
         do
         {
             var page = await client.Lister.ScanAsync(query, awaited, isPatient: false, cancellationToken);
@@ -63,7 +85,8 @@ internal sealed class Sweeper(RegisterClient client)
                 }
                 else if (latest.AcceptedBallot.IsZero || Tombstone(latest) is not { } tombstone)
                 {
-                    laggards.Add(group.Key, intact, page.Answered.Count);
+                    laggards.Add(
+                        group.Key, intact, page.Answered.Intersect(page.Configuration.For(group.Key).All).Count);
                 }
                 else if (!PartKeys.Contains(group.Key.Text) && !tombstones.IsOld(group.Key, tombstone))
                 {
@@ -75,7 +98,7 @@ internal sealed class Sweeper(RegisterClient client)
                 }
             }
 
-            erasing.AllListed(page.Answered == page.Configuration.All);
+            erasing.AllListed(page.Answered == page.Asked);
             counts = await EraseAllAsync(deleted, erasing, counts, cancellationToken);
             counts = counts with
             {
@@ -91,9 +114,8 @@ internal sealed class Sweeper(RegisterClient client)
         }
         while (query.After is not null);
 
-        (_lastSweep, _lastLaggards, _lastTombstones) = (sweep, laggards, tombstones);
         counts = counts with { Denied = counts.Denied ?? sweep.Denied };
-        _wasDenied = counts.Denied is not null;
+        _last[team.Holder.Team] = new LastSweep(sweep, laggards, tombstones, WasDenied: counts.Denied is not null);
         return counts;
     }
 
@@ -200,4 +222,8 @@ internal sealed class Sweeper(RegisterClient client)
         ErasureResult.Incomplete or ErasureResult.Denied => counts with { Incomplete = counts.Incomplete + 1 },
         _ => counts,
     };
+
+    /// <summary>What a sweep has seen. After one that was refused, the next one begins with one register.</summary>
+    private sealed record LastSweep(
+        PromiseSweep Promises, RepairSweep Laggards, TombstoneSweep Tombstones, bool WasDenied);
 }

@@ -11,10 +11,19 @@ internal sealed class HealingCommands(RegisterClient registers)
     /// <summary>Turns it on or off, and ends a pause.</summary>
     /// <inheritdoc cref="HealingRecord.ReadAsync" path="/exception"/>
     public Task<HealingRecord> SwitchAsync(bool on, string? by, CancellationToken cancellationToken) => DecideAsync(
-        record => record with { On = on, PausedUntil = null },
+        record => record with { On = on, PausedUntil = null, Grows = false },
         by,
         on ? "self-healing turned on" : "self-healing turned off",
         cancellationToken);
+
+    /// <summary>Turns it on, and lets spares form teams.</summary>
+    /// <inheritdoc cref="HealingRecord.ReadAsync" path="/exception"/>
+    public Task<HealingRecord> LetGrowAsync(int sparesKept, string? by, CancellationToken cancellationToken) =>
+        DecideAsync(
+            record => record with { On = true, PausedUntil = null, Grows = true, SparesKept = sparesKept },
+            by,
+            $"self-healing turned on, with growth; spares kept: {sparesKept}",
+            cancellationToken);
 
     /// <summary>Lets it begin nothing for a time.</summary>
     /// <inheritdoc cref="HealingRecord.ReadAsync" path="/exception"/>

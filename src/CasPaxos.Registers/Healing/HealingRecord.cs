@@ -1,5 +1,6 @@
 using System.Text.Json;
 using CasPaxos.Changes;
+using CasPaxos.Healing;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Registers.Healing;
@@ -11,7 +12,7 @@ namespace CasPaxos.Registers.Healing;
 internal sealed record HealingRecord
 {
     private const int FormatNow = 1;
-    private const int SparesMax = 32;
+    private const int SparesMax = 1024;
 
     public int Format { get; init; } = FormatNow;
 
@@ -23,6 +24,15 @@ internal sealed record HealingRecord
 
     /// <summary>Where spares have announced themselves. Only the node there can tell if it still is one.</summary>
     public IReadOnlyList<string> Spares { get; init; } = [];
+
+    /// <summary>True if spares form teams without a command.</summary>
+    public bool Grows { get; init; }
+
+    /// <summary>So many spares form no team.</summary>
+    public int SparesKept { get; init; }
+
+    /// <summary>The nodes that are to be removed. They are no spares, until they have been away.</summary>
+    public IReadOnlyList<string> Draining { get; init; } = [];
 
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     /// <exception cref="InvalidOperationException">A newer version has written the register.</exception>
@@ -75,7 +85,10 @@ internal sealed record HealingRecord
     public string Describe(DateTimeOffset now) =>
         On != true ? "Self-healing is off."
         : PausedUntil > now ? $"Self-healing is paused until {PausedUntil:u}."
+        : Grows ? "Self-healing is on, and spares form new teams."
         : "Self-healing is on.";
+
+    public Wishes ToWishes() => new(Grows, Draining, SparesKept);
 
     /// <summary>Adds a spare. If the list is full, the oldest entry makes room.</summary>
     public HealingRecord WithSpare(string address) =>

@@ -46,6 +46,7 @@ internal sealed class HealingSurvey(
             Zone = node?.Zone ?? node?.Server,
             Machine = node?.Server,
             Bytes = status?.Store?.FileBytes ?? 0,
+            FreeBytes = status?.Store?.FreeBytes,
         };
 
     /// <summary>A store that got its identity for a change that never began is still empty.</summary>
@@ -55,6 +56,7 @@ internal sealed class HealingSurvey(
             ? new EmptyNode(address, node.Zone ?? node.Server ?? address, offer.FreeBytes, offer.IsSpare)
             {
                 Machine = node.Server,
+                MayFormTeam = offer.MayFormTeam,
             }
             : null;
 

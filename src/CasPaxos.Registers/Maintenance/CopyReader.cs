@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
@@ -35,7 +36,7 @@ internal sealed class CopyReader(RegisterClient registers)
         var page = await registers.Lister.ScanAsync(
             query with { WithValues = true }, awaited, isPatient: true, cancellationToken);
         var configuration = page.Configuration;
-        var listed = page.Answered.Intersect(configuration.Halves[0].Slots);
+        var listed = page.Answered.Intersect(configuration.Before);
         var asked = WithoutListing(configuration).Intersect(awaited).Except(listed);
         var found = new List<RegisterCopies>();
         foreach (var batch in page.Rows.Chunk(Parallel))
@@ -47,12 +48,13 @@ internal sealed class CopyReader(RegisterClient registers)
             asked = more.Aggregate(asked, static (slots, rows) => slots.Intersect(SlotsOf(rows)));
         }
 
-        foreach (var slot in awaited.Except(page.Answered).Except(asked))
+        foreach (var slot in awaited.Intersect(page.Asked).Except(page.Answered).Except(asked))
         {
             _silentAt[slot] = registers.Time.GetTimestamp();
         }
 
-        return new CopyPage(configuration, listed.Union(asked), found, page.Next);
+        return new CopyPage(
+            configuration, listed.Union(asked).Union(configuration.All.Except(page.Asked)), found, page.Next);
     }
 
     /// <summary>Reads a register again at the slots that answered before. Promises are not read.</summary>
@@ -64,7 +66,7 @@ internal sealed class CopyReader(RegisterClient registers)
         RegisterKey key, CancellationToken cancellationToken)
     {
         var (answered, _) = await registers.Configurations.ExchangeAsync(cancellationToken);
-        var configuration = registers.Configuration;
+        var configuration = registers.Configuration.For(key);
         var request = new ScanRequest(configuration.Epoch, key.Text, After: null, Limit: 1)
         {
             Through = key,
@@ -107,8 +109,12 @@ internal sealed class CopyReader(RegisterClient registers)
         }
     }
 
-    private RegisterCopies Compare(RegisterKey key, Configuration configuration, FoundRow[] rows) =>
-        new(key, configuration.Halves[0], rows, Ballot.CounterLimit(registers.Time.GetUtcNow()));
+    private RegisterCopies Compare(RegisterKey key, Configuration configuration, FoundRow[] rows)
+    {
+        var half = configuration.For(key).Halves[0];
+        rows = configuration.Map is null ? rows : Array.FindAll(rows, found => half.Slots.Contains(found.Slot));
+        return new(key, half, rows, Ballot.CounterLimit(registers.Time.GetUtcNow()));
+    }
 
     private async Task<List<FoundRow>> AskAsync(RegisterKey key, Configuration configuration, SlotSet slots)
     {

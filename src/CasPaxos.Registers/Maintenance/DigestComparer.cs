@@ -17,6 +17,11 @@ internal sealed class DigestComparer(RegisterClient registers)
         ListQuery query, int limit, CancellationToken cancellationToken)
     {
         var configuration = registers.Configuration;
+        if (configuration.Map is not (null or { Teams: [{ HasLeftovers: false }] }))
+        {
+            return null; // The pages of different teams end at different keys.
+        }
+
         var nodes = new List<IJournaledStore?>();
         foreach (var slot in configuration.Halves[0].Slots)
         {

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Locks;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Roots;
@@ -116,7 +117,7 @@ internal sealed class Importer
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
     {
         var record = await _history.ReadAsync(cancellationToken);
-        if (record.Change is not null)
+        if (record.Change is not null && !(IsOwn && record.Configuration.IsHandingOver))
         {
             return "A change of the members is under way. Finish or abort it first.";
         }

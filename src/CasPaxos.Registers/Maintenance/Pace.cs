@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 
@@ -122,7 +123,11 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
             var request = new ScanRequest(registers.Configuration.Epoch, query.Prefix, query.After, pace.PageSize);
             if (await pace.TryCountAsync(queue.Acceptor, request, cancellationToken) is { } total)
             {
-                Expect(total);
+                // Another team has about as many rows for each of its partitions.
+                var map = registers.Configuration.Map;
+                Expect(map?.CountOf(registers.Configuration.TeamOf(queue.Slot).Holder.Team) is > 0 and var share
+                    ? total * Partition.Count / share
+                    : total);
                 return;
             }
         }

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
@@ -25,8 +26,8 @@ internal sealed class PageLoad : IReplyTarget
 
     private int _awaited;
 
-    private PageLoad(SlotSet well, int rows, int offered) =>
-        (_well, _accepted, _awaited) = (well, new SlotSet[rows], offered * well.Count);
+    private PageLoad(SlotSet well, int rows, int awaited) =>
+        (_well, _accepted, _awaited) = (well, new SlotSet[rows], awaited);
 
     /// <summary>Sends the requests before it returns. So pages may overlap, but must begin in their order.</summary>
     /// <param name="registers">The cluster.</param>
@@ -39,13 +40,16 @@ internal sealed class PageLoad : IReplyTarget
             page.ConvertAll(row => row.Value is { } value ? load.Offer(row.Key, value, Guid.NewGuid()) : null);
         var well = registers.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
             .Aggregate(default(SlotSet), static (slots, queue) => slots.With(queue.Slot));
-        var offered = requests.Count(static request => request is not null);
-        var host = new PageLoad(well.Intersect(load.Configuration.All), page.Count, offered);
+        var slots =
+            page.Select((row, i) => requests[i] is null ? default : load.Configuration.For(row.Key).All).ToList();
+        var offered = slots.SelectMany(static set => set.ToList()).CountBy(static slot => slot).ToDictionary();
+        var awaited = offered.Where(one => well.Contains(one.Key)).Sum(static one => one.Value);
+        var host = new PageLoad(well, page.Count, awaited);
         using (BatchScope.Begin())
         {
             foreach (var (index, request) in requests.Index().Where(static one => one.Item is not null))
             {
-                foreach (var slot in load.Configuration.All)
+                foreach (var slot in slots[index])
                 {
                     var send = new Effect.Send(slot, Attempt: index, request!, load.Configuration);
                     registers.ShardOf(page[index].Key).Send(page[index].Key, send, host);
@@ -53,7 +57,7 @@ internal sealed class PageLoad : IReplyTarget
             }
         }
 
-        if (offered * host._well.Count > 0)
+        if (awaited > 0)
         {
             await host._answered.Task.WaitAsync(registers.Options.Timeout, registers.Time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -61,7 +65,9 @@ internal sealed class PageLoad : IReplyTarget
 
         lock (host._gate)
         {
-            return new(Array.ConvertAll(host._accepted, load.IsCreated), host._refusals.ContainsValue(offered));
+            return new(
+                [.. page.Zip(host._accepted, (row, accepted) => load.IsCreated(row.Key, accepted))],
+                host._refusals.Any(one => one.Value == offered[one.Key]));
         }
     }
 

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
 
@@ -17,6 +18,7 @@ internal static class RegisterRepair
     public static async Task<SlotSet> RunAsync(
         RegisterClient registers, Configuration configuration, RegisterCopies copies)
     {
+        configuration = configuration.For(copies.Key);
         var silent = configuration.Halves[0].Slots.Except(CopyReader.SlotsOf(copies.Rows));
 
         // A contradiction would stop the rewriter. A quorum has outvoted these copies, so they only get the accept.

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
@@ -63,14 +64,14 @@ internal sealed class Salvage
     }
 
     /// <summary>The damage of all stores.</summary>
-    public IReadOnlyList<string> Damage => [.. _stores.SelectMany(static store => store.Damage)];
+    public IReadOnlyList<string> Damage => [.. _stores.SelectMany(static store => store.Damage), .. FindLostTeams()];
 
     /// <summary>
     /// False if the stores were only joining, or had left. Many registers may then be missing or old.
     /// </summary>
     public bool MayHaveFullMember => _stores.Any(store => store.Identity is not { } identity
         || (_configuration.FindSlot(identity.Incarnation) is { } slot
-            && _configuration.Halves[0].Slots.Contains(slot)));
+            && _configuration.Before.Contains(slot)));
 
     /// <summary>Describes the file. The id of the cluster is empty if no store has kept it.</summary>
     public ExportHeader Describe(string prefix, DateTimeOffset now) => new(
@@ -117,7 +118,12 @@ internal sealed class Salvage
             }
 
             var pages = await Task.WhenAll(scans);
-            var page = new FoundPage(_configuration, SlotSet.First(pages.Length), pages.Index().ToDictionary());
+            var slots = stores.ConvertAll(SlotOf);
+            var page = new FoundPage(
+                _configuration,
+                SlotSet.First(pages.Length),
+                pages.Index().ToDictionary(),
+                found => slots[found.Slot] is not { } slot || !_configuration.IsLeftover(found.Row.Key, slot));
             yield return [.. page.Rows.Select(Choose).OfType<ExportLine>().Where(isWanted)];
             if (page.Next is not { } next)
             {
@@ -126,6 +132,21 @@ internal sealed class Salvage
 
             after = PartKeys.Contains(next.Text) && !PartKeys.Contains(prefix) ? PartKeys.End : next;
         }
+    }
+
+    /// <returns>Null if the store is no member, or if its identity is damaged.</returns>
+    private int? SlotOf(ISurvivingStore store) =>
+        store.Identity is { } identity ? _configuration.FindSlot(identity.Incarnation) : null;
+
+    private IEnumerable<string> FindLostTeams()
+    {
+        // The constructor asks for the damage before it has chosen a configuration.
+        var map = _isClusterKnown ? _configuration.Map : null;
+        var present = map is null ? default : SlotSet.Of(_stores.Select(SlotOf).OfType<int>());
+        return (map?.Teams ?? [])
+            .Where(team => map!.CountOf(team.Number) > 0 && team.Halves[0].Slots.Intersect(present).Count == 0)
+            .Select(team => $"No store of team {team.Number} was named, so the registers of its " +
+                $"{map!.CountOf(team.Number)} of {Partition.Count} partitions are missing.");
     }
 
     /// <returns>Null if the register does not exist.</returns>

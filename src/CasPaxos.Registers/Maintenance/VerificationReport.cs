@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Copies;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -40,7 +41,7 @@ internal sealed class VerificationReport
     public void Add(CopyPage page, IEnumerable<Finding> findings, DateTimeOffset now)
     {
         var slots = new SlotReport[page.Configuration.Members.Length];
-        foreach (var slot in page.Configuration.Halves[0].Slots)
+        foreach (var slot in page.Configuration.Before)
         {
             slots[slot] = FindOrAdd(slot, page.Configuration.Incarnations[slot]);
             slots[slot].Complete &= page.Answered.Contains(slot);

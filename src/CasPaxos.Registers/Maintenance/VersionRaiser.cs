@@ -102,7 +102,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
 
     /// <summary>Each row has left at least a promise at a quorum, unless that was erased.</summary>
     private static string? FindRefusal(Configuration members, FoundPage page) =>
-        page.HasErased && page.Answered.Count < CountListing(members)
+        page.HasErased && page.Answered.Count < CountListing(members) - members.All.Except(page.Asked).Count
             ? $"Only {page.Answered.Count} of {CountListing(members)} slots answer. The others may still have a lock " +
                 "or a register that was erased here, and its tokens or versions would fall. Start or replace them, " +
                 "and run this again."

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Registers.Membership;
@@ -21,16 +22,24 @@ public sealed record ClusterMembers(
     /// <summary>Who has changed the members, when and why: up to 64 events, the oldest first.</summary>
     public IReadOnlyList<ConfigurationEvent> History { get; init; } = [];
 
+    /// <summary>
+    /// The teams and their shares. Empty unless the cluster has grown; the quorums are those of team 0.
+    /// </summary>
+    public IReadOnlyList<ClusterTeam> Teams { get; init; } = [];
+
     internal static IReadOnlyList<ClusterMember> MembersOf(Configuration configuration)
     {
-        var (before, after) = (configuration.Halves[0].Slots, configuration.Halves[^1].Slots);
+        var (before, after) = (configuration.Before, configuration.After);
         var members = ImmutableArray.CreateBuilder<ClusterMember>();
         foreach (var slot in configuration.All)
         {
             var state = !after.Contains(slot) ? MemberState.Leaves
                 : before.Contains(slot) ? MemberState.Member
                 : MemberState.Joins;
-            members.Add(new ClusterMember(slot, configuration.Members[slot].Address, state));
+            members.Add(new ClusterMember(slot, configuration.Members[slot].Address, state)
+            {
+                Team = configuration.TeamOf(slot).Holder.Team,
+            });
         }
 
         return members.ToImmutable();
@@ -48,6 +57,7 @@ public sealed record ClusterMembers(
             record.Change is { } change ? ProgressOf(change, record.History.LastOrDefault()?.At) : null)
         {
             History = record.History,
+            Teams = ClusterTeam.Of(configuration),
         };
     }
 
@@ -63,6 +73,16 @@ public sealed record ClusterMembers(
             slot = member.Slot,
             address = member.Address,
             state = member.State.ToString().ToLowerInvariant(),
+            team = member.Team,
+        }),
+        teams = Teams.Select(static team => new
+        {
+            team = team.Number,
+            partitions = team.Partitions,
+            giving = team.Giving,
+            taking = team.Taking,
+            leftovers = team.HasLeftovers,
+            leaving = team.IsLeaving,
         }),
         change = Change is null ? null : new
         {

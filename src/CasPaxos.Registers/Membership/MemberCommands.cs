@@ -1,4 +1,5 @@
 using CasPaxos.Healing;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Healing;
@@ -53,15 +54,16 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
                 RegistersPerSecond = change.RegistersPerSecond,
             };
             var planned = now.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum);
+            CheckTeam(planned.Configuration, member);
             if (joining is not null)
             {
                 await joining.CheckServerAsync(planned.Configuration, member!.Value, cancellationToken);
             }
 
-            CheckStaysChangeable(planned.Configuration);
-            await CheckMembersAsync(planned.Configuration, change.AllowDegraded, cancellationToken);
+            CheckStaysChangeable(planned.Configuration.Changing);
+            await CheckMembersAsync(planned.Configuration.Changing, change.AllowDegraded, cancellationToken);
             await CheckSilosAsync(joining, cancellationToken);
-            var lister = await CheckListingAsync(planned.Configuration.Halves[0], cancellationToken);
+            var lister = await CheckListingAsync(planned.Configuration.Changing.Halves[0], cancellationToken);
             planned = planned with { Change = progress with { Total = await CountAsync(lister, cancellationToken) } };
             if (onlyCheck)
             {
@@ -113,7 +115,8 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public async Task<ConfigurationRecord> AbortAsync(string? by, string? reason, CancellationToken cancellationToken)
     {
-        if ((await changes.ReadAsync(cancellationToken)).Change?.By == HealingPlanner.Name)
+        if (await changes.ReadAsync(cancellationToken)
+            is { Change.By: HealingPlanner.Name } or { Configuration.IsHandingOver: true })
         {
             await new HealingCommands(registers).PauseAtLeastAsync(PauseAfterAbort, by, cancellationToken);
         }
@@ -140,22 +143,32 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     /// <summary>Says what the change under way does.</summary>
     public static string Describe(ConfigurationRecord record)
     {
-        var cluster = ClusterMembers.Of(record);
+        if (record.Configuration is { IsHandingOver: true, Map: { } map })
+        {
+            var moving = map.Holders.Where(static holder => holder.IsMoving).ToList();
+            return $"{moving.Count} partitions move from team {ListOf(moving.Select(static one => one.Team))} " +
+                $"to team {ListOf(moving.Select(static one => one.Taker))}";
+        }
+
+        var (cluster, team) = (ClusterMembers.Of(record), record.Configuration.Changing);
         return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
             .Select(member => $"slot {member.Slot} ({member.Address}) {member.State.ToString().ToLowerInvariant()}")
-            .Append($"prepare needs {cluster.PrepareQuorum}, accept {cluster.AcceptQuorum}"));
+            .Append($"prepare needs {team.PrepareQuorum}, accept {team.AcceptQuorum}"));
+
+        static string ListOf(IEnumerable<int> teams) => string.Join(", ", teams.Distinct().Order());
     }
 
     private static bool IsUnderWay(ConfigurationRecord record, MemberChange change, string? added)
     {
         var cluster = ClusterMembers.Of(record);
-        var majority = (record.Configuration.Halves[^1].Slots.Count / 2) + 1;
-        return cluster.Change is not null
+        var after = record.Configuration.Changing.Halves[^1];
+        var majority = (after.Slots.Count / 2) + 1;
+        return cluster.Change is not null && !record.Configuration.IsHandingOver
             && (change.IfEpoch is null || change.IfEpoch == cluster.Epoch - 1)
             && cluster.Members.FirstOrDefault(member => member.State == MemberState.Leaves)?.Slot == change.Removed
             && cluster.Members.FirstOrDefault(member => member.State == MemberState.Joins)?.Address == added
-            && cluster.PrepareQuorum == (change.PrepareQuorum ?? majority)
-            && cluster.AcceptQuorum == (change.AcceptQuorum ?? majority);
+            && after.PrepareQuorum == (change.PrepareQuorum ?? majority)
+            && after.AcceptQuorum == (change.AcceptQuorum ?? majority);
     }
 
     /// <summary>True if the latest change was this replacement, and self-healing has made it.</summary>
@@ -182,6 +195,21 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             throw new InvalidOperationException(
                 $"The cluster is in epoch {record.Configuration.Epoch}, not {expected}: somebody has changed its " +
                 "members. Look at them, and decide again.");
+        }
+    }
+
+    private static void CheckTeam(Configuration planned, Member? added)
+    {
+        if (planned.Map is not null && added is { Address: var address } && !HealingSurvey.IsNode(address))
+        {
+            throw new ClusterException($"{address} is no node. A cluster that has had several teams takes only nodes.");
+        }
+
+        if (planned.Changing is { Holder.Team: > 0 and var team } && added is null)
+        {
+            throw new ClusterException(
+                $"Team {team} keeps its {Team.Size} members. Use 'caspaxos cluster replace', or 'caspaxos cluster " +
+                "drain' for all its nodes.");
         }
     }
 
@@ -251,10 +279,10 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     {
         var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
         var (listed, failures) = (0, new List<string>());
-        await foreach (var scan in Task.WhenEach(changes.Acceptors().Select(async acceptor =>
+        await foreach (var scan in Task.WhenEach(registers.Configurations.QueuesOf(before.Slots).Select(async queue =>
         {
-            await acceptor.ScanAsync(request, cancellationToken);
-            return acceptor;
+            await queue.Acceptor.ScanAsync(request, cancellationToken);
+            return queue.Acceptor;
         })))
         {
             try

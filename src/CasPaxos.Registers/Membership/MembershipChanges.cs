@@ -117,6 +117,15 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         }
 
         var record = current.Exists ? ConfigurationCodec.Decode(current.Payload.Span) : new ConfigurationRecord(known);
+        if (known.Map is not null && record.Configuration.Epoch < known.Epoch)
+        {
+            // Another change would give an epoch a second map, and stores would drop the only copies (rule P12).
+            throw new InvalidOperationException(
+                $"The cluster is in epoch {known.Epoch}, but its configuration register has epoch " +
+                $"{record.Configuration.Epoch}. The stores of team 0 were put back. Restore the cluster from a " +
+                "backup.");
+        }
+
         registers.Configurations.Use(record.Configuration);
         return (record, current.ETag);
     }
@@ -216,7 +225,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         for (var damaged = 0; ;)
         {
             var result = await registers.Slots.RewriteAsync(
-                key, step.Configuration, acceptsLoss, timeout, cancellationToken, step.MustHold);
+                key, step.Configuration, acceptsLoss, timeout, cancellationToken, step.MustHoldFor(key));
             damaged = result == RewriteResult.Damaged ? damaged + 1 : 0;
             if (result is RewriteResult.Rewritten or RewriteResult.Unreadable
                 || timeout.Tries >= options.TriesMax

@@ -1,7 +1,9 @@
 using CasPaxos.Copies;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Teams;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -13,9 +15,6 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 {
     /// <summary>A copy costs a fraction of a rewrite, so a step of copies has so many pages.</summary>
     private const int PagesInStep = 4;
-
-    /// <summary>A minute of counters. Nodes promise a little ahead of their clocks, which also differ.</summary>
-    private const long PromiseLeadMax = 60_000_000;
 
     /// <summary>A node that hangs delays one step in this time.</summary>
     private static readonly TimeSpan AvoidFor = TimeSpan.FromSeconds(10);
@@ -41,23 +40,36 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
         // A step takes a second or two at most. Otherwise a slow change would look like one that rests.
         var (began, limit) = (Time.GetTimestamp(), Math.Min(options.PageSize, rate ?? int.MaxValue));
+        var bulk = rate is null ? _users.Limit(Math.Min(PagesInStep * limit, RegisterPage.Max)) : limit;
+        if (step.Configuration.IsHandingOver)
+        {
+            var handOver = new HandOverCopier(step, slot => NodeOf(step.Configuration, slot), Time);
+            await RestAsync(
+                step, step.Lists.ToList()[0], await handOver.RunAsync(_listing, bulk, stop), rate, began, stop);
+            return;
+        }
+
         if (await TryBeginAsync(step, stop) is not { } route)
         {
             await _listing.ListAsync(step, limit, wanted: default, withValues: default, stop);
             return;
         }
 
-        limit = rate is null ? _users.Limit(Math.Min(PagesInStep * limit, RegisterPage.Max)) : limit;
-        var pages = await ListAsync(step, route, limit, stop);
+        var pages = await ListAsync(step, route, bulk, stop);
         var copied = await InstallAsync(step, route, FindAgreed(step, route.Source, pages), stop);
         copied.ForEach(step.Copied);
-        Telemetry.Copied(copied.Count);
+        await RestAsync(step, route.Source, copied.Count, rate, began, stop);
+    }
+
+    private async Task RestAsync(ChangeStep step, int giver, int copied, int? rate, long began, CancellationToken stop)
+    {
+        Telemetry.Copied(copied);
         var worked = Time.GetElapsedTime(began);
-        if (rate is null && IJournalSource.Of(FindStore(step.Configuration, route.Source)) is { } source)
+        if (rate is null && NodeOf(step.Configuration, giver) is { } source)
         {
             await _users.RestAsync(source, step.Configuration.Epoch, worked, stop);
         }
-        else if (TimeSpan.FromSeconds((double)copied.Count / rate ?? 0) - worked is { Ticks: > 0 } left)
+        else if (TimeSpan.FromSeconds((double)copied / rate ?? 0) - worked is { Ticks: > 0 } left)
         {
             await Task.Delay(left, stop);
         }
@@ -67,11 +79,11 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
     /// <returns>Null if a member is no node, or if too few answer for an agreement.</returns>
     private async Task<Route?> TryBeginAsync(ChangeStep step, CancellationToken stop)
     {
-        var (configuration, answering, staying) = (step.Configuration, default(SlotSet), new List<int>());
+        var (configuration, answering, staying) = (step.Configuration.Changing, default(SlotSet), new List<int>());
         var stores = new Dictionary<int, IJournaledStore>();
         foreach (var slot in configuration.All)
         {
-            if (IJournalSource.Of(FindStore(configuration, slot)) is { } node)
+            if (NodeOf(configuration, slot) is { } node)
             {
                 stores[slot] = node;
             }
@@ -131,15 +143,14 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
     private static SlotSet SetOf(int slot) => default(SlotSet).With(slot);
 
-    private IAcceptor? FindStore(Configuration configuration, int slot) => options.FindStore is { } find
-        ? find(slot, configuration.Incarnations[slot])
-        : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor;
+    private IJournaledStore? NodeOf(Configuration configuration, int slot) => IJournalSource.Of(
+        options.FindStore is { } find
+            ? find(slot, configuration.Incarnations[slot])
+            : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor);
 
     private List<AgreedRow> FindAgreed(ChangeStep step, int source, List<(int Slot, ScanPage Page)> pages)
     {
-        // The ceilings of the nodes follow their own clocks, so a wrong clock of this process raises no floor.
-        var now = Math.Min(Ballot.CounterAt(Time.GetUtcNow()), pages.Max(static one => one.Page.Floors.Ballot.Counter));
-        var listed = new ListedRows(step.Configuration, source, now + PromiseLeadMax);
+        var listed = new ListedRows(step.Configuration, source, BulkCopy.FindCounterMax(pages, Time));
         foreach (var (slot, page) in pages)
         {
             foreach (var row in page.Rows)
@@ -160,25 +171,8 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
             return agreed;
         }
 
-        var (epoch, rows) = (step.Configuration.Epoch, agreed.ConvertAll(static one => one.Row));
-        return await TryAsync(slot, InstallAndCheckAsync, stop) ?? [];
-
-        async Task<List<AgreedRow>> InstallAndCheckAsync()
-        {
-            if (await store.InstallAsync(epoch, ticket, rows, stop) == rows.Count)
-            {
-                return agreed;
-            }
-
-            var held = new List<CopiedRow>();
-            while (held.Count < rows.Count)
-            {
-                var keys = rows.Skip(held.Count).Take(JournalPage.KeysMax).Select(static row => row.Key);
-                held.AddRange(await store.ReadRowsAsync(epoch, [.. keys], withValues: false, stop));
-            }
-
-            return [.. agreed.Where((one, i) => one.IsHeldBy(held[i]))];
-        }
+        return await TryAsync(
+            slot, () => BulkCopy.InstallAsync(store, step.Configuration.Epoch, ticket, agreed, stop), stop) ?? [];
     }
 
     private async Task<T?> TryAsync<T>(int slot, Func<Task<T>> call, CancellationToken stop)

@@ -44,7 +44,7 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
                 failures += $" {failure.Message}";
             }
 
-            if (intact.Count >= step.Configuration.Halves[0].ScanQuorum)
+            if (step.AreEnough(SlotSet.Of(intact.Select(static one => one.Item1))))
             {
                 if (wanted.Count == 0)
                 {

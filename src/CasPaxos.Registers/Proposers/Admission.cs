@@ -51,8 +51,9 @@ internal sealed class Admission
     [MemberNotNull(nameof(_members))]
     public void Use(Configuration configuration, IReadOnlyList<SlotAvailability?> slots)
     {
-        _members = new Members(configuration, slots);
-        foreach (var slot in slots.OfType<SlotAvailability>())
+        _members =
+            new Members(configuration, [.. slots.Select((one, slot) => configuration.All.Contains(slot) ? one : null)]);
+        foreach (var slot in _members.Slots.OfType<SlotAvailability>())
         {
             slot.CameBack = Reconsider;
         }
@@ -194,7 +195,7 @@ internal sealed class Admission
     {
         var (configuration, slots) = _members;
         var well = default(SlotSet);
-        for (var i = 0; i < slots.Count; i++)
+        foreach (var i in configuration.All)
         {
             well = slots[i] is { IsWell: true, IsOverdue: false } ? well.With(i) : well;
         }

@@ -47,9 +47,14 @@ internal sealed class ConfigurationSource
     /// <summary>The queues of the acceptors, by shard.</summary>
     public IReadOnlyList<Shard> Shards { get; }
 
+    /// <summary>Returns the queues of some slots, in their order, as far as they are members now.</summary>
+    public IEnumerable<AcceptorQueue> QueuesOf(SlotSet slots) =>
+        Shards[0].Queues.Where(one => slots.Contains(one.Slot));
+
     /// <summary>Uses a configuration from now on, if it is newer. Attempts in flight keep theirs (rule 10).</summary>
     public void Use(Configuration configuration)
     {
+        configuration = configuration.Whole;
         lock (_gate)
         {
             if (configuration.Epoch > _current.Epoch)

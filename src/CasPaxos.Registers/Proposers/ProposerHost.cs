@@ -67,7 +67,8 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
         _hosts = hosts;
         _time = time;
         _place = new Admission.Place(this, key);
-        _timer = new ProposerTimer(shard.Admission, hosts.Options, time, this);
+        Admission = shard.AdmissionOf(_proposer.Configuration);
+        _timer = new ProposerTimer(hosts.Options, time, this);
         _calls = new OpenCalls(hosts.CallMemory);
     }
 
@@ -82,7 +83,8 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
     public ProposerStatistics Statistics => _proposer.Statistics;
 
-    public Admission Admission => _shard.Admission;
+    /// <summary>That of the register's team. It changes only between two attempts.</summary>
+    public Admission Admission { get; private set; }
 
     /// <summary>Why recent requests failed, for the reason of a failed operation.</summary>
     public string? LastFailure => Volatile.Read(ref _lastFailure)
@@ -134,19 +136,13 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
 
     public void Receive(int slot, long attempt, AcceptorReply reply)
     {
-        var failure = reply switch
-        {
-            AcceptorReply.Failed failed => failed.Reason,
-            AcceptorReply.Denied denied => denied.Reason,
-            AcceptorReply.Behind behind => $"it has configuration epoch {behind.Epoch}, but this client a newer one",
-            _ => null,
-        };
-        if (failure is not null)
+        var mail = new Mail.Replied(slot, attempt, reply);
+        if (mail.Failure is { } failure)
         {
             Volatile.Write(ref _lastFailure, $"slot {slot}: {failure}");
         }
 
-        Post(new Mail.Replied(slot, attempt, reply), here: true);
+        Post(mail, here: true);
     }
 
     /// <summary>Retires the host if nothing is in flight.</summary>
@@ -295,7 +291,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     private IReadOnlyList<Effect> Admit()
     {
         _proposer.TellTime(Ballot.CounterAt(_time.GetUtcNow()));
-        _proposer.HasNearSlot = _shard.HasNearSlot;
+        _proposer.HasNearSlot = _shard.HasNearSlot(_proposer.Configuration);
         return _proposer.Admit(Admission.AttemptDuration);
     }
 
@@ -326,6 +322,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
                     _timer.Set(set);
                     break;
                 case Effect.RequestAdmission requestAdmission:
+                    Admission = _shard.AdmissionOf(_proposer.Configuration);
                     _isAdmitted = Admission.Enter(_place, requestAdmission.Again, RecordBytes, _calls.LatestBytes);
                     break;
                 case Effect.ReleaseAdmission:

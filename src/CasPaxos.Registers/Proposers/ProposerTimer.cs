@@ -8,12 +8,10 @@ namespace CasPaxos.Registers.Proposers;
 /// The one timer of a proposer. It fires late if the slots are only slow: a timer may always be late, and safety does
 /// not depend on it. Not safe for concurrent use.
 /// </summary>
-/// <param name="admission">Knows which slots answer.</param>
 /// <param name="options">The timeouts of the proposer.</param>
 /// <param name="time">The clock.</param>
 /// <param name="host">Is told on any thread that the timer has fired, and then asks <see cref="FindDue"/>.</param>
-internal sealed class ProposerTimer(
-    Admission admission, RegisterClientOptions options, TimeProvider time, ProposerHost host)
+internal sealed class ProposerTimer(RegisterClientOptions options, TimeProvider time, ProposerHost host)
 {
     private static readonly TimeSpan StragglersMax = TimeSpan.FromMilliseconds(100);
 
@@ -106,8 +104,8 @@ internal sealed class ProposerTimer(
     /// True if the slots that gave no vote should be asked again: they answer now, or the others no longer do.
     /// </summary>
     private bool MayMissedSlotsHelp() => _missed.Count > 0
-        && (admission.AnyIsWell(_missed)
-            || admission.Silence(forWrites: false, since: 0) > 2 * options.Proposer.PhaseTimeout);
+        && (host.Admission.AnyIsWell(_missed)
+            || host.Admission.Silence(forWrites: false, since: 0) > 2 * options.Proposer.PhaseTimeout);
 
     // Rounded up to the resolution of timers. A delay that is rounded down to zero would fire at once, again and again.
     private void Start(TimeSpan delay) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
 
@@ -13,7 +14,9 @@ internal sealed class Shard
 {
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
+    private readonly Lock _gate = new();
     private volatile Members _members;
+    private volatile ImmutableDictionary<Holder, Admission> _others = ImmutableDictionary<Holder, Admission>.Empty;
     private long _avoidedUntil;
 
     public Shard(
@@ -24,17 +27,42 @@ internal sealed class Shard
     {
         (_options, _time) = (options, time);
         _members = new Members(configuration, Queue(configuration, acceptors, before: null));
-        Admission = new Admission(configuration, Health(), options, time);
+        Admission = new Admission(configuration.Teams[0], Health(), options, time);
     }
 
+    /// <summary>The admission for the registers of home, which are all unless the cluster has grown.</summary>
     public Admission Admission { get; }
 
     /// <summary>The queues of the newest configuration, in the order of the slots.</summary>
     public IEnumerable<AcceptorQueue> Queues => _members.Queues.OfType<AcceptorQueue>();
 
     /// <inheritdoc cref="Proposer.HasNearSlot"/>
-    public bool HasNearSlot => _members.Queues.Any(static queue => queue?.Acceptor is INearAcceptor { IsNear: true })
-        && _time.GetTimestamp() >= Volatile.Read(ref _avoidedUntil);
+    public bool HasNearSlot(Configuration view)
+    {
+        var queues = _members.Queues;
+        foreach (var slot in view.All)
+        {
+            if (slot < queues.Length && queues[slot]?.Acceptor is INearAcceptor { IsNear: true })
+            {
+                return _time.GetTimestamp() >= Volatile.Read(ref _avoidedUntil);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Returns the admission for the registers of a view. So a silent team takes no room from others.
+    /// </summary>
+    public Admission AdmissionOf(Configuration view)
+    {
+        if (view.Holder == default)
+        {
+            return Admission;
+        }
+
+        return _others.GetValueOrDefault(view.Holder) ?? AddAdmission(view);
+    }
 
     /// <summary>For a second, all slots send their values. So a slow near slot delays few operations (T-O7).</summary>
     public void AvoidNearSlot() => Volatile.Write(ref _avoidedUntil, _time.GetTimestamp() + _time.TimestampFrequency);
@@ -70,10 +98,39 @@ internal sealed class Shard
     {
         var before = _members;
         _members = new Members(configuration, Queue(configuration, acceptors, before));
-        Admission.Use(configuration, Health());
+        lock (_gate)
+        {
+            var (views, health) = (configuration.Views.ToDictionary(static view => view.Holder), Health());
+            _others = _others.RemoveRange(_others.Keys.Except(views.Keys));
+            Admission.Use(configuration.Teams[0], health);
+            foreach (var (holder, admission) in _others)
+            {
+                admission.Use(views[holder], health);
+            }
+        }
+
         foreach (var left in before.Queues.Except(_members.Queues))
         {
             left?.Close();
+        }
+    }
+
+    private Admission AddAdmission(Configuration view)
+    {
+        lock (_gate)
+        {
+            // The caller's view may be of an earlier epoch, and its slots may have left.
+            if (_members.Configuration.Views.FirstOrDefault(one => one.Holder == view.Holder) is not { } present)
+            {
+                return Admission;
+            }
+
+            if (!_others.ContainsKey(view.Holder))
+            {
+                _others = _others.Add(view.Holder, new Admission(present, Health(), _options, _time));
+            }
+
+            return _others[view.Holder];
         }
     }
 

@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Erasing;
+using CasPaxos.Partitions;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Roots;
@@ -56,8 +57,9 @@ internal sealed class PartRegisters(RegisterClient client) : IRegisterClient
     /// </summary>
     private async Task EraseAsync(RegisterKey key, CancellationToken cancellationToken)
     {
+        var slots = client.Configuration.For(key).All;
         if (Time.GetTimestamp() < Volatile.Read(ref _erasesAfter)
-            || !client.ShardOf(key).Queues.All(static queue => queue.Health.IsWell))
+            || !client.ShardOf(key).Queues.All(queue => queue.Health.IsWell || !slots.Contains(queue.Slot)))
         {
             return;
         }

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
+using CasPaxos.Registers.Healing;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -22,6 +24,14 @@ internal static class ClusterDecisions
             prepareQuorum ?? majority,
             acceptQuorum ?? majority);
     }
+
+    /// <summary>Makes the configuration of a new cluster whose nodes form several teams, in their order.</summary>
+    /// <exception cref="ArgumentException">A slot is no node, or the numbers do not fit.</exception>
+    public static Configuration PlanTeams(IReadOnlyList<ISlotStore> stores, int teams, Guid? clusterId) =>
+        stores.All(static store => HealingSurvey.IsNode(store.Address))
+            ? MapChanges.Plan(
+                clusterId ?? Guid.NewGuid(), [.. stores.Select(one => new Member(Guid.NewGuid(), one.Address))], teams)
+            : throw new ArgumentException("Only nodes can form several teams. A cluster with a database has one.");
 
     /// <summary>Returns the configuration of an interrupted init; null if there was none.</summary>
     /// <param name="slots">All slots.</param>
@@ -192,14 +202,24 @@ internal static class ClusterDecisions
                 : usable;
         }
 
-        if (!configuration.IsPrepareQuorum(usable))
+        // The other teams are needed only for their own registers.
+        var home = configuration.Teams[0];
+        if (!home.IsPrepareQuorum(usable))
         {
             throw new ClusterException(
-                $"Only {usable.Count} of {configuration.Slots} slots of cluster {configuration.ClusterId} can be " +
+                $"Only {usable.Intersect(home.All).Count} of {home.Slots} slots of " +
+                $"{(configuration.Map is null ? "" : "team 0 of ")}cluster {configuration.ClusterId} can be " +
                 $"used; {configuration.PrepareQuorum} are needed. {Reasons(members.Values)}",
                 mayPass: true);
         }
     }
+
+    /// <summary>Finds slots of one team that share a server.</summary>
+    /// <inheritdoc cref="FindSharedServers(IEnumerable{SlotFacts}, bool)"/>
+    public static IReadOnlyList<string> FindSharedServers(
+        Configuration configuration, IEnumerable<SlotFacts> slots, bool allowed) =>
+        [.. slots.GroupBy(slot => configuration.TeamOf(slot.Slot))
+            .SelectMany(team => FindSharedServers(team, allowed))];
 
     /// <summary>Finds slots that share a server.</summary>
     /// <returns>One warning for each pair, if sharing is allowed.</returns>

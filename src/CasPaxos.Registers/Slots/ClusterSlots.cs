@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Slots;
@@ -12,6 +13,9 @@ internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool R
 {
     /// <summary>The id of the new cluster; null for a random one.</summary>
     public Guid? ClusterId { get; init; }
+
+    /// <summary>How many teams the slots form.</summary>
+    public int Teams { get; init; } = 1;
 }
 
 /// <summary>
@@ -30,9 +34,11 @@ internal static class ClusterSlots
     public static async Task<(Configuration Configuration, ImmutableArray<string> Warnings)> InitializeAsync(
         IReadOnlyList<ISlotStore> stores, ClusterInit init, CancellationToken cancellationToken)
     {
-        var planned = ClusterDecisions.Plan(stores, init.PrepareQuorum, init.AcceptQuorum, init.ClusterId);
+        var planned = init.Teams == 1
+            ? ClusterDecisions.Plan(stores, init.PrepareQuorum, init.AcceptQuorum, init.ClusterId)
+            : ClusterDecisions.PlanTeams(stores, init.Teams, init.ClusterId);
         var slots = await ProbeAsync(stores, cancellationToken);
-        var warnings = ClusterDecisions.FindSharedServers(slots, init.AllowSharedServer);
+        var warnings = ClusterDecisions.FindSharedServers(planned, slots, init.AllowSharedServer);
         var configuration = ClusterDecisions.Resume(slots, init.Resume) ?? planned;
         foreach (var slot in slots.Where(slot => slot.Identity is null))
         {
@@ -99,8 +105,13 @@ internal static class ClusterSlots
 
         // Stores that cannot be used now may be on any server.
         var usable = members.Where(member => ProblemOf(member) is null).Select(member => member.Value).ToList();
-        var shared = ClusterDecisions.FindSharedServers(usable, allowSharedServer);
+        var shared = ClusterDecisions.FindSharedServers(configuration, usable, allowSharedServer);
         var servers = new SlotServers(allowSharedServer);
+        if (configuration.Map is not null)
+        {
+            servers.Use(configuration); // Members of different teams may share a server.
+        }
+
         foreach (var slot in usable)
         {
             servers.FindTwin(slot.Slot, slot.Server);

@@ -139,8 +139,7 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
 
         // This process may reach a store by another address than the configuration has, and the store may be down.
         // Before the first change of the members, its position in the options is its slot.
-        if (configuration.Epoch == 1
-            && slot < given.Count
+        if (configuration is { Epoch: 1, Map: null } && slot < given.Count
             && _facts.ElementAtOrDefault(slot) is null or { Incarnation: null, Identity: null, MayBeSpare: false })
         {
             return slot;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Slots;
@@ -64,6 +65,9 @@ internal sealed class SlotMarks(
             var isNew = isJoining && opening is { Marks.Count: 0, HowToConfirmCopy: null };
             var answers = await AskAsync(others(), mark: null, enough: isNew ? needed : null);
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
+
+            // Another team can refuse the store, but cannot confirm it (rule P12).
+            needed += answers.Keys.Count(other => members is { Map: not null } && members.FindSlot(other) is null);
             var verdict = Openings.Judge(opening.Marks, [.. answers.Values], needed);
             WhyCopyWaits = verdict is OpeningVerdict.Refuse ? null : ExplainCopy(opening, members, answers.Keys);
             if (verdict is OpeningVerdict.Serve && WhyCopyWaits is null && opening.HowToConfirmCopy is not null)
@@ -106,11 +110,16 @@ internal sealed class SlotMarks(
     }
 
     /// <summary>Does the same by a configuration; null for a store that no configuration lists yet.</summary>
-    public Task<string?> AdmitAsync(IMarkedStore store, Configuration? configuration) => AdmitAsync(
-        store,
-        configuration is null ? 0 : Openings.AnswersNeeded(configuration),
-        isJoining: configuration?.FindSlot(incarnation) is { } slot && !configuration.Halves[0].Slots.Contains(slot),
-        configuration);
+    public Task<string?> AdmitAsync(IMarkedStore store, Configuration? configuration)
+    {
+        configuration = configuration?.TeamOf(configuration.FindSlot(incarnation) ?? -1);
+        return AdmitAsync(
+            store,
+            configuration is null ? 0 : Openings.AnswersNeeded(configuration),
+            isJoining: configuration?.FindSlot(incarnation) is { } slot
+                && !configuration.Halves[0].Slots.Contains(slot),
+            configuration);
+    }
 
     /// <summary>Call it after a write to the store, also if the write may have failed.</summary>
     public void Written()

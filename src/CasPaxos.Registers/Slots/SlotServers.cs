@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Partitions;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -20,6 +21,24 @@ internal sealed class SlotServers(bool sharingAllowed)
 
     /// <summary>The newest configuration that was opened; null if there is none.</summary>
     public Configuration? Configuration => Volatile.Read(ref _configuration);
+
+    /// <summary>
+    /// Returns those who remember the marks of a store: the others of its team, and one member of the next team. That
+    /// one notices if the whole team is put back (rule P12).
+    /// </summary>
+    public Dictionary<Guid, ISlotWitness> FindWitnesses(Guid own)
+    {
+        var others = _witnesses.Where(other => other.Key != own);
+        if (Configuration is not { Map: not null } known || known.FindSlot(own) is not { } slot)
+        {
+            return others.ToDictionary();
+        }
+
+        var team = known.TeamOf(slot);
+        var next = known.Teams[(known.Teams.IndexOf(team) + 1) % known.Teams.Length].All.ToList();
+        var slots = team.All.With(next[team.All.ToList().IndexOf(slot) % next.Count]);
+        return others.Where(other => slots.Contains(known.Incarnations.IndexOf(other.Key))).ToDictionary();
+    }
 
     /// <summary>Forgets the slots that are no members any more.</summary>
     public void Use(Configuration configuration)
@@ -128,6 +147,6 @@ internal sealed class SlotServers(bool sharingAllowed)
     /// False for two slots of which one replaces the other. A store that was lost may be replaced on its own server.
     /// </summary>
     private static bool DecideTogether(Configuration? configuration, int slot, int other) =>
-        configuration is null || configuration.Halves.Any(
-        half => half.Slots.Contains(slot) && half.Slots.Contains(other));
+        configuration is null || configuration.TeamOf(slot).Halves.Any(
+            half => half.Slots.Contains(slot) && half.Slots.Contains(other));
 }

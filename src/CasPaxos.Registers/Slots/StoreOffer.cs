@@ -4,4 +4,8 @@ namespace CasPaxos.Registers.Slots;
 /// <param name="ClusterId">The cluster that the node has found through its own settings.</param>
 /// <param name="IsSpare">False if it may only take the place of a member at its own address.</param>
 /// <param name="FreeBytes">The room on its disk.</param>
-internal sealed record StoreOffer(Guid ClusterId, bool IsSpare, long FreeBytes);
+internal sealed record StoreOffer(Guid ClusterId, bool IsSpare, long FreeBytes)
+{
+    /// <summary>True if its silo is active, and all silos that it sees know teams.</summary>
+    public bool MayFormTeam { get; init; }
+}

@@ -138,7 +138,7 @@ internal sealed class StoreTransaction : IDisposable
     {
         // An accept looks at the stored value only to recognise its own repetition.
         var row = Find(key, valueOnlyOf: (request as AcceptorRequest.Accept)?.Ballot);
-        var (reply, persist) = _promises.Decide(key, _state with { Row = row }, request, now);
+        var (reply, persist) = _promises.Decide(key, _state.For(key, row), request, now);
         if (persist is { } next)
         {
             Change(key, row, next.Row, isBulk: next.Accepted == FirstLoad.LowestBallot);
@@ -152,7 +152,7 @@ internal sealed class StoreTransaction : IDisposable
     public bool Install(long epoch, InstallTicket ticket, CopiedRow copy)
     {
         var row = Find(copy.Key, valueOnlyOf: Ballot.Zero);
-        if (Installs.Decide(_state with { Row = row }, epoch, ticket, copy) is not { } installed)
+        if (Installs.Decide(_state.For(copy.Key, row), epoch, ticket, copy) is not { } installed)
         {
             return false;
         }

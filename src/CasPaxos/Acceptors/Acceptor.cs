@@ -35,6 +35,13 @@ public static class Acceptor
             return new(Abstain(request));
         }
 
+        if (state.IsForeign)
+        {
+            return request is AcceptorRequest.Erase
+                ? Drop(state)
+                : new(new AcceptorReply.Denied($"The register belongs to another team in epoch {state.Epoch}."));
+        }
+
         return request switch
         {
             AcceptorRequest.Prepare prepare => Prepare(state, prepare),
@@ -124,6 +131,11 @@ public static class Acceptor
 
     private static Decision Read(AcceptorState state) =>
         new(new AcceptorReply.Report(state.Accepted, state.Row?.Value ?? default, state.AbsentAt));
+
+    /// <summary>Removes a leftover, whatever it holds. Another team has the register (rule P7).</summary>
+    private static Decision Drop(AcceptorState state) => new(
+        new AcceptorReply.Erased(),
+        Persist: state.Row is null ? null : state with { Floor = Ballot.Max(state.Floor, state.Promised), Row = null });
 
     private static Decision Erase(AcceptorState state, AcceptorRequest.Erase request)
     {

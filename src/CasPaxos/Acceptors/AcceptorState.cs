@@ -15,6 +15,12 @@ public readonly partial record struct AcceptorState(
     /// </summary>
     public bool IsRemoved { get; init; }
 
+    /// <summary>True if the map gives the register to other teams (rule P1). <see cref="For"/> sets it.</summary>
+    internal bool IsForeign { get; init; }
+
+    /// <summary>Tells if a key belongs to other teams; null if the cluster has no map.</summary>
+    internal Func<RegisterKey, bool>? Excludes { get; init; }
+
     /// <summary>
     /// The current promise. A missing row may have been erased, so it counts as a promise of the floor.
     /// </summary>
@@ -36,4 +42,8 @@ public readonly partial record struct AcceptorState(
     /// floor, because the register may have been erased before that promise (rule 19).
     /// </summary>
     public long AbsentAt => Accepted.IsZero ? VersionFloor : 0;
+
+    /// <summary>Returns the state of a register in this store.</summary>
+    internal AcceptorState For(RegisterKey key, AcceptorRow? row) =>
+        this with { Row = row, IsForeign = Excludes?.Invoke(key) == true };
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Acceptors;
@@ -14,7 +15,13 @@ public sealed record StoreState(Guid Incarnation, Configuration? Configuration =
     /// <summary>The state from which the acceptor decides about a register.</summary>
     /// <param name="row">The row of the register; null if there is none.</param>
     public AcceptorState Of(AcceptorRow? row) =>
-        new(Configuration?.Epoch ?? 0, Floors.Ballot, row, Floors.Version) { IsRemoved = !IsIn(Configuration) };
+        new(Configuration?.Epoch ?? 0, Floors.Ballot, row, Floors.Version)
+        {
+            IsRemoved = !IsIn(Configuration),
+            Excludes = Configuration is { Map: not null } known && known.FindSlot(Incarnation) is { } slot
+                ? key => known.IsLeftover(key, slot)
+                : null,
+        };
 
     /// <summary>
     /// Adopts a newer configuration, with its floors, in one step (rule 18). The host excludes writers meanwhile. It

@@ -31,6 +31,11 @@ internal sealed class Installs(Guid opening, int cells)
     /// <param name="copy">A row for which <see cref="CopyChoice"/> has chosen an install.</param>
     public AcceptorRow? Decide(AcceptorState state, long epoch, InstallTicket ticket, CopiedRow copy)
     {
+        if (state.IsForeign)
+        {
+            return null; // It would be a leftover that no cleaning has seen (rule P6).
+        }
+
         if (epoch != state.Epoch || state.IsRemoved || ReferenceEquals(state.Row, AcceptorRow.Lost))
         {
             return null;

@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Cuts;
@@ -39,11 +40,12 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
         var (rows, damaged) = (new List<CutRow>(), new List<RegisterKey>());
         var registers = pages.SelectMany(static page => page.Value.Rows.Select(row => (Slot: page.Key, Row: row)))
             .Where(found => !(found.Row.Key > next))
+            .Where(found => IsRead(configuration, found.Row.Key, found.Slot))
             .GroupBy(static found => found.Row.Key)
             .OrderBy(static register => register.Key);
         foreach (var register in registers)
         {
-            if (Choose(configuration, answered, register) is not { } newest)
+            if (Choose(configuration.For(register.Key), answered, register) is not { } newest)
             {
                 damaged.Add(register.Key);
             }
@@ -61,7 +63,15 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
     /// During a change of the members, only the old half counts. It has chosen all that both halves have, and a new
     /// member may still lack rows.
     /// </remarks>
-    internal static bool Suffices(Configuration configuration, SlotSet slots)
+    internal static bool Suffices(Configuration configuration, SlotSet slots) =>
+        configuration.Views.All(view => Shows(view, slots));
+
+    /// <summary>False for a leftover, and for the row of a team that is only taking the register (rule P8).</summary>
+    internal static bool IsRead(Configuration configuration, RegisterKey key, int slot) =>
+        configuration.Map is null || configuration.For(key).Halves[0].Slots.Contains(slot);
+
+    /// <summary>Does the same as <see cref="Suffices"/> for the registers of one view.</summary>
+    internal static bool Shows(Configuration configuration, SlotSet slots)
     {
         var half = configuration.Halves[0];
         return slots.Intersect(half.Slots).Count >= half.PrepareQuorum;
@@ -89,7 +99,7 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
             }
         }
 
-        return Suffices(configuration, answered) && !isAmbiguous ? newest : null;
+        return Shows(configuration, answered) && !isAmbiguous ? newest : null;
     }
 
     /// <summary>A page that is not complete says nothing about the keys after its last row.</summary>

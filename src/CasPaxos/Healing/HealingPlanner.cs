@@ -139,7 +139,8 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         return FindSpare(view, _settle) is { } spare
             ? new HealingStep.Replace(dead.Slot, spare.Address, $"{silence}.")
             : new HealingStep.Warn(Text(
-                $"{silence}, and no spare on another machine has room for {BytesOf(view) / 1048576.0:0.#} MiB."));
+                $"{silence}, and no spare on another machine has room for {BytesOf(view) / 1048576.0:0.#} MiB.")
+                + " Start that node again, or start a spare.");
     }
 
     /// <summary>This gives up a working member, so all must be well, and the spare must have run for long.</summary>

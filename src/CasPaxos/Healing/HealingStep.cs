@@ -10,6 +10,21 @@ internal abstract record HealingStep(string Why)
     /// <summary>Take the change under way back.</summary>
     public sealed record TakeBack(string Why) : HealingStep(Why);
 
-    /// <summary>Tell the operators. A member is due for its replacement, but no node can take its place.</summary>
+    /// <summary>Make teams of spares, each given by the addresses of its nodes.</summary>
+    public sealed record Form(IReadOnlyList<IReadOnlyList<string>> Teams, string Why) : HealingStep(Why);
+
+    /// <summary>Begin to hand partitions over, each to its taker.</summary>
+    public sealed record HandOver(IReadOnlyDictionary<int, int> Takers, string Why) : HealingStep(Why);
+
+    /// <summary>Drop the leftovers.</summary>
+    public sealed record Clean(string Why) : HealingStep(Why);
+
+    /// <summary>Say which teams are to give their partitions away. All others stay.</summary>
+    public sealed record Mark(IReadOnlyList<int> Leaving, string Why) : HealingStep(Why);
+
+    /// <summary>Remove teams that have given all their partitions away.</summary>
+    public sealed record Dissolve(IReadOnlyList<int> Teams, string Why) : HealingStep(Why);
+
+    /// <summary>Tell the operators. A step is due, but is not possible now.</summary>
     public sealed record Warn(string Why) : HealingStep(Why);
 }

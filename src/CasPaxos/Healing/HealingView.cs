@@ -26,6 +26,9 @@ internal sealed record MemberReport(int Slot, bool IsNode, bool Serves)
 
     /// <summary>The size of its file.</summary>
     public long Bytes { get; init; }
+
+    /// <summary>The room on its disk; null if it has not told.</summary>
+    public long? FreeBytes { get; init; }
 }
 
 /// <summary>A node with an empty store.</summary>
@@ -37,4 +40,7 @@ internal sealed record EmptyNode(string Address, string Zone, long FreeBytes, bo
 {
     /// <summary>Its machine; null if it has not told.</summary>
     public string? Machine { get; init; }
+
+    /// <summary>True if its silo sees no silo of a release without teams.</summary>
+    public bool MayFormTeam { get; init; }
 }

@@ -1,4 +1,5 @@
 using CasPaxos.Cuts;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Increments;
@@ -9,7 +10,11 @@ namespace CasPaxos.Increments;
 /// <param name="Open">
 /// The keys for which it may hold a newer row than the chain, although its journal is silent.
 /// </param>
-internal sealed record FollowedStore(Guid Incarnation, long Position, IReadOnlyList<string> Open);
+internal sealed record FollowedStore(Guid Incarnation, long Position, IReadOnlyList<string> Open)
+{
+    /// <summary>The <see cref="PartitionMap.Layout"/> of that cut.</summary>
+    public long Layout { get; init; }
+}
 
 /// <summary>
 /// Decides which keys of a cut go into the next file of a continuous backup, and what its child must read again (rule
@@ -34,9 +39,15 @@ internal sealed class ChainStep(Configuration configuration, IReadOnlyList<Follo
     /// <summary>True if the sources show every register (rule 32).</summary>
     public bool IsPossible => CutPage.Suffices(configuration, Sources);
 
+    /// <summary>
+    /// A hand-over needs a new base when it has finished. The chain may have a write that only the giver had, and no
+    /// journal of the taker names it.
+    /// </summary>
+    private long Layout => configuration.Map?.Layout ?? 0;
+
     /// <summary>Returns how far the parent has followed a slot; null if an increment cannot read this slot.</summary>
     public FollowedStore? FindInParent(int slot) =>
-        parent.FirstOrDefault(store => store.Incarnation == configuration.Incarnations[slot]);
+        parent.FirstOrDefault(store => store.Incarnation == configuration.Incarnations[slot] && store.Layout == Layout);
 
     /// <summary>Adds a counted slot to a base.</summary>
     /// <param name="slot">The slot.</param>
@@ -81,6 +92,7 @@ internal sealed class ChainStep(Configuration configuration, IReadOnlyList<Follo
         var winners = rows.ToDictionary(static row => row.Key, static row => row.Accepted);
         var registers = pages.SelectMany(static page => page.Value.Rows.Select(row => (Slot: page.Key, Row: row)))
             .Where(found => !(found.Row.Key > next))
+            .Where(found => CutPage.IsRead(configuration, found.Row.Key, found.Slot))
             .GroupBy(static found => found.Row.Key);
         foreach (var register in registers)
         {
@@ -103,7 +115,7 @@ internal sealed class ChainStep(Configuration configuration, IReadOnlyList<Follo
             var incarnation = configuration.Incarnations[slot];
             if (Sources.Contains(slot) && _positions.TryGetValue(slot, out var position))
             {
-                stores.Add(new FollowedStore(incarnation, position, _open));
+                stores.Add(new FollowedStore(incarnation, position, _open) { Layout = Layout });
             }
             else if (FindInParent(slot) is { } unread && !_lost.Contains(incarnation))
             {
@@ -123,6 +135,6 @@ internal sealed class ChainStep(Configuration configuration, IReadOnlyList<Follo
         var checksum = new ValueChecksum(register.Key);
         var holders = SetOf(register.Where(one => one.Row.Accepted == winner).Select(static one => one.Slot));
         return register.All(one => checksum.IsIntact(one.Row.Value.Span, one.Row.Accepted))
-            && (winner.IsZero || configuration.IsReadQuorum(holders));
+            && (winner.IsZero || configuration.OwnerOf(register.Key).IsReadQuorum(holders));
     }
 }

@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Proposers;
@@ -18,6 +19,7 @@ public sealed partial class Proposer
     /// </summary>
     private const long ClockLagMax = 100_000;
 
+    private readonly RegisterKey _key;
     private readonly ValueChecksum _checksum;
     private readonly ProposerId _id;
     private readonly ChangeCatalog _catalog;
@@ -59,11 +61,12 @@ public sealed partial class Proposer
         Random random)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(counter);
+        _key = key;
         _checksum = new ValueChecksum(key);
         _id = id;
         _firstCounter = counter;
         _counter = configuration.Floors.RaiseCounter(counter);
-        _configuration = configuration;
+        _configuration = configuration.For(key);
         _catalog = catalog;
         _settings = settings;
         _backoff = new Backoff(settings, random);
@@ -97,6 +100,9 @@ public sealed partial class Proposer
     /// (<see cref="Summaries"/>). <see cref="Effect.NearSlotMissed"/> resets it. Safety does not depend on it.
     /// </summary>
     public bool HasNearSlot { get; set; }
+
+    /// <summary>The configuration of its next attempt: the view of its register.</summary>
+    internal Configuration Configuration => _configuration;
 
     /// <summary>Submits an operation. An <see cref="Effect.Answer"/> follows, now or later.</summary>
     /// <param name="ticket">The caller's name for this call. Never reuse it with this proposer.</param>
@@ -255,7 +261,7 @@ public sealed partial class Proposer
         ArgumentNullException.ThrowIfNull(configuration);
         if (configuration.Epoch > _configuration.Epoch)
         {
-            _configuration = configuration;
+            _configuration = configuration.For(_key);
             _counter = configuration.Floors.RaiseCounter(_counter);
             _prepared = null;
             Advance();

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Proposers;
@@ -27,7 +28,7 @@ public abstract class RegisterTask
         ArgumentNullException.ThrowIfNull(configuration);
         Checksum = new ValueChecksum(key);
         Promises = new Reports(Checksum);
-        Configuration = configuration;
+        Configuration = configuration.For(key);
         _id = id;
         FirstCounter = counter;
         _counter = configuration.Floors.RaiseCounter(counter);

@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Healing;
+using CasPaxos.Partitions;
 
 namespace CasPaxos.Reconfiguration;
 
@@ -41,13 +42,14 @@ public sealed class ChangeStep
     public Configuration Configuration => _record.Configuration;
 
     /// <summary>The slots to ask for a page of their registers. Rows that hold only a promise count too.</summary>
-    public SlotSet Lists => IsFirst ? default : Configuration.Halves[0].Slots;
+    public SlotSet Lists =>
+        IsFirst ? default : SlotSet.UnionOf(Configuration.Joint.Select(static view => view.Halves[0].Slots));
 
     /// <summary>The pages begin after this key; null for the first registers.</summary>
     public RegisterKey? After => _record.Change!.Through;
 
     /// <summary>True once enough slots have listed their registers. Further pages are ignored.</summary>
-    public bool IsListed => IsFirst || _listed.Count >= Configuration.Halves[0].ScanQuorum;
+    public bool IsListed => IsFirst || AreEnough(_listed);
 
     /// <summary>The registers that are still to be rewritten. Complete once <see cref="IsListed"/> is true.</summary>
     public IReadOnlyCollection<RegisterKey> Left => _left;
@@ -59,7 +61,7 @@ public sealed class ChangeStep
     internal SlotSet MustHold => _record.Change!.By == HealingPlanner.Name ? Joining : default;
 
     /// <summary>The new member, if there is one.</summary>
-    internal SlotSet Joining => Configuration.Halves[^1].Slots.Except(Configuration.Halves[0].Slots);
+    internal SlotSet Joining => Configuration.After.Except(Configuration.Before);
 
     private bool IsFirst => _record.Change!.Rewritten == 0;
 
@@ -81,7 +83,7 @@ public sealed class ChangeStep
 
         _listed = _listed.With(slot);
         _floors = _floors.Merge(floors);
-        _left.UnionWith(registers);
+        _left.UnionWith(Configuration.Map is null ? registers : registers.Where(key => Concerns(key, slot)));
         if (!isLast && !(registers[^1] > _through))
         {
             _through = registers[^1]; // The slot has not listed what comes after this key.
@@ -93,6 +95,17 @@ public sealed class ChangeStep
             _count = _left.Count;
         }
     }
+
+    /// <summary>Returns true if the pages of these slots show every register of the change (rules M5 and P3).</summary>
+    internal bool AreEnough(SlotSet listed) => Configuration.Joint.Select(static view => view.Halves[0])
+        .All(half => listed.Intersect(half.Slots).Count >= half.ScanQuorum);
+
+    /// <summary>A giver drops all its copies, so the whole taker must hold what is handed over (rule P10).</summary>
+    internal SlotSet MustHoldFor(RegisterKey key) => Configuration.For(key) switch
+    {
+        { Holder.IsMoving: true } moving => moving.Halves[^1].Slots,
+        var view => MustHold.Intersect(view.All),
+    };
 
     /// <summary>All slots would take over a damaged floor, and no ballot or version would be left above it.</summary>
     internal bool IsPlausible(Floors floors) => Math.Max(floors.Ballot.Counter, floors.Version) <= _counterMax;
@@ -128,4 +141,8 @@ public sealed class ChangeStep
 
         return new Change.CompareAndSwap(_read, ConfigurationCodec.Encode(next));
     }
+
+    /// <summary>False for a register that stays where it is, and for a leftover (rule P8).</summary>
+    private bool Concerns(RegisterKey key, int slot) =>
+        Configuration.For(key) is { IsJoint: true } view && view.Halves[0].Slots.Contains(slot);
 }

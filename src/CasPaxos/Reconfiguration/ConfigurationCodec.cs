@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Reconfiguration;
@@ -11,10 +13,16 @@ namespace CasPaxos.Reconfiguration;
 /// </summary>
 public static class ConfigurationCodec
 {
-    /// <summary>The greatest size in bytes.</summary>
+    /// <summary>The greatest size in bytes, for a cluster with one team.</summary>
     public const int BytesMax = 32 * 1024;
 
+    /// <summary>The greatest size in bytes with a map.</summary>
+    internal const int MapBytesMax = 512 * 1024;
+
     private const int Format = 1;
+
+    /// <summary>Only a cluster with a map has it. A process that knows no teams must not count its slots.</summary>
+    private const int MapFormat = 2;
 
     /// <summary>Room for the progress of a change. A character of a key takes up to six bytes in JSON.</summary>
     private const int ProgressMax = (6 * RegisterKey.BytesMax) + 1024;
@@ -36,7 +44,8 @@ public static class ConfigurationCodec
     {
         ArgumentNullException.ThrowIfNull(record);
         var bytes = JsonSerializer.SerializeToUtf8Bytes(ToDocument(record), Options);
-        var most = record.Change is { Rewritten: 0 } ? BytesMax - ProgressMax : BytesMax;
+        var room = record.Configuration.Map is null ? BytesMax : MapBytesMax;
+        var most = record.Change is { Rewritten: 0 } ? room - ProgressMax : room;
         if (bytes.Length > most && !record.History.IsEmpty)
         {
             return Encode(record with { History = record.History.RemoveAt(0) });
@@ -54,11 +63,11 @@ public static class ConfigurationCodec
         {
             // The format comes first, because another format may have other fields.
             var format = JsonSerializer.Deserialize<FormatDocument>(bytes, Options).Format;
-            return format == Format
+            return format is Format or MapFormat
                 ? ToRecord(JsonSerializer.Deserialize<Document>(bytes, Options)!)
                 : throw new RecordFormatException(
-                    $"The configuration of the cluster has format {format}, but this version knows only format " +
-                    $"{Format}. Upgrade this process.");
+                    $"The configuration of the cluster has format {format}, but this version knows only formats " +
+                    $"{Format} and {MapFormat}. Upgrade this process.");
         }
         catch (Exception exception) when (exception is JsonException or ArgumentException)
         {
@@ -68,15 +77,13 @@ public static class ConfigurationCodec
 
     private static Document ToDocument(ConfigurationRecord record)
     {
-        var (configuration, change) = record;
-        var numbers = Enumerable.Range(0, configuration.Members.Length);
+        var (configuration, change) = (record.Configuration.Whole, record.Change);
         return new Document(
-            Format,
+            configuration.Map is null ? Format : MapFormat,
             configuration.ClusterId,
             configuration.Epoch,
             [.. configuration.Members.Select(static member => member == default ? (Member?)null : member)],
-            [.. configuration.Halves.Select(half => new HalfDocument(
-                [.. numbers.Where(half.Slots.Contains)], half.PrepareQuorum, half.AcceptQuorum))],
+            ToDocument(configuration.Halves),
             ToDocument(configuration.Floors),
             change is null ? null : new ChangeDocument(
                 change.Id,
@@ -88,20 +95,27 @@ public static class ConfigurationCodec
                 change.RegistersPerSecond))
         {
             History = record.History.IsEmpty ? null : [.. record.History],
+            Map = configuration.Map is { } map ? MapDocument.Of(map) : null,
         };
     }
+
+    internal static HalfDocument[] ToDocument(IEnumerable<Half> halves) =>
+        [.. halves.Select(static half => new HalfDocument([.. half.Slots], half.PrepareQuorum, half.AcceptQuorum))];
+
+    internal static ImmutableArray<Half> ToHalves(HalfDocument[] halves) =>
+        [.. halves.Select(static half => new Half(ToSet(half.Slots), half.Prepare, half.Accept))];
 
     private static FloorsDocument ToDocument(Floors floors) =>
         new(floors.Ballot.Counter, floors.Ballot.Proposer.Value, floors.Version);
 
     private static ConfigurationRecord ToRecord(Document document)
     {
-        var configuration = new Configuration(
-            document.Cluster,
-            document.Epoch,
-            [.. document.Members.Select(static member => member.GetValueOrDefault())],
-            [.. document.Halves.Select(static half => new Half(ToSet(half.Slots), half.Prepare, half.Accept))],
-            ToFloors(document.Floors));
+        ImmutableArray<Member> members = [.. document.Members.Select(static member => member.GetValueOrDefault())];
+        var (id, epoch, floors) = (document.Cluster, document.Epoch, ToFloors(document.Floors));
+        var configuration = document.Format == Format
+            ? new Configuration(id, epoch, members, ToHalves(document.Halves), floors)
+            : new Configuration(
+                id, epoch, members, (document.Map ?? throw new JsonException("It lacks its map.")).ToMap(), floors);
         var progress = document.Change is not { } change ? null : new ChangeProgress(
             change.Id,
             change.By,
@@ -120,7 +134,7 @@ public static class ConfigurationCodec
 
     private static SlotSet ToSet(int[] slots) => slots.Aggregate(
         default(SlotSet),
-        static (set, slot) => slot is >= 0 and <= Configuration.SlotsMax
+        static (set, slot) => slot is >= 0 and < SlotSet.NumbersMax
             ? set.With(slot)
             : throw new JsonException($"No slot has the number {slot}."));
 
@@ -136,6 +150,8 @@ public static class ConfigurationCodec
         ChangeDocument? Change = null)
     {
         public ConfigurationEvent[]? History { get; init; }
+
+        public MapDocument? Map { get; init; }
     }
 
     internal readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept);

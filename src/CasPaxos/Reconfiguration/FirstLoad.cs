@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Reconfiguration;
@@ -54,5 +55,5 @@ internal sealed class FirstLoad
     }
 
     /// <summary>Returns true if a register is created, because these slots have accepted its request.</summary>
-    public bool IsCreated(SlotSet accepted) => Configuration.IsAcceptQuorum(accepted);
+    public bool IsCreated(RegisterKey key, SlotSet accepted) => Configuration.For(key).IsAcceptQuorum(accepted);
 }

@@ -1,4 +1,5 @@
 using CasPaxos.Copies;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Reconfiguration;
@@ -31,6 +32,11 @@ internal sealed class ListedRows(Configuration configuration, int source, long c
     /// <param name="floors">The floors of its page, which cover the promises that are only in memory.</param>
     public void Add(int slot, CopiedRow row, Ballot promised, Floors floors)
     {
+        if (configuration.IsLeftover(row.Key, slot))
+        {
+            return;
+        }
+
         if (!_rows.TryGetValue(row.Key, out var rows))
         {
             _rows[row.Key] = rows = [];
@@ -61,8 +67,9 @@ internal sealed class ListedRows(Configuration configuration, int source, long c
             }
         }
 
-        var others = rows.Select(static one => (one.Slot, one.Row));
-        return CopyChoice.Choose(configuration, Ballot.Zero, source, rows[at].Row, others) == CopyStep.Install
+        // In a hand-over, the giver alone decides, because every prepare so far has needed its quorum (rule P4).
+        var (owner, others) = (configuration.OwnerOf(key), rows.Select(static one => (one.Slot, one.Row)));
+        return CopyChoice.Choose(owner, Ballot.Zero, source, rows[at].Row, others) == CopyStep.Install
             ? new AgreedRow(rows[at].Row, promised)
             : null;
     }

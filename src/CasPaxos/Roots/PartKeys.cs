@@ -117,7 +117,21 @@ public static class PartKeys
             ? storedValue[(sizeof(ushort) + Encoding.UTF8.GetByteCount(root.Text))..]
             : throw new FormatException("The part does not name its root.");
 
-    private static bool IsLong(RegisterKey root) => Encoding.UTF8.GetByteCount(root.Text) > RootBytesMax;
+    /// <summary>Finds the root in the key of a part, without an allocation.</summary>
+    /// <param name="key">Any key.</param>
+    /// <param name="root">The key of the root, or only its beginning if there is a hash.</param>
+    /// <param name="hash">The SHA-256 of a long root, in hexadecimal; otherwise empty.</param>
+    internal static bool TrySplit(string key, out ReadOnlySpan<char> root, out ReadOnlySpan<char> hash)
+    {
+        const int HashChars = 64;
+        var isPart = Contains(key) && key.Length > Prefix.Length + SuffixChars;
+        root = isPart ? key.AsSpan()[Prefix.Length..^SuffixChars] : [];
+        hash = root.Length > HashChars && key[^SuffixChars] == AfterHash ? root[^HashChars..] : [];
+        root = hash.IsEmpty ? root : root[..^(HashChars + 1)];
+        return isPart;
+    }
+
+    internal static bool IsLong(RegisterKey root) => Encoding.UTF8.GetByteCount(root.Text) > RootBytesMax;
 
     private static bool TryReadRoot(ReadOnlySpan<byte> value, out RegisterKey root)
     {

@@ -53,7 +53,7 @@ internal sealed class Loader(World world, FirstLoad load, int node, int register
     public void Receive(int slot, long attempt, AcceptorReply reply)
     {
         _accepted = reply is AcceptorReply.Accepted ? _accepted.With(slot) : _accepted;
-        if (_created is { } created && load.IsCreated(_accepted))
+        if (_created is { } created && load.IsCreated(world.Keys[register], _accepted))
         {
             _created = null;
             world.Statistics.Add(Count.RegistersLoaded);

@@ -1,0 +1,169 @@
+using System.Diagnostics;
+using CasPaxos.Healing;
+using CasPaxos.Orleans;
+using CasPaxos.Partitions;
+using CasPaxos.Reconfiguration;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Teams;
+
+namespace CasPaxos.Client;
+
+/// <summary>
+/// Takes the steps of the planner until the cluster is at rest. It keeps nothing of its own, so a command that was
+/// interrupted can simply be repeated, and a silo can go on with it.
+/// </summary>
+/// <param name="context">The command.</param>
+/// <param name="service">The cluster.</param>
+/// <param name="rate">The most registers that are copied in a second; null for what the application leaves.</param>
+/// <param name="patience">The longest time without progress.</param>
+internal sealed class GrowthRun(CommandContext context, DirectService service, int? rate, TimeSpan patience)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    private readonly MembershipChanges _changes = new(service.Client, new() { RegistersPerSecond = rate });
+    private readonly ClusterReport _report = new(context.Printer);
+    private readonly Stopwatch _waiting = Stopwatch.StartNew();
+    private (long Epoch, RegisterKey? Through) _progress;
+    private Guid? _change;
+    private string? _said;
+
+    private TeamCommands Commands { get; } = new(service.Client, service.FindNode, Job.Operator) { Rate = rate };
+
+    public bool MayShareMachine => ((ConnectionSettings.Direct)context.Settings).AllowSharedServer;
+
+    public async Task<(HealingView View, HealingRecord Healing)> LookAsync()
+    {
+        var healing = await HealingRecord.ReadAsync(service.Client, context.Token);
+        var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
+            .TakeAsync(await _changes.ReadAsync(context.Token), healing.Spares, context.Token);
+        return (view, healing);
+    }
+
+    /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
+    /// <exception cref="CommandFailedException">Nothing has moved for too long, or the run was interrupted.</exception>
+    /// <param name="isFinal">True to print the members at the end.</param>
+    public async Task RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan, bool isFinal = true)
+    {
+        try
+        {
+            while (await TryStepAsync(plan) is (false, var obstacle))
+            {
+                await (obstacle is null ? Task.CompletedTask : WaitAsync(obstacle));
+            }
+
+            if (isFinal)
+            {
+                _report.Members(await _changes.ReadAsync(context.Token));
+            }
+        }
+        catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
+        {
+            throw Stopped(ExitCodes.Interrupted, "Interrupted.");
+        }
+    }
+
+    private static CommandFailedException Stopped(int code, string why) => new(
+        code,
+        $"{why} The cluster remains in use. Repeat the command to go on; with self-healing on, the silos do so by " +
+        "themselves. 'caspaxos cluster abort' takes a hand-over back.");
+
+    private async Task<(bool IsDone, string? Obstacle)> TryStepAsync(
+        Func<HealingView, HealingRecord, HealingStep?> plan)
+    {
+        try
+        {
+            var (view, healing) = await LookAsync();
+            Observe(view.Record);
+            if (view.Record.Change is not null)
+            {
+                await _changes.FinishAsync(new Observer(this), context.Token);
+                return (false, null);
+            }
+
+            switch (plan(view, healing))
+            {
+                case null:
+                    return (true, null);
+                case HealingStep.Warn warn:
+                    return (false, warn.Why);
+                case HealingStep.Replace replace:
+                    await ReplaceAsync(replace, view.Record.Configuration.TeamOf(replace.Slot));
+                    return (false, null);
+                case var step:
+                    Observe(await Commands.TakeAsync(step, view, context.Token));
+                    return (false, null);
+            }
+        }
+        catch (Exception failure) when (failure is RegisterException or AcceptorUnavailableException
+            or MemberRefusedException or InvalidOperationException)
+        {
+            return (false, CommandRunner.Sentence(failure));
+        }
+    }
+
+    private async Task ReplaceAsync(HealingStep.Replace step, Configuration team)
+    {
+        using var spare = service.FindNewMember(step.Address);
+        var change = new MemberChange(step.Slot, step.Address)
+        {
+            PrepareQuorum = team.PrepareQuorum,
+            AcceptQuorum = team.AcceptQuorum,
+            By = Job.Operator,
+            Reason = step.Why,
+            RegistersPerSecond = rate,
+            IfEpoch = team.Epoch,
+        };
+        await _changes.Commands.BeginAsync(change, spare, onlyCheck: false, context.Token);
+    }
+
+    private void Observe(ConfigurationRecord record)
+    {
+        var (epoch, isFirst) = (record.Configuration.Epoch, _progress.Epoch == 0);
+        if (_change is not null && record.Change is null && record.History.LastOrDefault(one => one.Epoch == epoch)
+            is { What: MemberCommands.TakenBack, By: not HealingPlanner.Name } abort)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused, $"The change was taken back by {abort.By}. Reason: {abort.Reason ?? "none given"}.");
+        }
+
+        if (epoch != _progress.Epoch && !isFirst && record.Change is null)
+        {
+            var shares = TeamStatusInfo.Of(record.Configuration)?.Select(team => $"team {team.Number} {team.Share}");
+            context.Printer.Note(
+                $"Epoch {epoch}: {record.History[^1].What}. Shares: {string.Join(", ", shares ?? ["100 %"])}.");
+        }
+
+        if (_progress != (epoch, record.Change?.Through))
+        {
+            (_progress, _said) = ((epoch, record.Change?.Through), null);
+            _waiting.Restart();
+        }
+
+        _change = record.Change?.Id;
+        _report.Report(record);
+    }
+
+    private async Task WaitAsync(string obstacle)
+    {
+        if (_waiting.Elapsed >= patience)
+        {
+            throw Stopped(ExitCodes.Problems, $"Nothing has moved for {patience.TotalSeconds} s. {obstacle}");
+        }
+
+        // A new team needs a moment until it serves, which is not worth a line.
+        if (obstacle != _said && _waiting.Elapsed >= ClusterReport.Interval * 3)
+        {
+            context.Printer.Note($"Waiting: {_said = obstacle}");
+        }
+
+        await Task.Delay(Pause, context.Token);
+    }
+
+    private sealed class Observer(GrowthRun run) : IProgress<ConfigurationRecord>
+    {
+        public void Report(ConfigurationRecord value) => run.Observe(value);
+    }
+}

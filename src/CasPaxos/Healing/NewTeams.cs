@@ -1,0 +1,62 @@
+using CasPaxos.Partitions;
+
+namespace CasPaxos.Healing;
+
+/// <summary>Groups spares into teams that are spread over as many zones as home is.</summary>
+internal static class NewTeams
+{
+    /// <returns>Null if there are too few spares.</returns>
+    public static HealingStep? Plan(HealingView view, IReadOnlyList<EmptyNode> spares, int kept, bool mayShareMachine)
+    {
+        var configuration = view.Record.Configuration;
+        var most = Math.Min((spares.Count - kept) / Team.Size, PartitionMap.TeamsMax - configuration.Teams.Length);
+        if (most <= 0)
+        {
+            return null;
+        }
+
+        if (FindObstacle(view, spares) is { } obstacle)
+        {
+            return new HealingStep.Warn(obstacle);
+        }
+
+        var home = view.Members.Where(member => configuration.Teams[0].All.Contains(member.Slot));
+        var zones = Math.Min(Team.Size, home.DistinctBy(static member => member.Zone).Count());
+        var (left, teams) = (spares.ToList(), new List<IReadOnlyList<string>>());
+        while (teams.Count < most && Choose(left, mayShareMachine) is { Count: Team.Size } team
+            && team.DistinctBy(static node => node.Zone).Count() >= zones)
+        {
+            teams.Add(team.ConvertAll(static node => node.Address));
+            left.RemoveAll(team.Contains);
+        }
+
+        return teams.Count > 0
+            ? new HealingStep.Form(teams, $"{spares.Count} spares are ready.")
+            : new HealingStep.Warn(
+                $"A team needs {Team.Size} spares on different machines and in {zones} zones, as home has.");
+    }
+
+    /// <summary>A process that knows no teams cannot use the cluster once it has a map.</summary>
+    private static string? FindObstacle(HealingView view, IReadOnlyList<EmptyNode> spares) =>
+        view.Members.FirstOrDefault(static member => !member.IsNode) is { } database
+            ? $"Only a cluster of nodes can grow, but slot {database.Slot} is in a database. Move it to a node first."
+        : !spares.All(static node => node.MayFormTeam)
+            ? "A silo of an earlier release is running, or a silo is still starting. Upgrade all silos first."
+        : view.Record.Configuration.Map is null && view.Members.FirstOrDefault(static one => !one.Serves) is { } absent
+            ? $"Slot {absent.Slot} does not serve, so its release is not known. Start it, or replace it."
+        : null;
+
+    /// <summary>Takes from the zones with the most spares, so that the rest can form teams too.</summary>
+    private static List<EmptyNode> Choose(List<EmptyNode> spares, bool mayShareMachine)
+    {
+        var (team, sizes) = (new List<EmptyNode>(), spares.CountBy(static node => node.Zone).ToDictionary());
+        while (team.Count < Team.Size && spares.Except(team)
+            .Where(node => mayShareMachine || node.Machine is null || !team.Exists(one => one.Machine == node.Machine))
+            .MinBy(node => (team.Count(one => one.Zone == node.Zone), -sizes[node.Zone])) is { } next)
+        {
+            team.Add(next);
+        }
+
+        return team;
+    }
+}
