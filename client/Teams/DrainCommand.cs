@@ -48,7 +48,7 @@ internal static class DrainCommand
         var run = new GrowthRun(context, service, rate, patience);
         var (view, healing) = await run.LookAsync();
         List<string> draining = cancels ? [] : [.. healing.Draining.Union(Resolve(context, named, view, healing))];
-        var leaving = ChooseLeaving(view, healing, draining);
+        var leaving = ChooseLeaving(view, healing, draining).Order().ToList();
         if (context.Get(GrowCommand.DryRun))
         {
             return context.Finish(

@@ -28,6 +28,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
     private readonly Stopwatch _waiting = Stopwatch.StartNew();
     private (long Epoch, RegisterKey? Through) _progress;
     private Guid? _change;
+    private string? _seen;
     private string? _said;
 
     private TeamCommands Commands { get; } = new(service.Client, service.FindNode, Job.Operator) { Rate = rate };
@@ -153,8 +154,9 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             throw Stopped(ExitCodes.Problems, $"Nothing has moved for {patience.TotalSeconds} s. {obstacle}");
         }
 
-        // A new team needs a moment until it serves, which is not worth a line.
-        if (obstacle != _said && _waiting.Elapsed >= ClusterReport.Interval * 3)
+        // A new team needs a moment until it serves, and a silo may have been faster. Neither is worth a line.
+        (var isLasting, _seen) = (obstacle == _seen, obstacle);
+        if (isLasting && obstacle != _said && _waiting.Elapsed >= ClusterReport.Interval * 3)
         {
             context.Printer.Note($"Waiting: {_said = obstacle}");
         }
