@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Slots;
