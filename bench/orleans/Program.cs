@@ -25,6 +25,12 @@ if (args is [StreamSilo.Command, .. var settings])
     return 0;
 }
 
+if (args is [TeamSilo.Command, .. var node])
+{
+    await TeamSilo.RunAsync(node);
+    return 0;
+}
+
 const string Embedded = "embedded";
 const string Postgres = "postgres";
 var store = new Option<string>("--store")
@@ -169,6 +175,7 @@ root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
 root.Add(ContinuousBackupBench.CreateCommand());
+root.Add(TeamsBench.CreateCommand());
 
 var slices = new Command("slices", "Runs one side of the comparison of bench/compare.sh.") { store };
 slices.Hidden = true;

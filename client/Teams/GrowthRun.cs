@@ -44,8 +44,8 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
     }
 
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
-    /// <exception cref="CommandFailedException">Nothing has moved for too long, or the run was interrupted.</exception>
     /// <param name="isFinal">True to print the members at the end.</param>
+    /// <exception cref="CommandFailedException">Nothing has moved for too long, or the run was interrupted.</exception>
     public async Task RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan, bool isFinal = true)
     {
         try
@@ -71,6 +71,15 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         $"{why} The cluster remains in use. Repeat the command to go on; with self-healing on, the silos do so by " +
         "themselves. 'caspaxos cluster abort' takes a hand-over back.");
 
+    /// <summary>
+    /// A replacement needs an unchanged epoch, so the command must not begin the next step before it.
+    /// </summary>
+    private static HealingStep.Warn? FindHealing(HealingView view) =>
+        view.Members.FirstOrDefault(static member => !member.Serves) is { } silent
+        && view.Record.History is [.., { What: MemberCommands.TakenBack, By: HealingPlanner.Name }]
+            ? new($"Self-healing has taken the hand-over back, and slot {silent.Slot} does not serve.")
+            : null;
+
     private async Task<(bool IsDone, string? Obstacle)> TryStepAsync(
         Func<HealingView, HealingRecord, HealingStep?> plan)
     {
@@ -84,7 +93,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
                 return (false, null);
             }
 
-            switch (plan(view, healing))
+            switch (FindHealing(view) ?? plan(view, healing))
             {
                 case null:
                     return (true, null);

@@ -19,6 +19,7 @@ internal sealed class NearStatePlacement : PlacementStrategy
     public static void AddTo(IServiceCollection services)
     {
         services.AddPlacementDirector<NearStatePlacement, NearStateDirector>();
+        services.AddTransient<IConfigurationValidator, Validator>();
         var usual = services.Last(
             static service => service.ServiceType == typeof(PlacementStrategy) && !service.IsKeyedService);
         services.AddSingleton(
@@ -26,6 +27,21 @@ internal sealed class NearStatePlacement : PlacementStrategy
             ? new NearStatePlacement()
             : (PlacementStrategy)(usual.ImplementationInstance ?? usual.ImplementationFactory?.Invoke(provider)
                 ?? ActivatorUtilities.CreateInstance(provider, usual.ImplementationType!)));
+    }
+
+    /// <summary>A default placement that the application registers later would win without a word.</summary>
+    private sealed class Validator(IOptions<CasPaxosClusterOptions> options, PlacementStrategy used)
+        : IConfigurationValidator
+    {
+        public void ValidateConfiguration()
+        {
+            if (options.Value.PlaceGrainsNearState && used is not NearStatePlacement)
+            {
+                throw new OrleansConfigurationException(
+                    "The setting PlaceGrainsNearState has no effect, because the silo registers " +
+                    $"{used.GetType().Name} as its default placement. Remove one of the two.");
+            }
+        }
     }
 }
 

@@ -47,7 +47,10 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
                     : throw new StoreException("its node has another store now."));
                 return true;
             }),
-            options.AnswerTimeout / 2);
+            options.AnswerTimeout / 2)
+        {
+            IsOfAnotherTeam = other => servers.AreInDifferentTeams(_who.Incarnation, other),
+        };
     }
 
     /// <summary>The number of its slot in the cluster's configuration.</summary>

@@ -1,13 +1,10 @@
 using System.CommandLine;
-using System.Diagnostics;
 
 namespace CasPaxos.Bench;
 
 /// <summary>The command line of <see cref="GrainsBench"/>.</summary>
 internal static class GrainsCommand
 {
-    private const string Tiered = "DOTNET_TieredCompilation";
-
     public static Command Create(Option<FileInfo?> json)
     {
         string[] names =
@@ -29,8 +26,8 @@ internal static class GrainsCommand
         {
             workloads, systems, seconds, stored, burst, logs, json,
         };
-        command.SetAction(parsed => Environment.GetEnvironmentVariable(Tiered) is null
-            ? RunFullyCompiledAsync()
+        command.SetAction(parsed => !FullCompilation.IsOn
+            ? FullCompilation.RunAgainAsync()
             : new GrainsBench(new JsonLines(parsed.GetValue(json)))
             {
                 Workloads = parsed.GetValue(workloads)!,
@@ -40,19 +37,6 @@ internal static class GrainsCommand
                 Logs = parsed.GetValue(logs),
             }.RunAsync([.. parsed.GetValue(systems)!.Distinct()]));
         return command;
-    }
-
-    /// <summary>
-    /// Runs this command again, in processes that optimise all code at once. On few cores, tiered compilation takes
-    /// minutes to settle, and would be measured.
-    /// </summary>
-    private static async Task<int> RunFullyCompiledAsync()
-    {
-        var start = new ProcessStartInfo("dotnet", ["exec", .. Environment.GetCommandLineArgs()]);
-        start.Environment[Tiered] = start.Environment["DOTNET_ReadyToRun"] = "0";
-        using var process = Process.Start(start)!;
-        await process.WaitForExitAsync();
-        return process.ExitCode;
     }
 
     private static Option<T[]> Several<T>(string name, string description, T[] all) =>

@@ -101,7 +101,14 @@ internal sealed class Shard
         lock (_gate)
         {
             var (views, health) = (configuration.Views.ToDictionary(static view => view.Holder), Health());
-            _others = _others.RemoveRange(_others.Keys.Except(views.Keys));
+            foreach (var holder in _others.Keys.Except(views.Keys))
+            {
+                // Those who still wait there must not wait for a taker that has failed.
+                var giver = configuration.Teams.FirstOrDefault(team => team.Holder.Team == holder.Team);
+                _others[holder].Use(giver ?? configuration.Teams[0], health);
+                _others = _others.Remove(holder);
+            }
+
             Admission.Use(configuration.Teams[0], health);
             foreach (var (holder, admission) in _others)
             {

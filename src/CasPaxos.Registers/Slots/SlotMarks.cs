@@ -46,6 +46,9 @@ internal sealed class SlotMarks(
     private int _running;
     private volatile bool _raising;
 
+    /// <summary>Tells it by the newest configuration. That of an old copy may be from before the first map.</summary>
+    public Func<Guid, bool> IsOfAnotherTeam { get; init; } = static _ => false;
+
     /// <summary>Why the store did not serve at the last attempt, if it is a copy; otherwise null.</summary>
     public string? WhyCopyWaits { get; private set; }
 
@@ -67,7 +70,8 @@ internal sealed class SlotMarks(
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
 
             // Another team can refuse the store, but cannot confirm it (rule P12).
-            needed += answers.Keys.Count(other => members is { Map: not null } && members.FindSlot(other) is null);
+            needed += answers.Keys.Count(
+                other => IsOfAnotherTeam(other) || (members is { Map: not null } && members.FindSlot(other) is null));
             var verdict = Openings.Judge(opening.Marks, [.. answers.Values], needed);
             WhyCopyWaits = verdict is OpeningVerdict.Refuse ? null : ExplainCopy(opening, members, answers.Keys);
             if (verdict is OpeningVerdict.Serve && WhyCopyWaits is null && opening.HowToConfirmCopy is not null)

@@ -40,6 +40,11 @@ internal sealed class SlotServers(bool sharingAllowed)
         return others.Where(other => slots.Contains(known.Incarnations.IndexOf(other.Key))).ToDictionary();
     }
 
+    /// <summary>Returns true if two stores are members of different teams.</summary>
+    public bool AreInDifferentTeams(Guid one, Guid other) => Configuration is { Map: not null } known
+        && known.FindSlot(one) is { } own && known.FindSlot(other) is { } slot
+        && !known.TeamOf(own).All.Contains(slot);
+
     /// <summary>Forgets the slots that are no members any more.</summary>
     public void Use(Configuration configuration)
     {

@@ -13,6 +13,9 @@ internal static class StoreTelemetry
     private static readonly Histogram<int> Group =
         Meter.CreateHistogram<int>("caspaxos.store.commit.batches", null, "Batches that shared one commit.");
 
+    private static readonly Counter<long> Rows =
+        Meter.CreateCounter<long>("caspaxos.store.rows.written", null, "Rows that the store has written or removed.");
+
     private static readonly Gauge<long> Log =
         Meter.CreateGauge<long>("caspaxos.store.log.size", "By", "The part of the write-ahead log in use.");
 
@@ -30,6 +33,8 @@ internal static class StoreTelemetry
     public static void Synced(TimeSpan took) => Sync.Record(took.TotalSeconds);
 
     public static void Committed(int batches) => Group.Record(batches);
+
+    public static void Written(int rows) => Rows.Add(rows);
 
     public static void Refused() => Refusals.Add(1);
 

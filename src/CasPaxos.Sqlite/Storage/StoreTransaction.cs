@@ -196,6 +196,7 @@ internal sealed class StoreTransaction : IDisposable
             if (_changes.Count + _direct.Count > 0)
             {
                 Journal.Add(_entry, ListChanges());
+                StoreTelemetry.Written(_changes.Count + _direct.Count);
             }
         }
 

@@ -40,7 +40,7 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         if (view.Record.Change is { } change)
         {
             return configuration.IsHandingOver ? FindTakeBack(view, change, healing, now)
-                : steps[configuration.Teams.IndexOf(configuration.Changing)];
+                : steps[configuration.Teams.IndexOf(configuration.Changing)] ?? FindBlock(view, change, healing);
         }
 
         if (healing is not (null or HealingStep.Warn))
@@ -81,13 +81,26 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
             ? new($"{silent} of {view.Members.Count} members do not serve, so none is replaced without a command.")
             : null;
 
+    /// <summary>A change in a team without a quorum cannot end, and would keep all other teams from healing.</summary>
+    private static HealingStep? FindBlock(HealingView view, ChangeProgress change, HealingStep? healing)
+    {
+        var team = view.Record.Configuration.Changing;
+        var why = $"{healing?.Why} But a change of team {team.Holder.Team} is under way, which has no quorum.";
+        return healing is not HealingStep.Replace || team.IsReadQuorum(ServingIn(view)) ? null
+            : change.By == HealingPlanner.Name ? new HealingStep.TakeBack(why)
+            : new HealingStep.Warn($"{why} 'caspaxos cluster abort' takes it back.");
+    }
+
+    private static SlotSet ServingIn(HealingView view) =>
+        SlotSet.Of(view.Members.Where(static one => one.Serves).Select(static one => one.Slot));
+
     /// <summary>
     /// A hand-over would keep its teams from healing, and it stops its partitions if either team fails.
     /// </summary>
     private HealingStep? FindTakeBack(HealingView view, ChangeProgress change, HealingStep? healing, TimeSpan now)
     {
         var joint = view.Record.Configuration.Joint;
-        var serving = SlotSet.Of(view.Members.Where(static one => one.Serves).Select(static one => one.Slot));
+        var serving = ServingIn(view);
         var isStalled = joint.Any(one => one.Halves[^1].Slots.Except(serving).Count > 0 || !one.IsReadQuorum(serving));
         _stalled = !isStalled ? null : _stalled?.Change == change.Id ? _stalled : (change.Id, now);
         var hasLostTaker = joint.Any(one => serving.Intersect(one.Halves[^1].Slots).Count < one.ReadQuorum);

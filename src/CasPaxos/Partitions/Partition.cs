@@ -19,11 +19,17 @@ internal static class Partition
     /// <summary>The key of a part shows at least so many characters of its root.</summary>
     private const int BeginningChars = 255;
 
-    /// <summary>In the key of a part, one of these follows the root. So nothing after them may count.</summary>
+    /// <summary>In the key of a part, one of these follows the root.</summary>
     private const string Ends = "\0\u0001";
 
+    private const int IdChars = 32;
+
+    /// <summary>The index that ends the key of a first part.</summary>
+    private const string FirstIndex = "0000000000000000";
+
     /// <summary>A session in a sick team would block the locks of healthy ones.</summary>
-    private static readonly string[] HomePrefixes = ["membership/", "coordination/sessions/"];
+    private static readonly string[] HomePrefixes =
+        [ConfigurationRecord.Key.Text, "membership/", "coordination/sessions/"];
 
     /// <summary>
     /// Keys in which two segments name a grain, after so many others. A grain's states, its events and its entry in the
@@ -38,7 +44,7 @@ internal static class Partition
         var text = key.Text;
         if (text[0] == '\0' && PartKeys.TrySplit(text, out var root, out var hash))
         {
-            return hash.IsEmpty ? OfWhole(root) : OfBeginning(root) ?? OfHash(hash);
+            return OfRoot(root, hash);
         }
 
         return text.Length <= BeginningChars || !PartKeys.IsLong(key) ? OfWhole(text)
@@ -47,7 +53,7 @@ internal static class Partition
 
     /// <summary>Returns the partition of all keys with a prefix; null if they may be in several.</summary>
     public static int? OfPrefix(string prefix) =>
-        PartKeys.Contains(prefix) ? OfBeginning(prefix.AsSpan(PartKeys.Prefix.Length))
+        PartKeys.Contains(prefix) ? OfParts(prefix)
         : prefix.StartsWith('\0') ? null
         : OfBeginning(prefix);
 
@@ -55,25 +61,28 @@ internal static class Partition
     /// <param name="grain">Its type and its key, escaped as in the key of a state, with a slash between them.</param>
     public static int OfGrain(string grain) => Hash(grain);
 
-    private static int OfWhole(ReadOnlySpan<char> text)
-    {
-        if (text.StartsWith(ConfigurationRecord.Key.Text))
-        {
-            return Home;
-        }
+    private static int OfRoot(ReadOnlySpan<char> root, ReadOnlySpan<char> hash) =>
+        hash.IsEmpty ? OfWhole(root) : OfBeginning(root) ?? OfHash(hash);
 
-        var name = text.IndexOfAny(Ends) is >= 0 and var end ? text[..end] : text;
-        return IsAtHome(name) ? Home : Hash(FindGrain(name, isWhole: true) is [_, ..] grain ? grain : name);
+    /// <summary>A prefix that ends before the index asks for the parts of one value or log, and of no other.</summary>
+    private static int? OfParts(string prefix)
+    {
+        var text = prefix.AsSpan(PartKeys.Prefix.Length);
+        return text is [.., '/'] && text.Length > IdChars + 2 && Ends.Contains(text[^(IdChars + 2)])
+            && Guid.TryParseExact(text[^(IdChars + 1)..^1], "N", out _)
+            && PartKeys.TrySplit(prefix + FirstIndex, out var root, out var hash)
+            ? OfRoot(root, hash)
+            : OfBeginning(text.IndexOfAny(Ends) is >= 0 and var end ? text[..end] : text);
     }
+
+    private static int OfWhole(ReadOnlySpan<char> text) =>
+        IsAtHome(text) ? Home : Hash(FindGrain(text, isWhole: true) is [_, ..] grain ? grain : text);
 
     /// <returns>Null if the rest of the key matters.</returns>
     private static int? OfBeginning(ReadOnlySpan<char> text)
     {
         text = text[..Math.Min(text.Length, BeginningChars)];
-        return text.ContainsAny(Ends) ? OfWhole(text)
-            : IsAtHome(text) ? Home
-            : FindGrain(text, isWhole: false) is [_, ..] grain ? Hash(grain)
-            : null;
+        return IsAtHome(text) ? Home : FindGrain(text, isWhole: false) is [_, ..] grain ? Hash(grain) : null;
     }
 
     private static bool IsAtHome(ReadOnlySpan<char> text)

@@ -86,7 +86,9 @@ public sealed class Rewriter : RegisterTask
         ? Configuration.IsPrepareQuorum(Promises.Slots)
         : Configuration.IsAcceptQuorum(_accepted) || IsSalvaged;
 
-    private bool LacksHolder => Request is AcceptorRequest.Accept && MustHold.Except(_accepted).Count > 0;
+    /// <summary>A taker may have a lost leftover, which accepts nothing. The next verification reports it.</summary>
+    private bool LacksHolder => Request is AcceptorRequest.Accept
+        && MustHold.Except(Configuration.Holder.IsMoving ? _accepted.Union(Damaged) : _accepted).Count > 0;
 
     /// <summary>A row that has lost its promise accepts nothing. But it is in no later quorum either.</summary>
     private bool IsSalvaged => AcceptsLoss
@@ -102,7 +104,10 @@ public sealed class Rewriter : RegisterTask
 
     /// <summary>A slot that stays and has not answered may have the newest intact value.</summary>
     private bool MaySalvage => Request is AcceptorRequest.Prepare
-        && Configuration.Halves[^1].Slots.Except(Promises.Slots.Union(Damaged)).Count == 0;
+        && Staying.Except(Promises.Slots.Union(Damaged)).Count == 0;
+
+    /// <summary>The members of a giver stay in the cluster, and its taker may have nothing yet.</summary>
+    private SlotSet Staying => Configuration.Holder.IsMoving ? Configuration.All : Configuration.Halves[^1].Slots;
 
     /// <summary>Continues when all slots have answered, or the others have had enough time.</summary>
     private void Proceed()

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using CasPaxos.Partitions;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Healing;
@@ -26,7 +28,7 @@ public sealed class FormatTests
         var formats = (
             from file in Directory.EnumerateFiles(Checkout.PathOf("src"), "*.cs", SearchOption.AllDirectories)
             from Match number in Regex.Matches(
-                File.ReadAllText(file), "const (?:int|byte) Format(?:Now|Version)? = ([0-9]+);")
+                File.ReadAllText(file), "const (?:int|byte) (?:Map)?Format(?:Now|Version)? = ([0-9]+);")
             select $"{Path.GetFileNameWithoutExtension(file)} {number.Groups[1]}").ToList();
 
         Assert.True(
@@ -51,6 +53,18 @@ public sealed class FormatTests
         Assert.Equal((false, true), (record.IsActive(end.AddSeconds(-1)), record.IsActive(end)));
         Assert.Equal(stored, Documents.Write(record));
         Assert.Throws<InvalidOperationException>(() => HealingRecord.Decode("""{"format":2,"on":true}"""u8));
+    }
+
+    [Fact]
+    public void A_configuration_with_a_map_is_read_in_the_middle_of_its_hand_over()
+    {
+        var stored = File.ReadAllBytes(Sample.PathOf("configuration-format-2", "record.json"));
+
+        var record = ConfigurationCodec.Decode(stored);
+
+        Assert.Equal([0, 1, 2], record.Configuration.For(new RegisterKey("coordination/locks/a")).All.ToList());
+        Assert.Equal([0, 1, 2, 3, 4, 5], record.Configuration.For(Key).All.ToList());
+        Assert.Equal(stored, ConfigurationCodec.Encode(record).ToArray());
     }
 
     [Theory]

@@ -55,12 +55,14 @@ internal sealed class Cluster
         return new EraserDriver(this, register, core);
     }
 
-    public RewriterDriver Rewriter(string register = "r", long counter = 0, bool acceptsLoss = false)
+    public RewriterDriver Rewriter(
+        string register = "r", long counter = 0, bool acceptsLoss = false, SlotSet mustHold = default)
     {
         var id = new ProposerId(Make.Id(++_names));
         var core = new Rewriter(new RegisterKey(register), id, counter, Configuration, Settings)
         {
             AcceptsLoss = acceptsLoss,
+            MustHold = mustHold,
         };
         return new RewriterDriver(this, register, core);
     }

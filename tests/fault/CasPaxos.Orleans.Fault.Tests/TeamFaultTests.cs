@@ -1,0 +1,233 @@
+using System.Collections.Concurrent;
+using System.Text;
+using CasPaxos.Coordination;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Xunit.Abstractions;
+
+namespace CasPaxos.Orleans.Fault.Tests;
+
+/// <summary>Node processes form teams and hand partitions over, while some of them die.</summary>
+public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
+{
+    private static readonly RegisterKey[] Keys =
+        [.. Enumerable.Range(0, 400).Select(number => new RegisterKey($"kept/{number:000}"))];
+
+    private readonly TemporaryFolder _folder = new("caspaxos-teams-");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Locks_and_watches_go_on_while_the_cluster_grows_and_shrinks()
+    {
+        await using var nodes = new GrowingNodes(6);
+        var registers = await CreateAsync(nodes, members: 3);
+        await using var coordinator = new Coordinator(registers, new() { SessionDuration = TimeSpan.FromMinutes(1) });
+        var held = await Task.WhenAll(Enumerable.Range(0, 8).Select(one => coordinator.AcquireAsync($"lock {one}")));
+        var seen = new ConcurrentDictionary<RegisterKey, string>();
+        using var stop = new CancellationTokenSource();
+        var watching = WatchAsync(coordinator, seen, stop.Token);
+
+        await nodes.StartAsync(6);
+        var grown = await nodes.RunAsync("cluster grow --to 6");
+        await FillAsync(registers, "grown");
+        await Eventually.HoldsAsync(() => Task.FromResult(seen.Count(one => one.Value == "grown") == Keys.Length));
+        var drained = await nodes.RunAsync("cluster drain --team 1");
+        await Task.WhenAll(nodes.Silos.Skip(3).Select(silo => silo.StopAsync()));
+        await stop.CancelAsync();
+        await watching;
+
+        Assert.Contains("Shares: team 0 50.0 %, team 1 50.0 %", grown, StringComparison.Ordinal);
+        Assert.Contains($"may be removed: {nodes.Addresses[3]}", drained, StringComparison.Ordinal);
+        await AssertFilledAsync(registers, "grown");
+        foreach (var (number, first) in held.Index())
+        {
+            Assert.False(first.Lost.IsCancellationRequested);
+            await first.DisposeAsync();
+            await using var next = await coordinator.AcquireAsync($"lock {number}");
+            Assert.True(next.Token.Number > first.Token.Number);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task What_is_wrong_is_named_and_nothing_changes()
+    {
+        await using var nodes = new GrowingNodes(3);
+        await nodes.StartAsync(3);
+        Assert.Contains("3 nodes cannot form 2 teams", await nodes.RunAsync("init --teams 2", exitCode: 1));
+        await nodes.CreateAsync(3);
+        (string Command, int ExitCode, string Message)[] wrong =
+        [
+            ("grow", 2, "0 spares are ready, but 3 are needed"),
+            ("grow --to 7", 2, "Use 6 or 9"),
+            ("grow --to 2", 2, "'caspaxos cluster drain' removes nodes"),
+            ("grow --to 6 --wait 0", 9, "0 spares are ready"),
+            ("grow --rate 0", 1, "--rate is 0"),
+            ("drain", 1, "Name the nodes"),
+            ("drain node3", 1, "an address like http://node3:7070"),
+            ("drain http://127.0.0.1:1", 2, "is no member and no spare"),
+            ("drain --team 4", 2, "has no team 4"),
+            ($"drain {nodes.Addresses[2]}", 2, "Team 0 keeps its 3 members"),
+            ("auto off --grow", 1, "auto on --grow"),
+        ];
+
+        foreach (var (command, exitCode, message) in wrong)
+        {
+            Assert.Contains(message, await nodes.RunAsync($"cluster {command}", exitCode), StringComparison.Ordinal);
+        }
+
+        Assert.Contains("epoch 1;", await nodes.RunAsync("cluster show"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_team_without_a_quorum_stops_only_its_keys_and_heals_when_it_has_one_again()
+    {
+        await using var nodes = new GrowingNodes(7, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
+        var registers = await CreateAsync(nodes, members: 6, "init --teams 2");
+        await nodes.Silos[4].KillAsync();
+        await nodes.Silos[5].KillAsync();
+
+        var outcomes = await Task.WhenAll(Keys.Select(key => registers.PutAsync(key, "kept"u8.ToArray())));
+        var status = await nodes.RunAsync("status", exitCode: 4);
+        await nodes.StartAsync(7);
+        await nodes.Silos[6].WaitUntilReadyAsync(); // A silo starts, although a team is down.
+        await nodes.Silos[4].RestartAsync();
+        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster history")).Contains("finished: "));
+        await nodes.Silos[3].KillAsync();
+
+        var failed = outcomes.Where(outcome => outcome is not Outcome.Applied).ToList();
+        Assert.InRange(failed.Count, 150, 250);
+        Assert.All(
+            failed, one => Assert.Contains("team 1 (slots 3, 4, 5)", $"{one}", StringComparison.OrdinalIgnoreCase));
+        Assert.Matches(@"\n0 +0,1,2 .* yes\s+1 +3,4,5 .* NO", status);
+        await AssertFilledAsync(registers, "kept");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task The_silos_grow_by_themselves_while_a_giver_and_a_taker_are_killed()
+    {
+        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:01:00")));
+        var registers = await CreateAsync(nodes, members: 3);
+        var run = new FaultRun(output, [registers], seed: 56);
+        await nodes.StartAsync(6);
+
+        await run.DuringAsync(async () =>
+        {
+            await run.StepAsync("begun", () => BeginSlowlyAsync(nodes, "cluster grow --to 6"), 500);
+            await run.StepAsync("a giver restarted", nodes.Silos[1].RestartAsync, 500);
+            await run.StepAsync("a taker restarted", nodes.Silos[4].RestartAsync, 500);
+            await run.StepAsync("taken back", () => nodes.RunAsync("cluster abort"), 500);
+            await run.StepAsync("left to the silos", () => nodes.RunAsync("cluster auto on --grow"), 0);
+            await run.StepAsync("grown", () => Eventually.HoldsAsync(
+                async () => (await nodes.RunAsync("cluster history")).Contains("team 0 dropped its leftovers")), 500);
+        });
+
+        await run.ReadAllAsync();
+        run.AssertLinearizable();
+        await AssertFilledAsync(registers, "kept");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_continuous_backup_follows_a_hand_over_and_restores_into_another_number_of_teams()
+    {
+        var place = _folder.PathOf("place");
+        await using (var old = new GrowingNodes(
+            6, Quick(("CasPaxos:ContinuousBackup", place), ("CasPaxos:ContinuousBackupInterval", "00:00:01"))))
+        {
+            var registers = await CreateAsync(old, members: 6, "init --teams 2");
+            await BeginSlowlyAsync(old, "cluster drain --team 1");
+            await FillAsync(registers, "during");
+            await BackedUpAsync(old, place, "during");
+            await old.RunAsync("cluster resume --rate 10000");
+            await FillAsync(registers, "after");
+            await BackedUpAsync(old, place, "after");
+        }
+
+        await using var next = new GrowingNodes(9);
+        await next.CreateAsync(9, $"restore {place} --init --teams 3");
+
+        await AssertFilledAsync(await next.ConnectAsync(), "after");
+        Assert.Contains("All copies are current", await next.RunAsync("verify"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_salvage_ignores_leftovers_and_names_a_team_of_which_nothing_is_left()
+    {
+        await using var nodes = new GrowingNodes(6);
+        var registers = await CreateAsync(nodes, members: 3);
+        await nodes.StartAsync(6);
+        await nodes.RunAsync("cluster auto off");
+        await BeginSlowlyAsync(nodes, "cluster grow --to 6");
+        await nodes.RunAsync("cluster resume --rate 10000");
+        await Task.WhenAll(Keys.Select(key => registers.DeleteAsync(key)));
+        await nodes.RunAsync("verify --repair");
+        await Task.WhenAll(nodes.Silos.Select(silo => silo.KillAsync()));
+
+        var (both, home) = (_folder.PathOf("both"), _folder.PathOf("home"));
+        await nodes.RunAsync($"salvage {both} --from {nodes.DataOf(0)} --from {nodes.DataOf(3)}");
+        var lacking = await nodes.RunAsync($"salvage {home} --from {nodes.DataOf(0)}", exitCode: 9);
+
+        Assert.Contains("No store of team 1 was named", lacking, StringComparison.Ordinal);
+        Assert.DoesNotContain("kept/", await File.ReadAllTextAsync(both) + await File.ReadAllTextAsync(home));
+    }
+
+    private static Dictionary<string, string> Quick(params (string, string)[] settings) =>
+        FaultCluster.QuickDetection.Concat(settings.ToDictionary()).ToDictionary();
+
+    private static async Task<IRegisterClient> CreateAsync(GrowingNodes nodes, int members, string command = "init")
+    {
+        await nodes.CreateAsync(members, command);
+        var registers = await nodes.ConnectAsync();
+        await FillAsync(registers, "kept");
+        return registers;
+    }
+
+    /// <summary>Leaves a hand-over under way that takes minutes.</summary>
+    private static async Task BeginSlowlyAsync(GrowingNodes nodes, string command)
+    {
+        await using var begun = nodes.StartCommand($"{command} --rate 1");
+        await Eventually.HoldsAsync(() => Task.FromResult(begun.ReadLog().Contains("copied") || begun.Id is null));
+        Assert.True(begun.Id is not null, begun.ReadLog());
+    }
+
+    private static Task BackedUpAsync(GrowingNodes nodes, string place, string value) =>
+        Eventually.HoldsAsync(async () =>
+    {
+        await using var preview = nodes.StartCommand($"import {place} --prefix kept/ --dry-run");
+        return await preview.WaitForExitAsync() == 0 && preview.ReadLog().Contains($"{Keys.Length} unchanged")
+            && (await nodes.RunAsync($"undo {place} --key {Keys[^1]} --show")).Contains(value);
+    });
+
+    private static Task FillAsync(IRegisterClient registers, string value) => Task.WhenAll(Keys.Select(key =>
+        Eventually.HoldsAsync(
+            async () => await registers.PutAsync(key, Encoding.UTF8.GetBytes(value)) is Outcome.Applied)));
+
+    private static async Task AssertFilledAsync(IRegisterClient registers, string value)
+    {
+        var page = await registers.ListAsync("kept/", limit: 1000);
+        Assert.Equal(Keys, page.Registers.Select(register => register.Key));
+        Assert.All(page.Registers, one => Assert.Equal(value, Encoding.UTF8.GetString(one.Value.Span)));
+    }
+
+    private static async Task WatchAsync(
+        Coordinator coordinator, ConcurrentDictionary<RegisterKey, string> seen, CancellationToken stop)
+    {
+        try
+        {
+            await foreach (var changed in coordinator.WatchPrefixAsync("kept/", stop).OfType<WatchEvent.Changed>())
+            {
+                seen[changed.Key] = Encoding.UTF8.GetString(changed.State.Payload.Span);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The test has seen enough.
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using CasPaxos.Registers;
+using CasPaxos.Silo;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace CasPaxos.Orleans.Testing;
+
+/// <summary>Node processes that may all be spares, and the command line of their operator.</summary>
+public sealed class GrowingNodes : IAsyncDisposable
+{
+    private readonly TemporaryFolder _folder = new("caspaxos-growing-");
+    private readonly IReadOnlyDictionary<string, string> _settings;
+    private readonly List<SiloProcess> _silos = [];
+    private readonly List<IHost> _clients = [];
+
+    /// <param name="nodes">The most nodes that will be started. The first three are in the setting Nodes.</param>
+    /// <param name="settings">Further settings of all silos.</param>
+    public GrowingNodes(int nodes, IReadOnlyDictionary<string, string>? settings = null)
+    {
+        Addresses = [.. Enumerable.Range(0, nodes).Select(static _ => $"http://127.0.0.1:{FreePorts.Next()}")];
+        _settings = settings ?? new Dictionary<string, string>();
+    }
+
+    public IReadOnlyList<string> Addresses { get; }
+
+    public IReadOnlyList<SiloProcess> Silos => _silos;
+
+    public string DataOf(int node) => _folder.PathOf($"node-{node}");
+
+    /// <summary>Starts further nodes until there are so many, and waits until they listen.</summary>
+    public async Task StartAsync(int count)
+    {
+        for (var node = _silos.Count; node < count; node++)
+        {
+            var settings = SiloProcessCluster.CommonSettings(node).Concat(_settings)
+                .Concat(TestNodes.SettingsOf([.. Addresses.Take(3).Select(one => new Uri(one))], 0, DataOf(node)))
+                .ToDictionary();
+            settings[$"{SiloSettings.ClusterSection}:Node"] = Addresses[node];
+            settings[$"{SiloSettings.ClusterSection}:CanBeSpare"] = "true";
+            _silos.Add(SiloProcess.Start(settings, _folder.PathOf($"silo-{node}.log")));
+        }
+
+        await Task.WhenAll(_silos.Select((silo, node) => silo.WaitUntilListeningAsync(new Uri(Addresses[node]))));
+    }
+
+    /// <summary>Starts nodes, and makes a cluster of them.</summary>
+    /// <param name="members">How many nodes.</param>
+    /// <param name="command">The command that makes the cluster, without the nodes.</param>
+    public async Task CreateAsync(int members, string command = "init")
+    {
+        await StartAsync(members);
+        await RunAsync(
+            $"{command} {string.Join(' ', Addresses.Take(members).Skip(3).Select(one => $"--direct {one}"))}");
+        await Task.WhenAll(_silos.Select(static silo => silo.WaitUntilReadyAsync()));
+    }
+
+    /// <summary>Connects an Orleans client to the first silo.</summary>
+    public async Task<IRegisterClient> ConnectAsync()
+    {
+        _clients.Add(SiloClients.Build(SiloProcessCluster.ClusterId, [_silos[0].Gateway], static _ => { }));
+        await _clients[^1].StartAsync();
+        return _clients[^1].Services.GetRequiredService<IRegisterClient>();
+    }
+
+    /// <summary>Runs <c>caspaxos</c>, and returns all that it has printed.</summary>
+    /// <exception cref="InvalidOperationException">It has ended with another exit code.</exception>
+    public async Task<string> RunAsync(string arguments, int exitCode = 0)
+    {
+        await using var command = StartCommand(arguments);
+        return await command.WaitForExitAsync(TimeSpan.FromMinutes(10)) is var ended && ended == exitCode
+            ? command.ReadLog()
+            : throw new InvalidOperationException($"{arguments}: exit code {ended}: {command.ReadLog()}");
+    }
+
+    /// <summary>Starts <c>caspaxos</c>. The first three nodes come before any others that the arguments name.</summary>
+    public SiloProcess StartCommand(string arguments)
+    {
+        ArgumentNullException.ThrowIfNull(arguments);
+        var at =
+            arguments.IndexOf("--direct", StringComparison.Ordinal) is >= 0 and var index ? index : arguments.Length;
+        return SiloProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
+                ["CASPAXOS_ALLOW_SHARED_SERVER"] = "true",
+                ["CASPAXOS_TIMEOUT"] = "60", // Long, because the machine may be busy.
+            },
+            _folder.PathOf($"command-{Guid.NewGuid():n}.log"),
+            arguments.Insert(at, string.Concat(Addresses.Take(3).Select(static one => $" --direct {one} "))),
+            program: Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _clients.ForEach(static client => client.Dispose());
+        foreach (var silo in _silos)
+        {
+            await silo.DisposeAsync();
+        }
+
+        _folder.Dispose();
+    }
+}
