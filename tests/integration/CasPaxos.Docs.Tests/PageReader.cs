@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text.Json;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.Testing.SiloProcessCluster;
@@ -41,6 +42,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
+        "docs/growing.md" => OfGrowingAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
     };
@@ -144,6 +146,20 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
+    }
+
+    private static async Task<PageReader> OfGrowingAsync()
+    {
+        var nodes = new GrowingNodes(6);
+        await nodes.CreateAsync(3);
+        await nodes.StartAsync(6);
+        return new PageReader(
+            new PageShell(),
+            [
+                new Filling("http://db0:7070", () => nodes.Addresses[0]),
+                new Filling("SECRET=…", () => $"SECRET='{ClusterSecret}' CASPAXOS_ALLOW_SHARED_SERVER=true"),
+            ],
+            nodes);
     }
 
     /// <summary>All slots of a drill are on this machine, which the commands must allow.</summary>

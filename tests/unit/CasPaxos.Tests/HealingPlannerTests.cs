@@ -52,7 +52,8 @@ public sealed class HealingPlannerTests
     [Fact]
     public void Without_a_spare_that_has_room_and_a_machine_of_its_own_the_operators_are_told() => Assert.Equal(
         new HealingStep.Warn(
-            "Slot 0 has not served for 10 min, and no spare on another machine has room for 2 MiB. Start that node again, or start a spare."),
+            "Slot 0 has not served for 10 min, and no spare on another machine has room for 2 MiB. " +
+            "Start that node again, or start a spare."),
         LookFor(610, down: ["a0"], Spare("a1") with { FreeBytes = 1 << 20 }, Spare("b1") with { Machine = "b0" }));
 
     [Fact]
