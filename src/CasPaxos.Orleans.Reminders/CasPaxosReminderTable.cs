@@ -46,11 +46,16 @@ internal sealed partial class CasPaxosReminderTable(
     public Task<ReminderTableData> ReadRows(uint begin, uint end) => ReadRows(begin, end, CancellationToken.None);
 
     public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken) =>
-        RangeReads.RunAsync(() => _calls.RunAsync(
+        RangeReads.RunAsync(begin, end, onSilentTeam => _calls.RunAsync(
             async stop =>
             {
                 var found = new List<ReminderEntry>();
-                var all = new ListQuery(_keys.Prefix);
+
+                // During a move, a missing marker would bring a removed reminder back from the source.
+                var all = new ListQuery(_keys.Prefix)
+                {
+                    OnSilentTeam = LeavesMarkers || onSilentTeam is null ? null : onSilentTeam + LogLeftOut,
+                };
 
                 // The ring has no end: a range can cross zero, and a range from a place to itself is the whole ring.
                 if (begin < end)
@@ -216,4 +221,7 @@ internal sealed partial class CasPaxosReminderTable(
 
     [LoggerMessage(3007, LogLevel.Error, "A reminder cannot be read, and does not run until it can. {Problem}")]
     private partial void LogUnreadable(string problem);
+
+    [LoggerMessage(3023, LogLevel.Warning, "The reminders of a team are not loaded until it answers. {Problem}")]
+    private partial void LogLeftOut(string problem);
 }

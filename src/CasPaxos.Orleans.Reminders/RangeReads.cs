@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans;
@@ -9,14 +10,41 @@ namespace CasPaxos.Orleans;
 /// <param name="services">Those of the silo; null if there is none.</param>
 internal sealed class RangeReads(IServiceProvider? services)
 {
+    /// <summary>The ranges whose reminders all run on this silo: for each end, the beginning.</summary>
+    private readonly ConcurrentDictionary<uint, uint?> _loaded = new();
+
+    private bool IsService =>
+        services?.GetService<IGrainContextAccessor>()?.GrainContext?.GrainId.Type == OrleansInternals.Reminders;
+
+    /// <param name="begin">The place before the range.</param>
+    /// <param name="end">Its last place.</param>
+    /// <param name="read">
+    /// Gets an action if it may leave out a team without a quorum, and calls it then. For a range that is loaded, a
+    /// failure is better, because Orleans keeps its reminders running. In a new range, it would run none at all.
+    /// </param>
+    public Task<ReminderTableData> RunAsync(
+        uint begin, uint end, Func<Action<string>?, Task<ReminderTableData>> read) =>
+        RunAsync(async () =>
+        {
+            if (!IsService || _loaded.GetValueOrDefault(end) == begin)
+            {
+                return await read(null);
+            }
+
+            var isWhole = true;
+            var found = await read(_ => isWhole = false);
+            _loaded[end] = isWhole ? begin : null;
+            return found;
+        });
+
     public async Task<ReminderTableData> RunAsync(Func<Task<ReminderTableData>> read)
     {
-        var caller = services?.GetService<IGrainContextAccessor>()?.GrainContext?.GrainId.Type;
+        var isService = IsService;
         try
         {
             return await read();
         }
-        catch (OperationCanceledException) when (caller == OrleansInternals.Reminders && IsStopping())
+        catch (OperationCanceledException) when (isService && IsStopping())
         {
             return new();
         }

@@ -30,6 +30,14 @@ public sealed record ListQuery(string Prefix)
     /// <summary>Only the registers of this team; null for all.</summary>
     internal int? Team { get; init; }
 
+    /// <summary>
+    /// If it is set, a page leaves out the keys of teams without a quorum, and passes the reason to it.
+    /// </summary>
+    internal Action<string>? OnSilentTeam { get; init; }
+
+    /// <summary>If it is set, only the views that have a quorum among these slots are listed.</summary>
+    internal SlotSet? Among { get; init; }
+
     /// <summary>Returns the time limit of a page: the timeout of an operation, plus some time for each row.</summary>
     /// <param name="timeout">The timeout of an operation.</param>
     internal TimeSpan PageTime(TimeSpan timeout) => timeout + (Limit * TimePerRow);

@@ -134,15 +134,24 @@ internal sealed class Lister(RegisterClient client)
                 {
                     return await ScanSlotsAsync(configuration, query, time, awaited, isPatient, cancellationToken);
                 }
-                catch (AcceptorUnavailableException)
+                catch (AcceptorUnavailableException failure)
                 {
                     // Acceptors of another epoch do not answer. They do so after the exchange, unless it changes again.
-                    var (_, differed) = await client.Configurations.ExchangeAsync(cancellationToken);
+                    var (answered, differed) = await client.Configurations.ExchangeAsync(cancellationToken);
                     var isSame = differed == default && ReferenceEquals(configuration, client.Configuration);
-                    if (isSame || client.Time.GetElapsedTime(began) >= time)
+                    if (!isSame && client.Time.GetElapsedTime(began) < time)
+                    {
+                        continue;
+                    }
+
+                    if (query is not { OnSilentTeam: { } report, Among: null }
+                        || configuration.Views.DistinctBy(view => view.IsReadQuorum(answered)).Count() < 2)
                     {
                         throw;
                     }
+
+                    report(failure.Message);
+                    query = query with { Among = answered };
                 }
             }
         }

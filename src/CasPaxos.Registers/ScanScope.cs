@@ -15,7 +15,8 @@ internal sealed class ScanScope
     {
         (_configuration, _query) = (configuration, query);
         _views = configuration.ForPrefix(query.Prefix).RemoveAll(
-            view => view.Holder.Team != (query.Team ?? view.Holder.Team));
+            view =>
+                view.Holder.Team != (query.Team ?? view.Holder.Team) || !view.IsReadQuorum(query.Among ?? view.All));
         Slots = SlotSet.UnionOf(_views.Select(static view => view.All));
     }
 

@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 
@@ -12,23 +13,14 @@ internal sealed class DigestComparer(RegisterClient registers)
     private long? _failedAt;
     private (bool IsKnown, RegisterKey? Through) _difference; // The end of the page that differed last.
 
-    /// <returns>Null if the rows themselves must be compared.</returns>
-    public async Task<(Configuration Configuration, PageDigest Page)?> TryAsync(
+    /// <returns>The page of each team, all with one end; null if the rows themselves must be compared.</returns>
+    public async Task<(Configuration Team, PageDigest Page)[]?> TryAsync(
         ListQuery query, int limit, CancellationToken cancellationToken)
     {
         var configuration = registers.Configuration;
-        if (configuration.Map is not (null or { Teams: [{ HasLeftovers: false }] }))
-        {
-            return null; // The pages of different teams end at different keys.
-        }
-
-        var nodes = new List<IJournaledStore?>();
-        foreach (var slot in configuration.Halves[0].Slots)
-        {
-            nodes.Add(IJournalSource.Of(registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor));
-        }
-
-        if (nodes.Contains(null)
+        var teams = configuration.Teams;
+        if (configuration.IsHandingOver || configuration.Map?.Teams.Any(static team => team.HasLeftovers) == true
+            || teams.Any(team => FindNodes(team).Contains(null))
             || (_difference.IsKnown && !(query.After >= _difference.Through))
             || (_failedAt is { } at && registers.Time.GetElapsedTime(at) < AskAgainAfter))
         {
@@ -38,14 +30,31 @@ internal sealed class DigestComparer(RegisterClient registers)
         try
         {
             var request = new ScanRequest(configuration.Epoch, query.Prefix, query.After, limit);
-            var pages = await Task.WhenAll(nodes.Select(node => node!.DigestAsync(request, cancellationToken)));
-            _difference = (!pages.All(page => page.IsPlain && page == pages[0]), pages[0].Next);
-            return _difference.IsKnown ? null : (configuration, pages[0]);
+            var pages = await Task.WhenAll(teams.Select(team => AskAsync(team, request, cancellationToken)));
+
+            // The pages of teams end at different keys, so all but the shortest are made again.
+            var end = pages.Min(static page => page.Next);
+            pages = await Task.WhenAll(teams.Zip(pages, async (team, page) => page.Next == end
+                ? page
+                : await AskAsync(team, request with { Through = end }, cancellationToken)));
+            _difference = (!pages.All(page => page.IsPlain && (page.Next ?? end) == end), end);
+            return _difference.IsKnown ? null : [.. teams.Zip(pages, (team, page) => (team, page with { Next = end }))];
         }
         catch (Exception failure) when (failure is AcceptorUnavailableException or ObjectDisposedException)
         {
             _failedAt = registers.Time.GetTimestamp();
             return null;
         }
+    }
+
+    private List<IJournaledStore?> FindNodes(Configuration team) => team.Halves[0].Slots.ToList().ConvertAll(
+        slot => IJournalSource.Of(registers.Configurations.Shards[0].Find(team, slot)?.Acceptor));
+
+    /// <returns>A page that is not plain if the nodes differ.</returns>
+    private async Task<PageDigest> AskAsync(Configuration team, ScanRequest request, CancellationToken stop)
+    {
+        var pages = await Task.WhenAll(FindNodes(team).Select(node => node?.DigestAsync(request, stop)
+            ?? throw new AcceptorUnavailableException("A node has left.", mayHaveTakenEffect: false)));
+        return pages.All(page => page == pages[0]) ? pages[0] : pages[0] with { IsPlain = false };
     }
 }

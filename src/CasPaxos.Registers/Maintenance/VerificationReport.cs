@@ -71,19 +71,22 @@ internal sealed class VerificationReport
         (After, Ended) = (page.Next?.Text, page.Next is null ? now : null);
     }
 
-    /// <summary>Adds rows that all slots hold alike.</summary>
-    public void Add(Configuration configuration, PageDigest page, DateTimeOffset now)
+    /// <summary>Adds rows that all slots of their teams hold alike. The pages end at the same key.</summary>
+    public void Add((Configuration Team, PageDigest Page)[] pages, DateTimeOffset now)
     {
-        foreach (var slot in configuration.Halves[0].Slots)
+        foreach (var (team, page) in pages)
         {
-            var report = FindOrAdd(slot, configuration.Incarnations[slot]);
-            (report.Rows, report.Bytes) = (report.Rows + page.Tally.Rows, report.Bytes + page.Tally.Bytes);
+            foreach (var slot in team.Halves[0].Slots)
+            {
+                var report = FindOrAdd(slot, team.Incarnations[slot]);
+                (report.Rows, report.Bytes) = (report.Rows + page.Tally.Rows, report.Bytes + page.Tally.Bytes);
+            }
         }
 
-        Registers += page.Tally.Registers;
-        ValueBytes += page.Tally.ValueBytes;
-        Deleted += page.Tally.Deleted;
-        (After, Ended) = (page.Next?.Text, page.Next is null ? now : null);
+        Registers += pages.Sum(static one => one.Page.Tally.Registers);
+        ValueBytes += pages.Sum(static one => one.Page.Tally.ValueBytes);
+        Deleted += pages.Sum(static one => one.Page.Tally.Deleted);
+        (After, Ended) = (pages[0].Page.Next?.Text, pages[0].Page.Next is null ? now : null);
     }
 
     private SlotReport FindOrAdd(int slot, Guid incarnation)

@@ -41,13 +41,14 @@ internal sealed class Verifier(RegisterClient registers, Pace pace, bool repair)
         while (report.Ended is null)
         {
             if (!LacksParts(query)
-                && await _digests.TryAsync(query, pace.LargePageSize, cancellationToken) is var (configuration, alike))
+                && await _digests.TryAsync(query, pace.LargePageSize, cancellationToken) is { } alike)
             {
-                report.Add(configuration, alike, registers.Time.GetUtcNow());
+                report.Add(alike, registers.Time.GetUtcNow());
                 yield return [];
 
-                query = query with { After = alike.Next };
-                await pace.AddAsync(alike.Count, alike.Tally.ValueBytes, cancellationToken);
+                query = query with { After = alike[0].Page.Next };
+                var valueBytes = alike.Sum(static one => one.Page.Tally.ValueBytes);
+                await pace.AddAsync(alike.Sum(static one => one.Page.Count), valueBytes, cancellationToken);
                 continue;
             }
 

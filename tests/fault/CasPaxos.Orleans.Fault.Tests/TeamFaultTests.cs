@@ -152,7 +152,8 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await next.CreateAsync(9, $"restore {place} --init --teams 3");
 
         await AssertFilledAsync(await next.ConnectAsync(), "after");
-        Assert.Contains("All copies are current", await next.RunAsync("verify"), StringComparison.Ordinal);
+        var verified = await next.RunAsync("verify --prefix kept/ --rate 200");
+        Assert.Matches($"Registers: {Keys.Length}[^0-9](.|\n)*All copies are current", verified);
     }
 
     [Fact]
@@ -210,7 +211,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
     private static async Task AssertFilledAsync(IRegisterClient registers, string value)
     {
-        var page = await registers.ListAsync("kept/", limit: 1000);
+        var page = await registers.ListAsync(new ListQuery("kept/") { Limit = 1000, WithValues = true });
         Assert.Equal(Keys, page.Registers.Select(register => register.Key));
         Assert.All(page.Registers, one => Assert.Equal(value, Encoding.UTF8.GetString(one.Value.Span)));
     }

@@ -62,11 +62,11 @@ public sealed class BulkTests
         await cluster.ApplyAsync("m/0003", new Change.Delete(null));
         var query = new ListQuery("");
 
-        var (configuration, page) = (await Eventually.ReachedAsync(
-            () => new DigestComparer(cluster.Client).TryAsync(query, 100, default), found => found is not null))!.Value;
+        var pages = await Eventually.ReachedAsync(
+            () => new DigestComparer(cluster.Client).TryAsync(query, 100, default), found => found is not null);
 
         var (byDigest, byRows) = (new VerificationReport(), new VerificationReport());
-        byDigest.Add(configuration, page, default);
+        byDigest.Add(pages!, default);
         byRows.Add(await new CopyReader(cluster.Client).ReadPageAsync(query, default), [], default);
         Assert.Equal((49, 1), (byDigest.Registers, byDigest.Deleted));
         Assert.Equal(Documents.Write(byRows), Documents.Write(byDigest));

@@ -54,6 +54,22 @@ public sealed class TeamTests
         Assert.Contains("team 1 (slots 3, 4, 5)", listing.Message, StringComparison.OrdinalIgnoreCase);
     }
 
+    [Fact]
+    public async Task A_listing_that_may_leave_out_a_silent_team_has_the_keys_of_the_other_and_says_so()
+    {
+        await FillAsync();
+        _stores[3].Down = _stores[4].Down = true;
+        var reasons = new List<string>();
+
+        var page = await _client.ListAsync(new ListQuery("k/") { OnSilentTeam = reasons.Add });
+
+        Assert.Equal(Keys.Except(OfTeam1), page.Registers.Select(register => register.Key));
+        Assert.Contains("team 1", Assert.Single(reasons), StringComparison.Ordinal);
+        _stores[0].Down = _stores[1].Down = true;
+        await Assert.ThrowsAsync<AcceptorUnavailableException>(
+            () => _client.ListAsync(new ListQuery("k/") { OnSilentTeam = reasons.Add }));
+    }
+
     // Rules P4, P6 and P8
     [Fact]
     public async Task What_was_erased_at_the_taker_stays_away_when_its_partition_returns()
