@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -13,7 +14,10 @@ public sealed class CasPaxosStreamOptions
 {
     private const int MiB = 1024 * 1024;
 
-    /// <summary>The number of queues. It cannot change later. Default 4; 1 to 256.</summary>
+    /// <summary>
+    /// The number of queues. It can rise to a multiple, which takes effect when all silos have it, but cannot fall.
+    /// Default 4; 1 to 256.
+    /// </summary>
     public int Queues { get; set; } = 4;
 
     /// <summary>The age at which delivered events are deleted. Default 1 day; 0 or more.</summary>
@@ -54,7 +58,7 @@ public sealed class CasPaxosStreamOptions
                 errors.AddError("The silo has no register service. Call UseCasPaxosCluster or AddCasPaxos.");
             }
 
-            errors.Within(options.Queues, 1, 256, nameof(Queues));
+            errors.Within(options.Queues, 1, SplitRules.QueuesMax, nameof(Queues));
             errors.NotBelowZero(options.RetentionAge, nameof(RetentionAge));
             errors.Within(options.RetentionBytes, 0, long.MaxValue, nameof(RetentionBytes));
             errors.Within(options.BacklogBytesMax, 1024, long.MaxValue, nameof(BacklogBytesMax));

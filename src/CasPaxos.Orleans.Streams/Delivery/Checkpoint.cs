@@ -11,10 +11,10 @@ internal sealed class Checkpoint(QueueProgress opened)
 
     /// <summary>The recent times at which the queue was read further, each with the next index.</summary>
     private readonly Queue<(long Timestamp, long Next)> _reads = [];
-    private long _read;
+    private long _read = opened.Delivered;
 
     /// <summary>The entries below this index were read long ago. A consumer that needs one is late.</summary>
-    public long Aged { get; private set; }
+    public long Aged { get; private set; } = long.MinValue;
 
     public QueueProgress Progress { get; private set; } =
         opened with { Passed = Math.Max(opened.Passed, opened.Delivered), Behind = opened.Behind ?? [] };

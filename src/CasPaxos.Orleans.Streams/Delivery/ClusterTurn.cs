@@ -33,6 +33,10 @@ internal sealed class ClusterTurn(StreamHost host, QueueName queue)
     /// <summary>True if another cluster of the service runs.</summary>
     public bool IsShared => !IsOurs || _quietLooks < QuestionLooks;
 
+    /// <summary>Returns the cluster that delivers; null if none does.</summary>
+    public static async Task<string?> FindHolderAsync(StreamHost host, CancellationToken cancellationToken) =>
+        HolderOf(await host.Logs.GetLog(host.Provider.TurnLog).GetStateAsync(cancellationToken: cancellationToken));
+
     /// <summary>Waits until a look is due, and then answers, asks or takes over.</summary>
     public async Task LookAsync()
     {

@@ -4,20 +4,22 @@ using Orleans.Streams;
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>Runs the pulling agent of each queue on the silo that <see cref="QueueMap"/> computes.</summary>
-internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDisposable
+internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStreamQueueBalancer, IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private readonly HashSet<IStreamQueueBalanceListener> _listeners = [];
-    private QueueId[] _queues = [];
+    private readonly CancellationTokenSource _stop = new();
+    private IStreamQueueMapper _mapper = null!;
     private QueueId[] _mine = [];
-    private (MembershipVersion, MajorMinorVersion)? _seen;
+    private ((MembershipVersion, MajorMinorVersion) Silos, int Queues)? _seen;
     private ITimer? _timer;
 
     public Task Initialize(IStreamQueueMapper queueMapper)
     {
-        _queues = [.. queueMapper.GetAllQueues()];
+        _mapper = queueMapper;
+        Detached.Run(() => growth.RunAsync(_stop.Token));
         _timer = host.Time.CreateTimer(_ => Look(), null, Interval, Interval);
         return Task.CompletedTask;
     }
@@ -32,7 +34,7 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
     {
         lock (_gate)
         {
-            _seen = host.Map.Version;
+            _seen = (host.Map.Version, host.Limits.Queues);
             return _mine = FindMine();
         }
     }
@@ -53,11 +55,15 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
         }
     }
 
-    public void Dispose() => _timer?.Dispose();
+    public void Dispose()
+    {
+        _timer?.Dispose();
+        _stop.Cancel();
+    }
 
     private QueueId[] FindMine() =>
     [
-        .. _queues.Zip(host.Map.Assign(host.Provider.Name))
+        .. _mapper.GetAllQueues().Zip(host.Map.Assign(host.Provider.Name))
             .Where(pair => pair.Second.Equals(host.Map.Local))
             .Select(static pair => pair.First),
     ];
@@ -66,7 +72,7 @@ internal sealed class QueueBalancer(StreamHost host) : IStreamQueueBalancer, IDi
     {
         lock (_gate)
         {
-            var version = host.Map.Version;
+            var version = (host.Map.Version, host.Limits.Queues);
             if (_seen is null || _seen == version)
             {
                 return;

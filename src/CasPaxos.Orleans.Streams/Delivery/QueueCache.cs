@@ -6,15 +6,6 @@ using Orleans.Streams;
 
 namespace CasPaxos.Orleans.Streaming;
 
-/// <summary>An entry that is to become a dead letter, with the cursor that waits for this.</summary>
-internal sealed record Burial(
-    long Index,
-    long Number,
-    byte[] Record,
-    (GrainId Consumer, Exception Error)? Failure,
-    StreamId Stream,
-    StreamCursor? Cursor);
-
 /// <summary>
 /// The undelivered entries of a queue, by stream. It derives the checkpoint from the cursors of the consumers. Used
 /// only on the scheduler of the pulling agent, except for <see cref="Greet"/> and the concurrent collections.
@@ -115,7 +106,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         var canSkip = stored.Behind?.All(lag => host.Implicit?.FindProblem(lag.Stream) is null) ?? false;
         var replaying = _streams.Values.SelectMany(static stream => stream.Cursors)
             .Where(cursor => cursor.Pending < Progress.Delivered).ToHashSet();
-        _checkpoint = new Checkpoint(canSkip ? stored : stored with { Passed = 0, Behind = null });
+        _checkpoint = new Checkpoint(canSkip ? stored : stored with { Passed = stored.Delivered, Behind = null });
         _otherFloor = _next = _end = Progress.Passed;
         (Numbering, Pages) = (new Numbering(stored.Numbering ?? Numbering.Text), new SharedPages(queue));
         (IsOpen, IsFull) = (true, false);
@@ -141,8 +132,11 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
 
     public void Close() => IsOpen = false;
 
-    /// <summary>False if a page is from a log that has replaced the one of this cache.</summary>
-    public bool Fits(QueuePage page) => (page.Numbering ?? Numbering.Text) == Numbering.Text;
+    /// <summary>False if the log was replaced or split between the opening of this cache and a page.</summary>
+    public bool Fits(QueuePage page) =>
+        (page.Numbering ?? Numbering.Text) == Numbering.Text && page.Queues == Progress.Queues;
+
+    public bool Delivers(StreamId stream) => IsOpen && Owns(stream);
 
     /// <summary>Adds a page, and lists its entries for the agent.</summary>
     public void Add(QueuePage page, List<IBatchContainer> arrivals)
@@ -158,12 +152,13 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
             // A new version of the application may have a subscriber for which an accepted key is wrong.
             var read = EventRecord.TryRead(record);
             var problem = read is null ? "The entry is no event." : host.Implicit?.FindProblem(read.Value.Stream);
-            if (problem is not null)
+            var isOwn = read is null || Owns(read.Value.Stream);
+            if (isOwn && problem is not null)
             {
                 var failure = (default(GrainId), new InvalidDataException(problem));
                 Bury(new Burial(_next, Numbering.NumberOf(_next), record, failure, default, null));
             }
-            else
+            else if (isOwn)
             {
                 Touch(Find(read!.Value.Stream)).Add(new QueueEntry(_next, read.Value.Count, record));
                 arrivals.Add(new Arrival(read.Value.Stream, _next));
@@ -180,7 +175,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     /// <summary>Lists the streams that the agent must look at without a new entry. Call it after adding.</summary>
     public void TakeWoken(List<IBatchContainer> arrivals)
     {
-        foreach (var stream in _woken.Where(stream => host.Implicit?.FindProblem(stream) is null))
+        foreach (var stream in _woken.Where(stream => Owns(stream) && host.Implicit?.FindProblem(stream) is null))
         {
             arrivals.Add(new Arrival(stream, _next));
             _streams.GetValueOrDefault(stream)?.WasShown = true;
@@ -235,7 +230,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         _checkpoint.Age(_next, Time, StallTime);
         foreach (var stream in _busy)
         {
-            if (stream.Sweep(isComplete) is not { } index)
+            if (!Owns(stream.Id) || stream.Sweep(isComplete) is not { } index)
             {
                 Retire(stream);
                 continue;
@@ -310,6 +305,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         // The agent keeps an unused cursor while it looks for subscribers. Others come here if its handshake fails.
         var arrived = token is QueueToken { Kind: TokenKind.Arrived } ? token.SequenceNumber : (long?)null;
         var start = Math.Min(arrived ?? _next, stream.Cursors.Count == 0 ? _next : stream.DebtOf(null));
+        start = Math.Min(start, stream.Cursors.Find(static other => other.IsPin)?.Place.Index ?? start);
         var cursor = new StreamCursor(this, stream, new Position(start, 0), null) { IsPin = arrived is not null };
         if (token is not null && arrived is null)
         {
@@ -345,6 +341,10 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     /// </summary>
     private bool IsLarge(StreamBuffer stream, long now) =>
         stream.Bytes > host.Options.CacheBytes / (Time.GetElapsedTime(_fullSince, now) > StallTime ? 64 : 4);
+
+    /// <summary>False for the streams of the queue's heirs, and for those that its parent has kept.</summary>
+    private bool Owns(StreamId stream) =>
+        Progress.Queues == 0 || EventRecord.QueueOf(stream, Progress.Queues) == name.Number;
 
     private StreamCursor CreateCursor(StreamBuffer stream, Handshake handshake)
     {

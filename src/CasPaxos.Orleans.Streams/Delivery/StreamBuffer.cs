@@ -41,7 +41,7 @@ internal sealed class StreamBuffer(StreamId id, long floor)
     public long Backlog => Bytes + _spilledBytes;
 
     /// <summary>The oldest entry that a consumer needs, and the time and the queue's bytes when it became so.</summary>
-    public (long Index, long Since, long ReadBytes) Waiting { get; set; } = (-1, 0, 0);
+    public (long Index, long Since, long ReadBytes) Waiting { get; set; } = (long.MinValue, 0, 0);
 
     /// <summary>When the agent last got a subscriber without having looked for it.</summary>
     public long? ToldAt { get; set; }

@@ -13,7 +13,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
     private readonly List<EventBatch> _handedOut = [];
     private readonly List<QueueEntry> _loaded = [];
     private Position _next;
-    private long _scanned;
+    private long _scanned = long.MinValue;
     private Exception? _error;
 
     /// <summary>
@@ -100,7 +100,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
     {
         if (answer is { IsEarliest: true })
         {
-            Jump(default);
+            Jump(new Position(Cache.Numbering.Earliest, 0));
             _takesOldest = true;
         }
         else if (answer?.Token is { } token)
@@ -177,7 +177,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
             throw error;
         }
 
-        var entry = Cache.IsOpen && IsPlaced && !_isDisposed ? FindNext() : null;
+        var entry = Cache.Delivers(Stream.Id) && IsPlaced && !_isDisposed ? FindNext() : null;
         _wasEmpty = entry is null;
         if (entry is null)
         {
@@ -246,7 +246,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
     {
         GiveUp();
         _loaded.Clear();
-        (_next, _scanned, _error, _unchecked, _takesOldest) = (place, 0, null, null, false);
+        (_next, _scanned, _error, _unchecked, _takesOldest) = (place, long.MinValue, null, null, false);
         _jumps++;
     }
 

@@ -143,7 +143,8 @@ public static class CasPaxosStreamExtensions
         builder.AddPersistentStreams(
             name,
             CreateAdapter,
-            stream => stream.ConfigurePartitionBalancing((provider, _) => new QueueBalancer(HostOf(provider))));
+            stream => stream.ConfigurePartitionBalancing((provider, _) => new QueueBalancer(
+                HostOf(provider), ActivatorUtilities.CreateInstance<GrowthWatch>(provider, HostOf(provider)))));
 
         StreamHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<StreamHost>(name);
 

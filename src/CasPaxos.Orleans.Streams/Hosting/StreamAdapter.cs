@@ -30,13 +30,13 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
 
     public async Task<IQueueAdapter> CreateAdapter(CancellationToken cancellationToken)
     {
+        await (_host?.CheckQueuesAsync(cancellationToken) ?? Task.CompletedTask);
         _publisher = new StreamPublisher(
             name,
             _grains,
             services.GetRequiredService<IClusterManifestProvider>(),
             _host?.Limits,
             _host?.Time ?? TimeProvider.System);
-        await (_host?.CheckQueuesAsync(cancellationToken) ?? Task.CompletedTask);
         return this;
     }
 
@@ -48,9 +48,9 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult(
         services.GetKeyedService<IStreamFailureHandler>(name) ?? new NoOpStreamDeliveryFailureHandler());
 
-    public IEnumerable<QueueId> GetAllQueues() => Enumerable.Range(0, Host.Options.Queues).Select(IdOf);
+    public IEnumerable<QueueId> GetAllQueues() => Enumerable.Range(0, Host.Limits.Queues).Select(IdOf);
 
-    public QueueId GetQueueForStream(StreamId streamId) => IdOf(EventRecord.QueueOf(streamId, Host.Options.Queues));
+    public QueueId GetQueueForStream(StreamId streamId) => IdOf(EventRecord.QueueOf(streamId, Host.Limits.Queues));
 
     public Task QueueMessageBatchAsync<T>(
         StreamId streamId,
@@ -104,5 +104,5 @@ internal sealed class StreamAdapter(IServiceProvider services, string name)
     }
 
     private QueueId IdOf(int number) =>
-        QueueId.GetQueueId(name, (uint)number, (uint)number * (uint.MaxValue / (uint)Host.Options.Queues));
+        QueueId.GetQueueId(name, (uint)number, (uint)number * (uint.MaxValue / SplitRules.QueuesMax));
 }

@@ -150,7 +150,7 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         {
             try
             {
-                var queue = EventRecord.QueueOf(stream, host.Options.Queues);
+                var queue = host.Limits.FirstQueueOf(stream);
                 await QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), host.Provider.Name, queue)
                     .SubscribedAsync(stream);
                 return;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using static CasPaxos.Orleans.OrleansInternals.Consumer;
@@ -11,7 +10,7 @@ namespace CasPaxos.Orleans.Streaming;
 /// Orleans has no way to move a cursor from outside. But a consumer may refuse a delivery and name the position that it
 /// wants. So this filter gives that answer in the consumer's place, which works for one that cannot activate too.
 /// </remarks>
-internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<ConsumerFilter> logger)
+internal sealed partial class ConsumerFilter(ILogger<ConsumerFilter> logger)
     : IOutgoingGrainCallFilter, IDisposable
 {
     private static readonly Type HandshakeToken = typeof(IBatchContainer).Assembly.GetType(HandshakeType)!;
@@ -50,7 +49,8 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
         var call = context.Request;
         var stream = (QualifiedStreamId)call.GetArgument(StreamArgument)!;
         var subscription = new Subscription(stream.StreamId, ((GuidId)call.GetArgument(SubscriptionArgument)!).Guid);
-        var reporter = _agents.GetValueOrDefault(agent) ?? Watch(agent, stream);
+        var cache = batches[0].Delivery.Cursor.Cache;
+        var reporter = _agents.GetValueOrDefault(agent) ?? Watch(agent, cache.Host, cache.Name);
         var delivery = _calls.DeliverAsync(
             reporter.Consumers,
             new ConsumerCall(subscription, context.TargetId, batches, call.GetArgument(HandshakeArgument)),
@@ -71,12 +71,6 @@ internal sealed partial class ConsumerFilter(IServiceProvider services, ILogger<
             LogMoved(context.TargetId, subscription.Stream, batches[0].Index, next, request);
             return context.Result = AnswerAfter(HandshakeToken, token);
         }
-    }
-
-    private StuckReporter Watch(GrainId agent, QualifiedStreamId stream)
-    {
-        var host = services.GetRequiredKeyedService<StreamHost>(stream.ProviderName);
-        return Watch(agent, host, new(host.Provider, EventRecord.QueueOf(stream.StreamId, host.Options.Queues)));
     }
 
     private StuckReporter Watch(GrainId agent, StreamHost host, QueueName queue) => _agents.GetOrAdd(

@@ -4,7 +4,12 @@ namespace CasPaxos.Orleans.Streaming;
 /// Sends the events of a process to one queue. One request is in flight at a time, which keeps the events in order and
 /// batches those that arrive meanwhile.
 /// </summary>
-internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvider time)
+/// <remarks>
+/// After a split, events still come to the sender of the parent, which passes them on. So none overtakes an earlier
+/// one that is waiting here.
+/// </remarks>
+internal sealed class QueueSender(
+    IQueueGrain queue, int number, Func<int, QueueSender> senderOf, TimeSpan timeout, TimeProvider time)
 {
     /// <summary>A message to a silo that dies may get no answer. The queue recognises a repeated request.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -17,11 +22,19 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
     private bool _isSending;
     private Guid _session;
     private long _number;
+    private int[] _splits = [];
+
+    public Action<Func<Task>> Start { get; init; } = Detached.Run;
 
     public void Send(OutgoingEvent outgoing)
     {
         lock (_gate)
         {
+            if (TryPassOn(outgoing))
+            {
+                return;
+            }
+
             _waiting.Enqueue(outgoing);
             _waitingBytes += outgoing.Record.Length;
             _linger.Arrive(1);
@@ -33,7 +46,38 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
             _isSending = true;
         }
 
-        Detached.Run(SendWaitingAsync);
+        Start(SendWaitingAsync);
+    }
+
+    private bool TryPassOn(OutgoingEvent outgoing)
+    {
+        if (SplitRules.FindHeir(outgoing.Stream, number, _splits) is not { } heir)
+        {
+            return false;
+        }
+
+        senderOf(heir).Send(outgoing);
+        return true;
+    }
+
+    /// <summary>Passes the events of heirs on: the refused ones, then the waiting ones. Returns the former.</summary>
+    private HashSet<OutgoingEvent> Follow(int[] splits, List<OutgoingEvent> refused)
+    {
+        lock (_gate)
+        {
+            _splits = splits;
+            var passed = refused.Where(TryPassOn).ToHashSet();
+            for (var count = _waiting.Count; count > 0; count--)
+            {
+                if (Dequeue() is var outgoing && !TryPassOn(outgoing))
+                {
+                    _waiting.Enqueue(outgoing);
+                    _waitingBytes += outgoing.Record.Length;
+                }
+            }
+
+            return passed;
+        }
     }
 
     private async Task SendWaitingAsync()
@@ -99,7 +143,7 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
                 if (reply.Session == request.Session)
                 {
                     _linger.Expect(batch.Count, began);
-                    Complete(batch, reply.Refusals, mayBeStored);
+                    Complete(batch, reply, mayBeStored);
                     return null;
                 }
 
@@ -122,17 +166,19 @@ internal sealed class QueueSender(IQueueGrain queue, TimeSpan timeout, TimeProvi
 
     private bool IsLate(OutgoingEvent outgoing) => time.GetElapsedTime(outgoing.Began) >= timeout;
 
-    private static void Complete(List<OutgoingEvent> batch, Exception?[]? refusals, bool mayBeStored)
+    private void Complete(List<OutgoingEvent> batch, AppendReply reply, bool mayBeStored)
     {
-        foreach (var (place, outgoing) in batch.Index())
+        batch.ForEach(outgoing => outgoing.MayBeStored |= mayBeStored);
+        var passed = reply.Splits is { } splits && splits.Length > _splits.Length ? Follow(splits, batch) : null;
+        foreach (var (place, outgoing) in batch.Index().Where(one => passed?.Contains(one.Item) != true))
         {
-            if (refusals?[place] is not { } refusal)
+            if (reply.Refusals?[place] is not { } refusal)
             {
                 outgoing.SetResult();
             }
-            else if (mayBeStored)
+            else if (outgoing.MayBeStored)
             {
-                outgoing.Fail(refusal, mayBeStored); // An earlier activation may have stored it.
+                outgoing.Fail(refusal, mayBeStored: true); // An earlier activation may have stored it.
             }
             else
             {
@@ -152,11 +198,17 @@ internal sealed class OutgoingEvent(StreamId stream, byte[] record, long began)
 
     public long Began => began;
 
-    public void Fail(Exception failure, bool mayBeStored) => SetException(
+    /// <summary>True if an earlier activation of its queue, or the parent of that, may have stored it.</summary>
+    public bool MayBeStored { get; set; }
+
+    public void Fail(Exception failure, bool mayBeStored) =>
+        SetException(Describe(failure, mayBeStored || MayBeStored));
+
+    private Exception Describe(Exception failure, bool mayBeStored) =>
         failure is UnauthorizedAccessException && !mayBeStored ? failure : new StreamPublishException(
             mayBeStored
                 ? $"It is not known whether the event for stream '{stream}' was stored. If you publish it again, " +
                     $"it may be delivered twice. {failure.Message}"
                 : $"The event for stream '{stream}' was not stored. {failure.Message}",
-            mayBeStored));
+            mayBeStored);
 }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>
@@ -12,7 +14,7 @@ internal sealed class StreamPublisher(
 
     private readonly Lock _gate = new();
     private readonly List<OutgoingEvent> _early = [];
-    private readonly Dictionary<int, QueueSender> _senders = [];
+    private readonly ConcurrentDictionary<int, QueueSender> _senders = [];
     private ProviderLimits? _limits = known;
 
     public Task PublishAsync(EventRecord record)
@@ -45,15 +47,14 @@ internal sealed class StreamPublisher(
             return;
         }
 
-        var queue = EventRecord.QueueOf(outgoing.Stream, limits.Queues);
-        if (!_senders.TryGetValue(queue, out var sender))
-        {
-            _senders[queue] = sender =
-                new QueueSender(QueueMap.GetQueue(grains, provider, queue), limits.PublishTimeout, time);
-        }
-
-        sender.Send(outgoing);
+        SenderOf(limits.FirstQueueOf(outgoing.Stream), limits.PublishTimeout).Send(outgoing);
     }
+
+    /// <summary>Takes no lock, because senders call it while they hold their own.</summary>
+    private QueueSender SenderOf(int queue, TimeSpan timeout) => _senders.GetValueOrDefault(queue) ?? _senders.GetOrAdd(
+        queue,
+        new QueueSender(
+            QueueMap.GetQueue(grains, provider, queue), queue, heir => SenderOf(heir, timeout), timeout, time));
 
     private async Task DescribeAsync()
     {

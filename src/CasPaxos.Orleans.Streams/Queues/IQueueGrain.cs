@@ -40,12 +40,27 @@ internal interface IQueueGrain : IGrainWithIntegerCompoundKey
 }
 
 /// <summary>The settings that producers need.</summary>
+/// <param name="Queues">The current number of queues. Clients of 0.3 send each event straight to one of these.</param>
+/// <param name="EventBytesMax">See the options.</param>
+/// <param name="PublishTimeout">See the options.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.ProviderLimits")]
 internal sealed record ProviderLimits(
     [property: Id(0)] int Queues, [property: Id(1)] int EventBytesMax, [property: Id(2)] TimeSpan PublishTimeout)
 {
-    public static ProviderLimits Of(CasPaxosStreamOptions options) =>
-        new(options.Queues, options.EventBytesMax, options.PublishTimeout);
+    /// <summary>The number of queues before the first growth. 0 from a silo of 0.3.</summary>
+    [Id(3)]
+    public int FirstQueues { get; init; }
+
+    /// <param name="options">The settings of the silo.</param>
+    /// <param name="counts">The numbers of queues that the provider has had; none if it is new.</param>
+    public static ProviderLimits Of(CasPaxosStreamOptions options, int[] counts) =>
+        new(counts.LastOrDefault(options.Queues), options.EventBytesMax, options.PublishTimeout)
+        {
+            FirstQueues = counts.FirstOrDefault(options.Queues),
+        };
+
+    /// <summary>Returns the queue that a stream had at first. Its splits lead to the current one.</summary>
+    public int FirstQueueOf(StreamId stream) => EventRecord.QueueOf(stream, FirstQueues > 0 ? FirstQueues : Queues);
 
     /// <summary>Says why a record is too large; null if it is not.</summary>
     public string? FindExcess(StreamId stream, int bytes) => bytes <= EventBytesMax ? null
@@ -72,7 +87,12 @@ internal sealed record AppendRequest(
 /// <param name="Session">If it differs from that of the request, nothing was done.</param>
 /// <param name="Refusals">For each record, why it was not stored, or null. Null if all were stored.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.AppendReply")]
-internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id(1)] Exception?[]? Refusals);
+internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id(1)] Exception?[]? Refusals)
+{
+    /// <summary>See <see cref="QueueLog.Splits"/>. The events of its heirs' streams were refused.</summary>
+    [Id(2)]
+    public int[]? Splits { get; init; }
+}
 
 /// <summary>How far delivery has come.</summary>
 /// <param name="Delivered">All entries below this index are delivered, or are dead letters.</param>
@@ -91,6 +111,10 @@ internal sealed record QueueProgress([property: Id(0)] long Delivered, [property
     /// <summary>Names the history of the log to which the indexes belong. Null from a silo of 0.3.</summary>
     [Id(4)]
     public string? Numbering { get; init; }
+
+    /// <summary>The queue delivers the streams that it has among so many; 0 if it has no others' entries.</summary>
+    [Id(5)]
+    public int Queues { get; init; }
 
     public bool Matches(QueueProgress? other) =>
         (Delivered, Passed, Numbering) == (other?.Delivered, other?.Passed, other?.Numbering)
@@ -129,4 +153,8 @@ internal sealed record QueuePage(
     /// <summary>Names the history of the log. Null from a silo of 0.3.</summary>
     [Id(6)]
     public string? Numbering { get; init; }
+
+    /// <inheritdoc cref="QueueProgress.Queues"/>
+    [Id(7)]
+    public int Queues { get; init; }
 }

@@ -32,6 +32,9 @@ internal sealed class Numbering
     /// <summary>The first number of the newest range.</summary>
     public long Latest => _ranges[^1].Number;
 
+    /// <summary>No entry has a lower index. It is negative if the queue has inherited entries.</summary>
+    public long Earliest => IndexOf(0);
+
     public long NumberOf(long index)
     {
         var range = _ranges[Math.Max(0, Array.FindLastIndex(_ranges, range => range.Index <= index))];
@@ -50,8 +53,19 @@ internal sealed class Numbering
     public bool IsLost(long number) => NumberOf(IndexOf(number)) != number;
 
     /// <summary>Begins a range at the end of a log, and leaves out those whose entries are all trimmed.</summary>
-    public Numbering Renew(long first, long next, long numberMin) => new(string.Join(' ', _ranges
+    public Numbering Renew(long first, long next, long numberMin) => Of(_ranges
         .Append((Index: next, Number: Math.Max(numberMin, NumberOf(next) + 1)))
-        .Where((_, place) => place > 0 && (place + 1 >= _ranges.Length || _ranges[place + 1].Index > first))
-        .Select(static range => FormattableString.Invariant($"{range.Index}:{range.Number}"))));
+        .Where((_, place) => place > 0 && (place + 1 >= _ranges.Length || _ranges[place + 1].Index > first)));
+
+    /// <summary>Returns the numbering of an heir. The inherited entries keep their numbers.</summary>
+    /// <param name="end">The index of the split.</param>
+    /// <param name="begin">The same place in the heir, whose own entries get a new range.</param>
+    /// <param name="numberMin">The least number of that range.</param>
+    public Numbering Fork(long end, long begin, long numberMin) => Of(_ranges
+        .Where((range, place) => place == 0 || range.Index <= end)
+        .Select(range => (range.Index - end + begin, range.Number))
+        .Append((begin, Math.Max(numberMin, 1 + NumberOf(end)))));
+
+    private static Numbering Of(IEnumerable<(long Index, long Number)> ranges) => new(string.Join(
+        ' ', ranges.Select(static range => FormattableString.Invariant($"{range.Index}:{range.Number}"))));
 }

@@ -26,6 +26,7 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     private readonly HashSet<StreamId> _subscribed = [];
     private Guid _session = Guid.NewGuid();
     private long _ticks;
+    private int _queues;
     private StreamHost _host = null!;
     private QueueName _name;
     private Signal _changed = null!;
@@ -36,17 +37,18 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
         var number = this.GetPrimaryKeyLong(out var provider);
-        _host = services.GetKeyedService<StreamHost>(provider) is { } host && number >= 0
-            && number < host.Options.Queues
+        _host = services.GetKeyedService<StreamHost>(provider) is { } host
+            && number is >= 0 and < SplitRules.QueuesMax
             ? host
             : throw new OrleansException($"This silo has no queue {number} of a stream provider '{provider}'.");
         (_name, _changed) = (new QueueName(host.Provider, (int)number), new Signal(host.Time));
         try
         {
-            var writer = await host.OpenAsync(_name, cancellationToken);
-            var state = await host.Histories.ConfirmAsync(_name, writer, cancellationToken);
-            _log = new QueueLog(writer, state, _changed, host.Time);
-            _keeper = new QueueKeeper(host, new StoredQueue(_name, state), _log);
+            var (writer, queue, counts) = await new QueueOpener(host, other => GrainOf(other.Number).DescribeAsync())
+                .OpenAsync(_name, cancellationToken);
+            (host.Counts, _queues) = (counts, queue.Queues);
+            _log = new QueueLog(writer, queue, new QueueFamily(host.Logs), _changed, host.Time);
+            _keeper = new QueueKeeper(host, queue, _log);
             await _keeper.OpenAsync();
         }
         catch (LogException failure)
@@ -145,6 +147,11 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
 
     public Task SubscribedAsync(StreamId stream)
     {
+        if (SplitRules.FindHeir(stream, _name.Number, _log.Splits) is { } heir)
+        {
+            return GrainOf(heir).SubscribedAsync(stream);
+        }
+
         if (_subscribed.Count < SubscribedMax && _subscribed.Add(stream))
         {
             _changed.Raise();
@@ -152,6 +159,8 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
 
         return Task.CompletedTask;
     }
+
+    private IQueueGrain GrainOf(int queue) => QueueMap.GetQueue(GrainFactory, _name.Provider.Name, queue);
 
     private async Task<AppendReply> AdmitAsync(AppendRequest request)
     {
@@ -170,7 +179,7 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
             bytes += record.Length;
         }
 
-        var reply = new AppendReply(_session, refusals);
+        var reply = new AppendReply(_session, refusals) { Splits = refusals is null ? null : _log.Splits };
         try
         {
             await (admitted.Count > 0 ? _log.AppendAsync(admitted) : Task.CompletedTask);
@@ -185,12 +194,11 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
 
     private Exception? FindRefusal(byte[] record, long admitted)
     {
-        var options = _host.Options;
         if (EventRecord.TryRead(record)?.Stream is not { } stream
-            || EventRecord.QueueOf(stream, options.Queues) != _name.Number)
+            || EventRecord.QueueOf(stream, _queues) != _name.Number)
         {
             return new StreamPublishException(
-                $"The event is not one for {_name}. Its producer must assume {options.Queues} queues.", false);
+                $"The event is not one for {_name}, which has {_queues} queues. Restart its producer.", false);
         }
 
         if (StreamCallFilter.FindRefusalToPublish(_name.Provider.Name, stream) is { } forbidden)
@@ -221,6 +229,10 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
             if (++_ticks > 2 && _host.Map.BelongsElsewhere(_name))
             {
                 End("It belongs to another silo.");
+            }
+            else if (_host.Limits.Queues > _queues && _log.Failure is null)
+            {
+                End("It opens again to be split, because its provider has more queues.");
             }
             else if (_log.Failure is not null
                 || ((_keeper.DeadLetters > 0 || _ticks % IdleTicks == 0)

@@ -9,12 +9,17 @@ namespace CasPaxos.Orleans.Streaming;
 /// </summary>
 internal sealed class QueueHistories(TimeProvider time, StreamReports reports)
 {
+    public const string NumberingKey = "numbers";
+
     private const string IdKey = "log";
-    private const string NumberingKey = "numbers";
 
     private readonly ConcurrentDictionary<QueueName, LogState> _last = [];
 
     public static Numbering NumberingOf(LogState state) => new(state.Metadata.GetValueOrDefault(NumberingKey, ""));
+
+    /// <summary>A lost history may have had any number so far. No queue takes a million events a second.</summary>
+    public static long NumberAbove(LogState? last, DateTimeOffset now) =>
+        Math.Max(now.ToUnixTimeMilliseconds() * 1000, last is null ? 0 : NumberingOf(last).NumberOf(last.Next) + 1);
 
     public void Remember(QueueName queue, LogState state) => _last[queue] = state;
 
@@ -33,11 +38,8 @@ internal sealed class QueueHistories(TimeProvider time, StreamReports reports)
         var metadata = new Dictionary<string, string>(state.Metadata) { [IdKey] = id };
         if (isReplaced)
         {
-            // The lost history may have had any number so far. No queue takes a million events a second.
-            var numberMin = Math.Max(
-                time.GetUtcNow().ToUnixTimeMilliseconds() * 1000,
-                last is null ? 0 : NumberingOf(last).NumberOf(last.Next) + 1);
-            metadata[NumberingKey] = numbering.Renew(state.First, state.Next, numberMin).Text;
+            var first = new StoredQueue(queue, state).KeepsInherited ? long.MinValue : state.First;
+            metadata[NumberingKey] = numbering.Renew(first, state.Next, NumberAbove(last, time.GetUtcNow())).Text;
         }
 
         var (marked, applied) = await writer.Log.SetMetadataAsync(metadata, state.MetadataETag, cancellationToken);

@@ -11,6 +11,11 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
     /// <summary>Retention waits for an excess of this fraction, since finding the place takes several reads.</summary>
     private const int Slack = 16;
 
+    /// <summary>An interrupted import never ends.</summary>
+    private static readonly TimeSpan ImportTime = TimeSpan.FromHours(1);
+
+    private readonly QueueFamily _family = new(host.Logs);
+    private readonly long _openedAt = host.Time.GetTimestamp();
     private StoredQueue _stored = opened;
     private string? _handledRequest;
     private bool _hasCounted;
@@ -18,6 +23,9 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
     private long _passedOffset = opened.DeliveredOffset;
     private Dictionary<StreamId, long> _behind = [];
     private int _burials;
+
+    /// <summary>The offset from which heirs keep entries that retention would delete.</summary>
+    private long _inheritedOffset = long.MaxValue;
     private long _sizeCheckedAt = -1;
     private (long Index, DateTimeOffset Time)? _oldest;
     private (long Next, long At)? _known;
@@ -54,7 +62,7 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
     {
         var (backlogMax, heldMax) = (host.Options.BacklogBytesMax, host.Options.HeldBytesMax);
         var backlog = SharedBacklog + admitted + _behind.GetValueOrDefault(stream);
-        var held = log.FutureOffset - DeliveredOffset + admitted;
+        var held = log.FutureOffset - Math.Min(DeliveredOffset, _inheritedOffset) + admitted;
         return backlog > 0 && backlog + bytes > backlogMax
             ? $"its backlog is {backlog:N0} bytes, and the limit is {backlogMax:N0}. Try again when its consumers " +
                 $"have caught up, or raise {nameof(CasPaxosStreamOptions.BacklogBytesMax)}."
@@ -66,20 +74,11 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
 
     public async Task BuryAsync(long number, byte[] record, string consumer, string error)
     {
-        // A restore can leave a letter under a number that is given out again.
         var stream = EventRecord.TryRead(record)?.Stream.ToString() ?? "";
-        for (var name = new LetterName(_stored.Name, number); ; name = name with { Index = name.Index + 1 })
-        {
-            var letter = host.Logs.GetLog(name.Log);
-            await letter.CreateAsync(StoredLetter.Describe(stream, consumer, error));
-            var result = await letter.AppendAsync(new LogBatch(record), expectedIndex: 0);
-            DeadLetters += result.Applied ? 1 : 0;
-            _burials++;
-            if (result.Applied || (await host.Catalog.ReadAsync(name, default))?.Span.SequenceEqual(record) == true)
-            {
-                return;
-            }
-        }
+        var (_, isNew) = await StoreLetterAsync(
+            new LetterName(_stored.Name, number), record, StoredLetter.Describe(stream, consumer, error));
+        DeadLetters += isNew ? 1 : 0;
+        _burials++;
     }
 
     /// <summary>Reads the log's state, to learn of requests. False if another writer has replaced this one.</summary>
@@ -113,6 +112,11 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         var (count, burials, isFull) = (0, _burials, false);
         await foreach (var letter in host.Catalog.ListLettersAsync(_stored.Name.LetterPrefix, cancellationToken))
         {
+            if (letter.IsToBeResent && await TryPassOnAsync(letter, cancellationToken))
+            {
+                continue;
+            }
+
             isFull |= letter.IsToBeResent && SharedBacklog >= host.Options.BacklogBytesMax;
             if (!letter.IsToBeResent || isFull)
             {
@@ -145,7 +149,7 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
             metadata.Count != _stored.Log.Metadata.Count || metadata.Except(_stored.Log.Metadata).Any();
     }
 
-    /// <summary>Deletes what retention no longer covers, but nothing from the stored checkpoint on.</summary>
+    /// <summary>Deletes what retention no longer covers, but nothing that it or an heir has to deliver.</summary>
     public async Task TrimAsync(CancellationToken cancellationToken)
     {
         var (state, delivered, options) = (_stored.Log, _stored.Delivered, host.Options);
@@ -181,14 +185,70 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         }
 
         _known ??= (delivered, host.Time.GetTimestamp());
+        var due = Math.Min(before, delivered);
+        before = await LimitTrimAsync(due, cancellationToken);
         if (before > state.First)
         {
-            state = await log.Log.TrimAsync(state, Math.Min(before, delivered), cancellationToken);
+            state = await log.Log.TrimAsync(state, before, cancellationToken);
             _stored = _stored with { Log = state };
             log.Forget(state.First, all: true);
         }
 
-        _sizeCheckedAt = delivered;
+        _sizeCheckedAt = before < due ? -1 : delivered;
+    }
+
+    private async Task<long> LimitTrimAsync(long due, CancellationToken cancellationToken)
+    {
+        var queue = _stored;
+        if (due <= queue.Log.First || !Array.Exists(queue.Splits, split => queue.KeepsBelow(split.End.Index)))
+        {
+            _inheritedOffset = long.MaxValue;
+            return due;
+        }
+
+        // An import replaces this log before those of its heirs, which then need older entries than they do now.
+        if (host.Time.GetElapsedTime(_openedAt) < ImportTime && (await host.FindLastImportAsync()).IsRunning)
+        {
+            return queue.Log.First;
+        }
+
+        var needed = await _family.FindNeededAsync(queue, cancellationToken);
+        _inheritedOffset = needed.Index < due ? Math.Max(needed.Offset, queue.Log.FirstOffset) : long.MaxValue;
+        return Math.Min(due, needed.Index);
+    }
+
+    /// <summary>Moves a letter to the heir that has its stream, if one does. This queue would not deliver it.</summary>
+    private async Task<bool> TryPassOnAsync(StoredLetter letter, CancellationToken cancellationToken)
+    {
+        if (log.Splits.Length == 0
+            || (await host.Catalog.ReadAsync(letter.Name, cancellationToken))?.ToArray() is not { } record
+            || EventRecord.TryRead(record) is not { } read
+            || SplitRules.FindHeir(read.Stream, _stored.Name.Number, log.Splits) is not { } heir)
+        {
+            return false;
+        }
+
+        var name = letter.Name with { Queue = _stored.Name with { Number = heir } };
+        (name, _) = await StoreLetterAsync(name, record, letter.Log.Metadata);
+        await host.Catalog.ResendOneAsync(name, cancellationToken);
+        await host.Logs.GetLog(letter.Log.Name).DeleteAsync(cancellationToken: cancellationToken);
+        return true;
+    }
+
+    private async Task<(LetterName Name, bool IsNew)> StoreLetterAsync(
+        LetterName name, byte[] record, IReadOnlyDictionary<string, string> metadata)
+    {
+        // A restore can leave a letter under a number that is given out again.
+        for (; ; name = name with { Index = name.Index + 1 })
+        {
+            var letter = host.Logs.GetLog(name.Log);
+            await letter.CreateAsync(metadata);
+            var result = await letter.AppendAsync(new LogBatch(record), expectedIndex: 0);
+            if (result.Applied || (await host.Catalog.ReadAsync(name, default))?.Span.SequenceEqual(record) == true)
+            {
+                return (name, result.Applied);
+            }
+        }
     }
 
     private async Task TakeAsync(QueueProgress progress)
@@ -201,7 +261,13 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         if (progress.Delivered >= Progress.Delivered)
         {
             var behind = progress.Behind ?? [];
-            Progress = progress with { Passed = passed, Behind = behind, Numbering = log.Numbering.Text };
+            Progress = progress with
+            {
+                Passed = passed,
+                Behind = behind,
+                Numbering = log.Numbering.Text,
+                Queues = log.Queues,
+            };
             (DeliveredOffset, _passedOffset) = (offset, passedOffset);
             _behind = behind.ToDictionary(static lag => lag.Stream, static lag => lag.Bytes);
             log.Forget(passed, all: false);

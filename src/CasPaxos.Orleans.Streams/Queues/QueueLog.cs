@@ -7,25 +7,28 @@ namespace CasPaxos.Orleans.Streaming;
 /// The log of a queue, for its exclusive writer. It appends the records of all producers in batches, and keeps the
 /// newest ones in memory for the receiver. Used only on the scheduler of its grain.
 /// </summary>
-internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed, TimeProvider time)
+internal sealed class QueueLog(
+    LogWriter writer, StoredQueue opened, QueueFamily family, Signal changed, TimeProvider time)
 {
     /// <summary>A batch of up to 128 KiB takes one round.</summary>
     public const int BatchBytes = 96 * 1024;
 
+    public const int PageBytes = 1024 * 1024;
+
     private const int RecentBytesMax = 2 * 1024 * 1024;
-    private const int PageBytes = 1024 * 1024;
     private const int PageCount = 4000;
 
     private readonly Queue<Waiting> _waiting = [];
     private readonly List<(byte[] Record, long Offset)> _recent = [];
     private readonly Linger _linger = new(time);
+    private readonly QueueOrigin? _origin = opened.Origin;
     private long _waitingBytes;
     private bool _isAppending;
 
     public Log Log => writer.Log;
 
     /// <summary>The state after the last append. Its first index and its metadata may be outdated.</summary>
-    public LogState State { get; private set; } = opened;
+    public LogState State { get; private set; } = opened.Log;
 
     /// <summary>The offset that the log has once the waiting records are appended.</summary>
     public long FutureOffset => State.NextOffset + _waitingBytes;
@@ -33,7 +36,15 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
     /// <summary>Why this writer has ended; null while it works.</summary>
     public Exception? Failure { get; private set; }
 
-    public Numbering Numbering { get; } = QueueHistories.NumberingOf(opened);
+    public Numbering Numbering { get; } = QueueHistories.NumberingOf(opened.Log);
+
+    /// <summary>The provider's number of queues after each split of this one. Only an opening adds to them.</summary>
+    public int[] Splits { get; } = opened.Counts[1..];
+
+    /// <inheritdoc cref="QueueProgress.Queues"/>
+    public int Queues { get; } = opened is { Origin: null, Splits: [] } ? 0 : opened.Queues;
+
+    private long Begin => _origin?.Begin.Index ?? 0;
 
     private long FirstRecent => State.Next - _recent.Count;
 
@@ -59,16 +70,24 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
     /// <summary>True if a state shows that another writer has appended.</summary>
     public bool IsOvertakenIn(LogState state) => !_isAppending && state.Next > State.Next;
 
-    /// <summary>Returns a state that was read. If the log was deleted or replaced, this writer ends instead.</summary>
+    /// <summary>
+    /// Returns a state that was read. If the log was deleted or replaced, or has a new origin, this writer ends.
+    /// </summary>
     /// <param name="state">What was read.</param>
     /// <param name="known">The value of <see cref="State"/> from before the read.</param>
     public LogState Confirm(LogState? state, LogState known) => state?.Continues(known) == true
+        && (opened with { Log = state }).Origin == _origin
         ? state
         : throw (Failure ??= new InvalidOperationException("Its log was deleted or replaced."));
 
     public async ValueTask<QueuePage> ReadAsync(long from)
     {
-        from = Math.Max(from, 0);
+        if (await ReadInheritedAsync(from, PageCount) is { } inherited)
+        {
+            return PageOf(inherited.From.Index, inherited.Records);
+        }
+
+        from = Math.Max(from, Begin);
         while (from < FirstRecent)
         {
             try
@@ -93,7 +112,8 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
 
     /// <summary>Returns the bytes of all entries below a retained index.</summary>
     public async ValueTask<long> FindOffsetAsync(long index) =>
-        index >= State.Next ? State.NextOffset
+        index < Begin ? (await ReadInheritedAsync(index, 1))?.From.Offset ?? _origin!.Begin.Offset
+        : index >= State.Next ? State.NextOffset
         : index >= FirstRecent ? _recent[(int)(index - FirstRecent)].Offset
         : (await ReadEntriesAsync(index, 1))[0].Offset;
 
@@ -110,7 +130,26 @@ internal sealed class QueueLog(LogWriter writer, LogState opened, Signal changed
     }
 
     private QueuePage PageOf(long from, IEnumerable<byte[]> records) =>
-        new(from, [.. records], State.Next) { Numbering = Numbering.Text };
+        new(from, [.. records], State.Next) { Numbering = Numbering.Text, Queues = Queues };
+
+    private async Task<InheritedPage?> ReadInheritedAsync(long from, int countMax)
+    {
+        if (_origin is null || from >= Begin)
+        {
+            return null;
+        }
+
+        var known = State;
+        var queue = opened with { Log = Confirm(await Log.GetStateAsync(), known) };
+        try
+        {
+            return await family.ReadInheritedAsync(queue, from, countMax);
+        }
+        catch (InvalidOperationException replaced)
+        {
+            throw Failure ??= replaced; // The next writer waits for the parent's new split.
+        }
+    }
 
     private async Task<IReadOnlyList<LogEntry>> ReadEntriesAsync(long from, int countMax)
     {

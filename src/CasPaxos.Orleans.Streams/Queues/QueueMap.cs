@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Metadata;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
@@ -11,11 +12,13 @@ namespace CasPaxos.Orleans.Streaming;
 internal sealed class QueueMap(
     IClusterMembershipService membership, IClusterManifestProvider manifests, ILocalSiloDetails local)
 {
+    private readonly ConcurrentDictionary<string, int> _queues = [];
+
     public static GrainType QueueType { get; } = GrainType.Create(QueueGrain.TypeName);
 
     public SiloAddress Local => local.SiloAddress;
 
-    /// <summary>Changes whenever an assignment may have changed.</summary>
+    /// <summary>Changes whenever the silos may have changed.</summary>
     public (MembershipVersion, MajorMinorVersion) Version =>
         (membership.CurrentSnapshot.Version, manifests.Current.Version);
 
@@ -23,7 +26,7 @@ internal sealed class QueueMap(
         grains.GetGrain<IQueueGrain>(
             GrainId.Create(QueueType, GrainIdKeyExtensions.CreateIntegerKey(number, provider)));
 
-    /// <summary>Returns the number of queues that a silo has for a provider; 0 if it lacks the provider.</summary>
+    /// <summary>Returns the number of queues in a silo's settings; 0 if it lacks the provider.</summary>
     public static int QueuesOf(GrainManifest silo, string provider) => int.TryParse(
         silo.Grains.GetValueOrDefault(QueueType)?.Properties.GetValueOrDefault(Label.KeyOf(provider)),
         out var queues) ? queues : 0;
@@ -51,23 +54,50 @@ internal sealed class QueueMap(
         return owners;
     }
 
+    /// <summary>Notes the stored number of queues of a provider of this silo.</summary>
+    public void SetQueues(string provider, int queues) => _queues[provider] = queues;
+
     /// <summary>Returns the silo of each queue; none if no active silo has the provider.</summary>
-    public SiloAddress[] Assign(string provider)
+    /// <param name="provider">The provider.</param>
+    /// <param name="queuesMin">The caller may know of a growth that this silo has not read yet.</param>
+    public SiloAddress[] Assign(string provider, int queuesMin = 0)
+    {
+        // A silo without the provider sees only the settings. The number rises when the last of them has.
+        var silos = FindSilos(provider);
+        var queues = _queues.GetValueOrDefault(provider, silos.Min(static silo => (int?)silo.Queues) ?? 0);
+        return Assign(
+            provider,
+            queues >= queuesMin ? queues : silos.Select(static silo => silo.Queues).Append(queuesMin).Max(),
+            silos.ConvertAll(static silo => silo.Address));
+    }
+
+    public bool BelongsElsewhere(QueueName queue) =>
+        Assign(queue.Provider.Name).ElementAtOrDefault(queue.Number) is { } silo && !silo.Equals(Local);
+
+    public bool HasSettingAbove(string provider, int queues) =>
+        FindSilos(provider).Exists(silo => silo.Queues > queues);
+
+    /// <summary>False too while this silo is not active, or the settings of an active one are unknown.</summary>
+    public bool HaveAllSetting(string provider, int queues) =>
+        membership.CurrentSnapshot.Members.Values.All(member => member.Status != SiloStatus.Active
+            || member.SiloAddress.Equals(Local) || manifests.Current.Silos.ContainsKey(member.SiloAddress))
+        && FindSilos(provider) is var silos && silos.Exists(silo => silo.Address.Equals(Local))
+        && silos.TrueForAll(silo => silo.Queues == queues);
+
+    public ValueTask RefreshAsync(CancellationToken cancellationToken) =>
+        membership.Refresh(cancellationToken: cancellationToken);
+
+    private List<(SiloAddress Address, int Queues)> FindSilos(string provider)
     {
         var (members, known) = (membership.CurrentSnapshot, manifests.Current.Silos);
-        var silos = known.Keys.Append(Local).Distinct().Order()
+        return known.Keys.Append(Local).Distinct().Order()
             .Where(silo => members.GetSiloStatus(silo) == SiloStatus.Active)
             .Select(silo => (
                 Address: silo,
                 Queues: QueuesOf(silo.Equals(Local) ? manifests.LocalGrainManifest : known[silo], provider)))
             .Where(static silo => silo.Queues > 0)
             .ToList();
-        return Assign(
-            provider, silos.Count == 0 ? 0 : silos[0].Queues, silos.ConvertAll(static silo => silo.Address));
     }
-
-    public bool BelongsElsewhere(QueueName queue) =>
-        Assign(queue.Provider.Name).ElementAtOrDefault(queue.Number) is { } silo && !silo.Equals(Local);
 
     /// <summary>Writes a provider of this silo, and its number of queues, into the silo's manifest.</summary>
     public sealed class Label(string provider, Func<int> queues) : IGrainPropertiesProvider
@@ -100,6 +130,7 @@ internal sealed class QueuePlacementDirector(QueueMap map) : IPlacementDirector
     {
         var queue = target.GrainIdentity.GetIntegerKey(out var provider);
         return Task.FromResult(
-            map.Assign(provider ?? "").ElementAtOrDefault((int)queue) ?? throw QueueMap.Missing(provider ?? ""));
+            map.Assign(provider ?? "", queuesMin: (int)Math.Clamp(queue + 1, 0, SplitRules.QueuesMax))
+                .ElementAtOrDefault((int)queue) ?? throw QueueMap.Missing(provider ?? ""));
     }
 }

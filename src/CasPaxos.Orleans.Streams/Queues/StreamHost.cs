@@ -12,13 +12,14 @@ internal sealed class StreamHost : IDisposable
     /// <summary>A busy queue would fill a usual tail in two appends, and each segment costs a write too.</summary>
     private const int TailBytes = 16 * 1024;
 
+    private readonly Lock _gate = new();
     private readonly IRegisterClient _registers;
     private readonly ProviderLogs _logs;
 
     public StreamHost(
         ProviderName provider, CasPaxosStreamOptions options, IRegisterClient registers, QueueMap map, ILogger logger)
     {
-        (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options), map);
+        (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options, []), map);
         (_registers, Time) = (registers, registers.Time);
         _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes } };
         (Catalog, Reports) = (new StreamCatalog(Logs), new StreamReports(logger));
@@ -29,7 +30,21 @@ internal sealed class StreamHost : IDisposable
 
     public CasPaxosStreamOptions Options { get; }
 
-    public ProviderLimits Limits { get; }
+    public ProviderLimits Limits { get; private set; }
+
+    /// <summary>The numbers of queues that the provider has had, as last read; none if it is new.</summary>
+    public int[] Counts
+    {
+        get;
+        set
+        {
+            lock (_gate)
+            {
+                (field, Limits) = (value, ProviderLimits.Of(Options, value));
+                Map.SetQueues(Provider.Name, Limits.Queues);
+            }
+        }
+    } = [];
 
     public QueueMap Map { get; }
 
@@ -55,35 +70,14 @@ internal sealed class StreamHost : IDisposable
 
     public TimeProvider Time { get; }
 
-    private QueueName FirstQueue => new(Provider, 0);
-
-    /// <summary>Checks the number of queues, if it is stored yet.</summary>
-    /// <exception cref="OrleansConfigurationException">It differs from that of the options.</exception>
+    /// <summary>Reads and checks the number of queues, if it is stored yet.</summary>
+    /// <exception cref="OrleansConfigurationException">It cannot rise to that of the options.</exception>
     public async Task CheckQueuesAsync(CancellationToken cancellationToken)
     {
-        if (await Logs.GetLog(FirstQueue.Log).GetStateAsync(cancellationToken: cancellationToken) is { } state)
+        Counts = await new QueueCounts(Logs, Provider).ReadAsync(cancellationToken);
+        if (SplitRules.FindProblem(Provider.Name, Limits.Queues, Options.Queues) is { } problem)
         {
-            Check(state);
-        }
-    }
-
-    /// <summary>
-    /// Takes over the log of a queue. The first queue is always created first, so its metadata decides the number of
-    /// queues, also if silos with different settings start together.
-    /// </summary>
-    public async Task<LogWriter> OpenAsync(QueueName queue, CancellationToken cancellationToken)
-    {
-        var metadata = new Dictionary<string, string> { [StoredQueue.QueuesKey] = StoredQueue.Text(Options.Queues) };
-        var log = await FindOrCreateAsync(FirstQueue);
-        log = queue == FirstQueue ? log : await FindOrCreateAsync(queue);
-        return await log.TakeOverAsync(cancellationToken: cancellationToken);
-
-        async Task<Log> FindOrCreateAsync(QueueName name)
-        {
-            var found = Logs.GetLog(name.Log);
-            Check(await found.GetStateAsync(cancellationToken: cancellationToken)
-                ?? (await found.CreateAsync(metadata, cancellationToken)).State);
-            return found;
+            throw new OrleansConfigurationException(problem);
         }
     }
 
@@ -92,15 +86,4 @@ internal sealed class StreamHost : IDisposable
         ImportHistory.FindLastAsync(_registers);
 
     public void Dispose() => _logs.Dispose();
-
-    private void Check(LogState state)
-    {
-        if (new StoredQueue(FirstQueue, state).Queues is var queues && queues != Options.Queues)
-        {
-            throw new OrleansConfigurationException(
-                $"The stream provider '{Provider.Name}' has {queues} queues, but {nameof(Options.Queues)} is " +
-                $"{Options.Queues}. Streams would change their queues, which loses or reorders events. Set it to " +
-                $"{queues}, or add a provider with another name and move the application to it.");
-        }
-    }
 }

@@ -54,6 +54,13 @@ internal sealed class StreamCatalog(LogClient logs)
     public Task<int> ResendAsync(IReadOnlyList<LetterName> letters, CancellationToken cancellationToken) =>
         ChangeAsync(letters, log => MarkAsync(log, StoredLetter.ResendKey, cancellationToken), cancellationToken);
 
+    /// <summary>The same for one letter, on the caller's scheduler.</summary>
+    public async Task ResendOneAsync(LetterName letter, CancellationToken cancellationToken)
+    {
+        await MarkAsync(logs.GetLog(letter.Log), StoredLetter.ResendKey, cancellationToken);
+        await MarkAsync(logs.GetLog(letter.Queue.Log), StoredQueue.RequestKey, cancellationToken);
+    }
+
     /// <summary>Deletes dead letters. Returns how many existed.</summary>
     public Task<int> DiscardAsync(IReadOnlyList<LetterName> letters, CancellationToken cancellationToken) =>
         ChangeAsync(letters, log => log.DeleteAsync(cancellationToken: cancellationToken), cancellationToken);

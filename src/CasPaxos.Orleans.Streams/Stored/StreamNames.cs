@@ -21,6 +21,9 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
 
     public static ProviderName FromPath(string serviceId, string name) =>
         new(Uri.UnescapeDataString(serviceId), Uri.UnescapeDataString(name));
+
+    /// <summary>The log whose metadata has the number of queues that has followed this one.</summary>
+    public string GrowthLog(int queues) => FormattableString.Invariant($"orleans/streams/growths/{Path}{queues:D3}");
 }
 
 /// <summary>A queue of a provider.</summary>

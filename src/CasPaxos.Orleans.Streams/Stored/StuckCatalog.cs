@@ -65,17 +65,19 @@ internal sealed class StuckCatalog(LogClient logs)
             return null;
         }
 
+        // A new queue may have yet to deliver entries of its parent, which come before its first one.
+        var first = Math.Min(queue.First, new StoredQueue(name.Queue, queue).Delivered);
         var index = position switch
         {
-            Oldest => queue.First,
+            Oldest => first,
             End => queue.Next,
             _ => long.Parse(position, CultureInfo.InvariantCulture),
         };
         return await RequestAsync(name, Decide, cancellationToken);
 
         ConsumerRequest Decide(StoredStuck stuck) =>
-            index < queue.First || index > queue.Next ? throw new ArgumentException(
-                $"The position is {index}, but {name.Queue} has only those from {queue.First} to {queue.Next}.",
+            index < first || index > queue.Next ? throw new ArgumentException(
+                $"The position is {index}, but {name.Queue} has only those from {first} to {queue.Next}.",
                 nameof(position))
             : index > stuck.Position && !acceptsLoss ? throw new InvalidOperationException(
                 $"Consumer {name.Id} would never get its events from position {stuck.Position} to {index - 1}, and " +

@@ -48,7 +48,7 @@ internal readonly record struct StuckName(QueueName Queue, string Hash)
 
 /// <summary>What an operator wants for a stuck consumer.</summary>
 /// <param name="IsSkip">True to make a dead letter of the event at the index, false to continue at the index.</param>
-/// <param name="Index">An index in the consumer's queue.</param>
+/// <param name="Index">An index in the consumer's queue. That of an inherited entry may be negative.</param>
 internal sealed record ConsumerRequest(bool IsSkip, long Index)
 {
     private const string Skip = "skip";
@@ -56,7 +56,7 @@ internal sealed record ConsumerRequest(bool IsSkip, long Index)
 
     public static ConsumerRequest? TryParse(string text) =>
         text.LastIndexOf(' ') is > 0 and var space && text[..space] is Skip or Move
-            && long.TryParse(text[(space + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var index)
+            && long.TryParse(text[(space + 1)..], CultureInfo.InvariantCulture, out var index)
             ? new(text[..space] == Skip, index)
             : null;
 

@@ -51,7 +51,7 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Events_survive_a_stop_of_all_silos_and_another_number_of_queues_is_refused()
+    public async Task Events_survive_a_stop_of_all_silos_and_a_lower_number_of_queues_is_refused()
     {
         var (failing, unread) = (NewStream(NumberReaderGrain.Namespace), NewStream(NumberReaderGrain.Namespace));
         var provider = _cluster.Silo.GetRequiredService<IClusterClient>().GetStreamProvider(Plain);
@@ -72,10 +72,10 @@ public sealed class FailureTests : IAsyncLifetime
         Assert.Equal([0, 1, 2], (await inbox.WaitForAsync(2)).Distinct());
         Assert.Equal([0, 1], await NumberReaderGrain.InboxOf(unread).WaitForAsync(1));
         Assert.Empty(await _cluster.AdminOf(Plain).ListDeadLettersAsync().ToListAsync());
-        _cluster.Queues = 3;
+        _cluster.Queues = 1;
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.Cluster.StartAdditionalSiloAsync());
         _cluster.Queues = 2;
-        Assert.Contains("has 2 queues, but Queues is 3", $"{refused}", StringComparison.Ordinal);
+        Assert.Contains("has 2 queues, but Queues is 1. The number cannot fall", $"{refused}", StringComparison.Ordinal);
     }
 
     private sealed class TwoSilos : StreamCluster

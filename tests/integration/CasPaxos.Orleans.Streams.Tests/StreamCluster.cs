@@ -44,6 +44,9 @@ public class StreamCluster : IAsyncLifetime
 
     protected virtual short Silos => 1;
 
+    /// <summary>True if <see cref="Plain"/> tries for an hour, and the client may publish numbers there.</summary>
+    protected virtual bool IsPatient => false;
+
     public static StreamId NewStream(string space = Open) => StreamId.Create(space, Guid.NewGuid());
 
     public async Task InitializeAsync()
@@ -94,7 +97,7 @@ public class StreamCluster : IAsyncLifetime
             silo.ConfigureLogging(static logging => logging.AddSimpleConsole().SetMinimumLevel(LogLevel.Warning));
         }
 
-        silo.AddCasPaxos(static options =>
+        silo.AddCasPaxos(options =>
         {
             foreach (var name in Providers)
             {
@@ -102,7 +105,20 @@ public class StreamCluster : IAsyncLifetime
             }
 
             options.Access.Add(Rule($"streams/{Plain}/readable/", AccessRights.Read));
+            if (IsPatient)
+            {
+                options.Access.Add(Rule($"streams/{Plain}/{NumberReaderGrain.Namespace}/", AccessRights.Write));
+            }
         });
+        if (IsPatient)
+        {
+            silo.AddCasPaxosStreams(
+                Plain,
+                static options => options.PublishTimeout = TimeSpan.FromHours(1),
+                static orleans => orleans.ConfigurePullingAgent(static agents =>
+                    agents.Configure(static options => options.MaxEventDeliveryTime = TimeSpan.FromHours(1))));
+        }
+
         silo.AddCasPaxosStreams(Plain, options => options.Queues = Queues)
             .AddCasPaxosStreams(
                 Small, static one => (one.Queues, one.BacklogBytesMax, one.CacheBytes) = (1, 65536, 2048))

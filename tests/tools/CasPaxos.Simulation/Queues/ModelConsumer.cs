@@ -28,10 +28,15 @@ internal sealed class ModelConsumer(Guid subscription, StreamId stream, QueueJud
 
     public bool IsSubscribed { get; set; } = true;
 
+    /// <summary>The token of the first event that it has got.</summary>
+    public StreamSequenceToken? First { get; private set; }
+
     public static int Compare(StreamSequenceToken left, StreamSequenceToken right) =>
         (left.SequenceNumber, left.EventIndex).CompareTo((right.SequenceNumber, right.EventIndex));
 
     public void Reactivate() => _expected = _saved;
+
+    public void ResumeAfter(StreamSequenceToken? token) => _expected = _saved = token;
 
     public Answer? Greet()
     {
@@ -51,6 +56,7 @@ internal sealed class ModelConsumer(Guid subscription, StreamId stream, QueueJud
         foreach (var (record, token) in batches.SelectMany(static batch => batch.GetEvents<EventRecord>()))
         {
             _saved = Throws ? throw new FormatException("Broken.") : SavesToken ? token : null;
+            First ??= token;
             judge.TakeDelivery(this, record, token.EventIndex, cluster);
         }
 

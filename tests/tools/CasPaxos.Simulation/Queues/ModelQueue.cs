@@ -8,23 +8,38 @@ namespace CasPaxos.Simulation.Queues;
 /// <summary>Activates the shipped parts of a queue's grain on demand, and passes calls to them as it does.</summary>
 internal sealed class ModelQueue(StreamHost host, QueueWorld world) : IQueueGrain
 {
-    private readonly QueueHistories _histories = new(host.Time, host.Reports);
     private readonly Signal _changed = new(host.Time);
     private readonly HashSet<StreamId> _subscribed = [];
     private Task<Activation>? _activation;
 
-    public Task<ProviderLimits> DescribeAsync() => Task.FromResult(ProviderLimits.Of(host.Options));
+    public QueueName Name { get; init; } = QueueWorld.Name;
+
+    /// <summary>Null if the provider has one queue, and never grows.</summary>
+    public QueueOpener? Opener { get; init; }
+
+    /// <summary>The number of queues that the silo has last read.</summary>
+    public Func<int> Queues { get; init; } = static () => 0;
+
+    public async Task<ProviderLimits> DescribeAsync()
+    {
+        await ActivateAsync();
+        return ProviderLimits.Of(host.Options, []);
+    }
 
     public async Task<AppendReply> AppendAsync(AppendRequest request)
     {
-        var ((log, keeper), record) = (await ActivateAsync(), request.Records[0]);
-        if (keeper.FindShortage(EventRecord.TryRead(record)!.Value.Stream, record.Length, 0) is { } shortage)
-        {
-            return new AppendReply(default, [new OrleansException(shortage)]);
-        }
+        var (log, keeper) = await ActivateAsync();
+        var refusals = Array.ConvertAll(request.Records, FindRefusal);
+        byte[][] admitted = [.. request.Records.Where((_, place) => refusals[place] is null)];
+        await (admitted.Length > 0 ? log.AppendAsync(admitted) : Task.CompletedTask);
+        return new AppendReply(default, admitted.Length < refusals.Length ? refusals : null) { Splits = log.Splits };
 
-        await log.AppendAsync(request.Records);
-        return new AppendReply(default, null);
+        Exception? FindRefusal(byte[] record) =>
+            EventRecord.TryRead(record)!.Value.Stream is var stream
+                && log.Queues > 0 && EventRecord.QueueOf(stream, log.Queues) != Name.Number
+                ? new OrleansException("The stream has another queue.")
+            : keeper.FindShortage(stream, record.Length, 0) is { } shortage ? new OrleansException(shortage)
+            : null;
     }
 
     public async Task<QueueProgress> GetProgressAsync() => (await ActivateAsync()).Keeper.Progress;
@@ -71,18 +86,23 @@ internal sealed class ModelQueue(StreamHost host, QueueWorld world) : IQueueGrai
 
     private async Task<Activation> OpenAsync()
     {
-        var writer = await host.Logs.GetLog(QueueWorld.Name.Log).TakeOverAsync();
-        var state = await _histories.ConfirmAsync(QueueWorld.Name, writer, CancellationToken.None);
-        var log = new QueueLog(writer, state, _changed, host.Time);
-        var keeper = new QueueKeeper(host, new StoredQueue(QueueWorld.Name, state), log);
+        var (writer, queue, _) = await (Opener?.OpenAsync(Name, CancellationToken.None) ?? TakeOverAsync());
+        var log = new QueueLog(writer, queue, new QueueFamily(host.Logs), _changed, host.Time);
+        var keeper = new QueueKeeper(host, queue, log);
         await keeper.OpenAsync();
-        world.Watch(MaintainAsync(log, keeper));
+        world.Watch(MaintainAsync(log, keeper, queue.Queues));
         return new Activation(log, keeper);
     }
 
-    private async Task MaintainAsync(QueueLog log, QueueKeeper keeper)
+    private async Task<OpenedQueue> TakeOverAsync()
     {
-        for (var tick = 1; log.Failure is null; tick++)
+        var writer = await host.Logs.GetLog(Name.Log).TakeOverAsync();
+        return new(writer, new(Name, await host.Histories.ConfirmAsync(Name, writer, CancellationToken.None)), []);
+    }
+
+    private async Task MaintainAsync(QueueLog log, QueueKeeper keeper, int queues)
+    {
+        for (var tick = 1; log.Failure is null && Queues() <= queues; tick++)
         {
             try
             {
@@ -93,15 +113,16 @@ internal sealed class ModelQueue(StreamHost host, QueueWorld world) : IQueueGrai
                 }
 
                 await keeper.StoreAsync(CancellationToken.None);
+                await (Opener is null ? Task.CompletedTask : keeper.HandleLettersAsync(CancellationToken.None));
                 await keeper.TrimAsync(CancellationToken.None);
             }
-            catch (Exception failure) when (failure is LogException || failure == log.Failure)
+            catch (Exception failure) when (failure is LogException or TimeoutException || failure == log.Failure)
             {
                 // The next tick tries again.
             }
         }
 
-        _histories.Remember(QueueWorld.Name, log.State);
+        host.Histories.Remember(Name, log.State);
         _activation = null;
     }
 

@@ -52,9 +52,27 @@ internal sealed class QueueJudge(EventQueue events, QueueWorld world)
     public string? FindLoss(HashSet<int> buried) => (
         from one in _acknowledged
         let id = one.Record.Id
-        where !buried.Contains(id) && !_undone.Exists(undo => one.Ended >= undo.Backup && one.Began <= undo.Import)
+        where !buried.Contains(id) && !IsUndone(one.Began, one.Ended)
         from consumer in world.SubscribersOf(one.Record.Stream)
         where one.Began > OwedFrom.GetValueOrDefault(consumer, long.MaxValue)
         where Enumerable.Range(0, one.Record.Count).Any(place => !_received.ContainsKey((consumer, id, place)))
         select $"event {id} of stream {one.Record.Stream} is neither delivered nor a dead letter").FirstOrDefault();
+
+    /// <summary>Describes an event that a subscriber has first got after a later one of the same producer.</summary>
+    public string? FindDisorder(HashSet<int> buried, Func<int, int> producerOf) => (
+        from consumer in world.Consumers
+        from sequence in _acknowledged
+            .Where(one => !buried.Contains(one.Record.Id) && !IsUndone(one.Began, one.Ended)
+                && one.Began > OwedFrom[consumer] && _received.ContainsKey((consumer, one.Record.Id, 0)))
+            .Select(static one => one.Record.Id).Order().GroupBy(producerOf)
+        from pair in sequence.Zip(sequence.Skip(1))
+        where _received[(consumer, pair.First, 0)] > _received[(consumer, pair.Second, 0)]
+        select $"event {pair.Second} of stream {consumer.Stream} has overtaken event {pair.First}").FirstOrDefault();
+
+    /// <summary>Returns when a consumer has got its first event.</summary>
+    public long FindFirstDelivery(ModelConsumer consumer) =>
+        _received.Where(one => one.Key.Item1 == consumer).Min(static one => one.Value);
+
+    private bool IsUndone(long began, long ended) =>
+        _undone.Exists(undo => ended >= undo.Backup && began <= undo.Import);
 }

@@ -48,14 +48,34 @@ internal sealed class QueueRun
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
     public static (string? Violation, long Events, long Deliveries) Run(long seed)
     {
-        var (run, context) = (new QueueRun(seed), SynchronizationContext.Current);
+        var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
-        run.Run();
+        var (world, judge) = seed >= GrowthRun.FirstSeed ? new GrowthRun(seed).Run() : new QueueRun(seed).Run();
         SynchronizationContext.SetSynchronizationContext(context);
-        return (run._world.Failure?.ToString() ?? run._judge.Violation, run._judge.Acknowledged, run._judge.Deliveries);
+        return (world.Failure?.ToString() ?? judge.Violation, judge.Acknowledged, judge.Deliveries);
     }
 
-    private void Run()
+    public static HashSet<int> ReadLetters(RegisterStore store) =>
+    [
+        .. from row in store.Registers
+           where row.Key.Text.StartsWith(LogKeys.Prefix + ProviderName.AllLetters, StringComparison.Ordinal)
+           from batch in LogRootFormat.Decode(row.Value.Payload).Batches
+           select EventRecord.TryRead(batch.Content.Inline[^4..].ToArray())!.Value.Id,
+    ];
+
+    public static (SimulatedProcess Threads, StoreClient Client, LogClient Logs) StartProcess(
+        EventQueue events, RegisterStore store, SimulationRandom random)
+    {
+        var threads = new SimulatedProcess(events, rate: 1);
+        var client = new StoreClient(store, new WallClock(threads, TimeSpan.TicksPerDay));
+
+        // All entries stay in the root, so that a backup is one register.
+        var options = new LogOptions { Timeout = TimeSpan.FromSeconds(0.6), TailBytes = 60_000 };
+        var logs = new LogClient(new(client, new PartStore(client, client), options, threads, random.NextGuid), null);
+        return (threads, client, logs);
+    }
+
+    private (QueueWorld, QueueJudge) Run()
     {
         // The last stream has no subscriber at first.
         for (var count = Random.Between(Streams - 1, Streams + 1); count > 0; count--)
@@ -71,7 +91,7 @@ internal sealed class QueueRun
         _events.After(Second, Inject);
         if (_operator is not null)
         {
-            var (threads, client, logs) = StartProcess();
+            var (threads, client, logs) = StartProcess(_events, _store, Random);
             _world.Watch(threads.Start(() => _operator.RunAsync(new StuckCatalog(logs), client.Time, until: Calm)));
         }
 
@@ -79,11 +99,12 @@ internal sealed class QueueRun
         while (problem is not null && _events.Now < 10 * Calm && _judge.Violation is null)
         {
             RunFor(_events.Now == 0 ? Calm + (10 * Second) : 5 * Second);
-            problem = _judge.FindLoss(ReadLetters())
+            problem = _judge.FindLoss(ReadLetters(_store))
                 ?? (ReadQueue()?.Lag > 0 ? "the checkpoint stays behind although all is delivered" : null);
         }
 
         _judge.Require(problem is null, problem!);
+        return (_world, _judge);
     }
 
     private void RunFor(long ticks)
@@ -101,20 +122,9 @@ internal sealed class QueueRun
         return _world.Consumers[^1];
     }
 
-    private (SimulatedProcess Threads, StoreClient Client, LogClient Logs) StartProcess()
-    {
-        var threads = new SimulatedProcess(_events, rate: 1);
-        var client = new StoreClient(_store, new WallClock(threads, TimeSpan.TicksPerDay));
-
-        // All entries stay in the root, so that a backup is one register.
-        var options = new LogOptions { Timeout = TimeSpan.FromSeconds(0.6), TailBytes = 60_000 };
-        var logs = new LogClient(new(client, new PartStore(client, client), options, threads, Random.NextGuid), null);
-        return (threads, client, logs);
-    }
-
     private Silo StartSilo(string cluster)
     {
-        var (threads, client, logs) = StartProcess();
+        var (threads, client, logs) = StartProcess(_events, _store, Random);
         var host = new StreamHost(cluster, _world.Options, logs, client.Time)
         {
             NewSubscriptions = _world.BeginsEarliest ? new(logs, QueueWorld.Name.Provider) : null,
@@ -272,14 +282,6 @@ internal sealed class QueueRun
     private StoredQueue? ReadQueue() => _store.Registers.TryGetValue(Key, out var root)
         ? new StoredQueue(QueueWorld.Name, new LogState(LogRootFormat.Decode(root.Payload)))
         : null;
-
-    private HashSet<int> ReadLetters() =>
-    [
-        .. from row in _store.Registers
-           where row.Key.Text.StartsWith(LogKeys.Prefix + ProviderName.AllLetters, StringComparison.Ordinal)
-           from batch in LogRootFormat.Decode(row.Value.Payload).Batches
-           select EventRecord.TryRead(batch.Content.Inline[^4..].ToArray())!.Value.Id,
-    ];
 
     private sealed record Silo(
         SimulatedProcess Threads, StoreClient Client, StreamHost Host, ModelQueue Queue, ModelAgent Agent);

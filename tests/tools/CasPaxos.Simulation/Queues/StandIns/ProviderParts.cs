@@ -23,7 +23,11 @@ internal sealed record StreamHost(string Cluster, CasPaxosStreamOptions Options,
 {
     public StreamCatalog Catalog => new(Logs);
 
+    public ProviderName Provider { get; } = new("s", "p");
+
     public StreamReports Reports { get; } = new();
+
+    public QueueHistories Histories => field ??= new(Time, Reports);
 
     public Func<StreamId, string?>? Implicit { get; init; }
 
@@ -31,6 +35,11 @@ internal sealed record StreamHost(string Cluster, CasPaxosStreamOptions Options,
 
     public Func<Task<(ConfigurationEvent? End, bool IsRunning)>> FindLastImportAsync { get; init; } =
         static () => Task.FromResult<(ConfigurationEvent?, bool)>(default);
+}
+
+internal sealed class StreamPublishException(string message, bool mayBeStored) : OrleansException(message)
+{
+    public bool MayBeStored => mayBeStored;
 }
 
 internal static class KeyChecks
@@ -58,6 +67,8 @@ internal readonly record struct EventRecord(StreamId Stream, int Count, int Id)
     public static EventRecord? TryRead(byte[] data) => new(new(data[0]), data[1], (data[2] << 8) + data[3]);
 
     public static StreamId StreamOf(byte[] space, byte[] key) => new(Math.Max(space[0], key[0]));
+
+    public static int QueueOf(StreamId stream, int queues) => stream.Number % queues;
 
     public byte[] Encode() => [Stream.Number, (byte)Count, (byte)(Id >> 8), (byte)Id];
 }
