@@ -57,14 +57,15 @@ internal sealed class QueueMap(
     /// <summary>Notes the stored number of queues of a provider of this silo.</summary>
     public void SetQueues(string provider, int queues) => _queues[provider] = queues;
 
-    /// <summary>Returns the silo of each queue; none if no active silo has the provider.</summary>
+    /// <summary>Returns the silo of each queue, also of future ones; none if no active silo has the provider.</summary>
     /// <param name="provider">The provider.</param>
     /// <param name="queuesMin">The caller may know of a growth that this silo has not read yet.</param>
     public SiloAddress[] Assign(string provider, int queuesMin = 0)
     {
-        // A silo without the provider sees only the settings. The number rises when the last of them has.
+        // The number decides the shares. Silos of 0.3, and those without the provider, see only the settings, so all
+        // take that of the first silo, even if the provider has not grown to it yet.
         var silos = FindSilos(provider);
-        var queues = _queues.GetValueOrDefault(provider, silos.Min(static silo => (int?)silo.Queues) ?? 0);
+        var queues = Math.Max(_queues.GetValueOrDefault(provider), silos.FirstOrDefault().Queues);
         return Assign(
             provider,
             queues >= queuesMin ? queues : silos.Select(static silo => silo.Queues).Append(queuesMin).Max(),
