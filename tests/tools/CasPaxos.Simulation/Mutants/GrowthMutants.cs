@@ -39,6 +39,13 @@ internal static class GrowthMutants
             "A queue takes a resent dead letter of a stream that it has given away.",
             new Patch(Keeper, "log.Splits.Length == 0", "log.Splits.Length >= 0")),
         Of(
+            "stream-cursor-ignores-pin",
+            "After a failed handshake, a cursor begins behind the entry that made the agent look for its consumer.",
+            new Patch(
+                "streams/QueueCache.cs",
+                "stream.Cursors.Find(static other => other.IsPin)?.Place.Index ?? start",
+                "start")),
+        Of(
             "stream-sender-is-overtaken",
             "New events go to the heir while earlier ones still wait for the parent.",
             new Patch(
