@@ -75,7 +75,7 @@ public sealed class FailureTests : IAsyncLifetime
         _cluster.Queues = 1;
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.Cluster.StartAdditionalSiloAsync());
         _cluster.Queues = 2;
-        Assert.Contains("has 2 queues, but Queues is 1. The number cannot fall", $"{refused}", StringComparison.Ordinal);
+        Assert.Contains("2 queues, but Queues is 1. The number cannot fall", $"{refused}", StringComparison.Ordinal);
     }
 
     private sealed class TwoSilos : StreamCluster
