@@ -17,10 +17,10 @@ public sealed class QueueTests
     [Fact]
     public void Streams_keep_their_events_and_their_order_while_a_provider_grows()
     {
-        var results = Enumerable.Range(0, 4).Select(static seed => QueueRun.Run(GrowthRun.FirstSeed + seed)).ToList();
+        var results = Enumerable.Range(0, 4).Select(static seed => QueueRun.Run(SplitRun.FirstSeed + seed)).ToList();
 
         Assert.All(results, static result => Assert.Null(result.Violation));
         Assert.True(results.Sum(static result => result.Deliveries) > 1000);
-        Assert.Equal(results[2], QueueRun.Run(GrowthRun.FirstSeed + 2));
+        Assert.Equal(results[2], QueueRun.Run(SplitRun.FirstSeed + 2));
     }
 }

@@ -119,7 +119,7 @@ internal static class QueueMutants
             "stream-moves-without-consent",
             "A consumer moves forward although the operator has accepted no loss.",
             new Patch("streams/StuckCatalog.cs", "index > stuck.Position && !acceptsLoss", "false")),
-        .. GrowthMutants.All,
+        .. SplitMutants.All,
     ];
 
     private static Mutant Operated(string name, string sentence, params Patch[] patches) =>

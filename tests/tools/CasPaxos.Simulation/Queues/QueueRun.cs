@@ -50,7 +50,7 @@ internal sealed class QueueRun
     {
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
-        var (world, judge) = seed >= GrowthRun.FirstSeed ? new GrowthRun(seed).Run() : new QueueRun(seed).Run();
+        var (world, judge) = seed >= SplitRun.FirstSeed ? new SplitRun(seed).Run() : new QueueRun(seed).Run();
         SynchronizationContext.SetSynchronizationContext(context);
         return (world.Failure?.ToString() ?? judge.Violation, judge.Acknowledged, judge.Deliveries);
     }

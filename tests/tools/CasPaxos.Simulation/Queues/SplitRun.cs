@@ -15,7 +15,7 @@ namespace CasPaxos.Simulation.Queues;
 /// consumers. Each acknowledged event must arrive, and first in its order. Dead letters are resent at the end, and a
 /// token from before the growth must still replay its stream.
 /// </summary>
-internal sealed class GrowthRun
+internal sealed class SplitRun
 {
     public const long FirstSeed = 2_000_000_000;
 
@@ -39,7 +39,7 @@ internal sealed class GrowthRun
     private GrowingSilo _other = null!;
     private int _records;
 
-    public GrowthRun(long seed)
+    public SplitRun(long seed)
     {
         _world = new QueueWorld(seed);
         _judge = new QueueJudge(_events, _world);

@@ -3,7 +3,7 @@ using CasPaxos.Simulation.Queues;
 namespace CasPaxos.Simulation;
 
 /// <summary>Mutants of the growth of a stream provider.</summary>
-internal static class GrowthMutants
+internal static class SplitMutants
 {
     private const string Rules = "streams/SplitRules.cs";
     private const string Opener = "streams/QueueOpener.cs";
@@ -56,5 +56,5 @@ internal static class GrowthMutants
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
-        new(name, sentence, patches) { From = GrowthRun.FirstSeed };
+        new(name, sentence, patches) { From = SplitRun.FirstSeed };
 }
