@@ -67,12 +67,14 @@ internal static class TopCommand
     private static Rows Draw(Overview cluster) => new(
     [
         Cell(cluster.Summary, cluster.IsHealthy),
+        .. TeamHealth.ProblemsOf(cluster.Teams).Select(static problem => Cell(problem, isGood: false)),
         .. cluster.StopNote is { } note ? new[] { Cell(note, cluster.MayStop) } : [],
         .. new[] { cluster.Backup, cluster.ContinuousBackup }.Where(static backup => backup is not null)
             .Select(static backup => Cell(backup!, !backup!.NeedsAttention)),
-        .. cluster.Change is { } change ? new[] { Cell(Overview.Describe(change)) } : [],
-        TableOf(SlotView.Columns, cluster.Slots.Select(static Text[] (slot) =>
-            [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. slot.Figures().Select(one => Cell(one))])),
+        .. cluster.Change is { } change ? new[] { Cell(cluster.Describe(change)) } : [],
+        .. cluster.Teams is { } teams ? new[] { TeamsOf(teams) } : [],
+        TableOf(cluster.SlotColumns, cluster.Slots.Select(Text[] (slot) =>
+            [Cell(slot.Slot), Cell(slot.Health, slot.Problem is null), .. cluster.FiguresOf(slot).Select(TextCell)])),
         .. from slot in cluster.Slots
            where slot.Problem is not null
            select Cell($"Slot {slot.Slot} is down. {slot.Problem}", isGood: false),
@@ -80,17 +82,24 @@ internal static class TopCommand
             ? new[] { TableOf(NodeTable.Columns, cluster.NodeRows.Select(row => Array.ConvertAll(row, TextCell))) }
             : [],
         .. cluster.Warnings.Select(static warning => Cell(warning, isGood: false)),
-        TableOf(
-            ["Silo", "State", .. cluster.Slots.Select(static slot => $"To slot {slot.Slot}")],
-            cluster.Silos.Select(Text[] (silo) =>
-            [
-                Cell(silo.Name),
-                Cell(silo.Health, silo.Ways is not null),
-                .. cluster.Slots.Select(slot => Cell(silo.FindWay(slot.Slot))),
-            ])),
+        SilosOf(cluster.Silos, Destination.Of(cluster)),
         TableOf(["Load", "Now", "Before"], Load([.. cluster.Samples.TakeLast(SamplesMax)])),
         .. cluster.Busiest.Select(static one => Cell($"Busy: {one.Key}, about {one.Share:P0} of the operations")),
     ]);
+
+    private static Table TeamsOf(IEnumerable<TeamHealth> teams) => TableOf(
+        Overview.TeamColumns,
+        teams.Select(static Text[] (one) =>
+            [Cell(one.Team.Number), Cell(one.State, one.IsWhole), .. Overview.FiguresOf(one).Select(TextCell)]));
+
+    private static Table SilosOf(IEnumerable<SiloView> silos, List<Destination> destinations) => TableOf(
+        ["Silo", "State", .. destinations.Select(static one => one.Column)],
+        silos.Select(Text[] (silo) =>
+        [
+            Cell(silo.Name),
+            Cell(silo.Health, silo.Ways is not null),
+            .. destinations.Select(one => Cell(one.Describe(silo))),
+        ]));
 
     private static IEnumerable<Text[]> Load(Sample[] samples) =>
         from series in new (string Name, Func<Sample, double?> Of)[]

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -38,6 +39,10 @@ internal sealed record ReadinessReport(
     /// <summary>The continuous backup; null if this silo has none.</summary>
     public BackupHealth? ContinuousBackup { get; init; }
 
+    /// <summary>The teams; null unless there are several.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<TeamHealth>? Teams { get; init; }
+
     /// <summary>What is wrong with this silo's clock. It is among the warnings too.</summary>
     private string? ClockWarning { get; init; }
 
@@ -45,8 +50,12 @@ internal sealed record ReadinessReport(
     public ReadinessReport WithoutPlaces() => this with
     {
         Problem = FindPublicProblem(),
-        Slots = Slots?.Select(slot => slot with { Problem = slot.Reachable ? null : PublicProblems.NotServing })
-            .ToList(),
+        Slots = Slots?.Select(slot => slot with
+        {
+            Problem = slot.Reachable ? null : PublicProblems.NotServing,
+            Store = slot.Store?.WithoutPlaces(),
+        }).ToList(),
+        Teams = TeamHealth.WithoutPlaces(Teams),
     };
 
     /// <param name="report">The results of the checks that are tagged for readiness.</param>
@@ -71,6 +80,7 @@ internal sealed record ReadinessReport(
             Backup = backup,
             ContinuousBackup = continuous,
             ClockWarning = clock,
+            Teams = service?.Teams,
             Warnings =
             [
                 .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
@@ -94,7 +104,7 @@ internal sealed record ReadinessReport(
 
         var lost = (Slots ?? []).Where(slot => !slot.Reachable)
             .Select(slot => $"Slot {slot.Slot}: {PublicProblems.NotServing}").ToList();
-        return lost.Count > 0 ? string.Join(' ', lost)
+        return lost.Count > 0 ? string.Join(' ', TeamHealth.ProblemsOf(Teams).Concat(lost))
             : ClockWarning is not null && (Ready || Slots is [_, ..]) ? ClockWarning
             : Ready && Backup is { Degrades: true } ? $"{Backup}"
             : Ready && ContinuousBackup is { Degrades: true } ? $"{ContinuousBackup}"

@@ -65,6 +65,7 @@ public sealed record ServiceStatus
             .. Slots.Select(slot => slot with
             {
                 Problem = slot.Serves ? null : PublicProblems.NotServing,
+                Store = slot.Store?.WithoutPlaces(),
                 Acceptors = [.. slot.Acceptors.Select(acceptor => acceptor with { Silo = null })],
             }),
         ],

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans;
@@ -55,6 +56,10 @@ public sealed record StoreStatusInfo(
     [Id(12)]
     public long? Lacking { get; init; }
 
+    /// <summary>The zone of the node; null if its settings name none, or for a caller who is no admin.</summary>
+    [Id(13), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Zone { get; init; }
+
     internal static StoreStatusInfo? Of(StoreFigures? store) => store is null ? null
         : new(store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
         {
@@ -65,5 +70,8 @@ public sealed record StoreStatusInfo(
             CatchesUp = store.CatchesUp,
             WholeAsOf = store.WholeAsOf,
             Lacking = store.Lacking,
+            Zone = store.Zone,
         };
+
+    internal StoreStatusInfo WithoutPlaces() => this with { Zone = null };
 }

@@ -32,7 +32,7 @@ public sealed record TeamStatusInfo(
     public bool IsLeaving { get; init; }
 
     /// <summary>Its part of all registers, for people.</summary>
-    internal string Share => FormattableString.Invariant($"{100.0 * Partitions / ClusterTeam.PartitionCount:0.0} %");
+    internal string Share => ShareOf(Partitions);
 
     /// <summary>What it is doing, for people.</summary>
     internal string Activity => Giving > 0 ? $"gives {Giving}"
@@ -40,6 +40,9 @@ public sealed record TeamStatusInfo(
         : IsLeaving ? "is drained"
         : HasLeftovers ? "has leftovers"
         : "-";
+
+    internal static string ShareOf(int partitions) =>
+        FormattableString.Invariant($"{100.0 * partitions / ClusterTeam.PartitionCount:0.0} %");
 
     /// <returns>Null unless the cluster has grown.</returns>
     internal static TeamStatusInfo[]? Of(Configuration configuration) => configuration.Map is null

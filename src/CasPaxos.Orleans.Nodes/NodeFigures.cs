@@ -18,7 +18,8 @@ internal static class NodeFigures
         var lifetime = services.GetService<IHostApplicationLifetime>();
         return options with
         {
-            CompleteFigures = store => catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)),
+            CompleteFigures = store =>
+                catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)) with { Zone = offer.Zone },
             CompleteFacts = offer.AddTo,
         };
     }

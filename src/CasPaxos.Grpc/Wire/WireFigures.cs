@@ -17,6 +17,7 @@ internal static class WireFigures
             Mark = new OpeningMark(store.Opening, store.Mark).ToWire(),
             Warning = store.Warning ?? "",
             CatchesUp = store.CatchesUp,
+            Zone = store.Zone ?? "",
         };
         if (store is { MemoryUsedBytes: { } used, MemoryFreeBytes: { } free })
         {
@@ -63,6 +64,7 @@ internal static class WireFigures
                     Math.Clamp(store.WholeAsOf, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
                 : null,
             Lacking = store.HasLacking ? store.Lacking : null,
+            Zone = store.Zone is "" ? null : store.Zone,
         }
         : null;
 }

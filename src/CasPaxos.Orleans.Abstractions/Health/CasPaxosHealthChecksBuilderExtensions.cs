@@ -21,7 +21,8 @@ public static class CasPaxosHealthChecksBuilderExtensions
     /// runs: a restart does not help if slots are down. <c>{name}-ready</c>, tagged <c>ready</c>, checks the slots of
     /// the register service and of every provider with databases of its own. It is healthy if all slots serve, degraded
     /// if some do not or have a warning, or if a certificate has expired. It is unhealthy if a quorum is missing, if
-    /// the store of this node fails, or if the process is stopping.
+    /// the store of this node fails, or if the process is stopping. With several teams, it is only degraded while any
+    /// team that has partitions has a quorum.
     /// </summary>
     /// <param name="builder">The result of <c>services.AddHealthChecks()</c>.</param>
     /// <param name="name">The prefix of the checks' names. Default <c>caspaxos</c>.</param>

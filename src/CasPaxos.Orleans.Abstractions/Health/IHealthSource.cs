@@ -36,6 +36,7 @@ internal sealed class ServiceHealth(IServiceProvider services) : IHealthSource
         Epoch: status.Epoch)
     {
         StopObstacle = status.StopObstacle,
+        Teams = TeamHealth.Of(status.Teams, status.Slots.Select(SlotHealth.Of), configuration),
     };
 
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)

@@ -5,8 +5,8 @@ namespace CasPaxos.Orleans.Health;
 /// <summary>
 /// Reports whether this process can use its registers. It is unhealthy if a quorum is missing, if the store of this
 /// node fails, if its clock keeps grains from activating, or if the process is stopping. Problems of other nodes only
-/// degrade it, and so do an expired certificate and clocks that differ: they affect all silos alike, and a load
-/// balancer would be left with none.
+/// degrade it, and so do one of several teams without a quorum, an expired certificate and clocks that differ: they
+/// affect all silos alike, and a load balancer would be left with none.
 /// </summary>
 internal sealed class ReadinessCheck(
     HealthLooks looks, IEnumerable<ICertificateSource> certificates, TimeProvider? time = null) : IHealthCheck
@@ -25,7 +25,7 @@ internal sealed class ReadinessCheck(
         }
 
         var (now, certificate) = (_time.GetUtcNow(), certificates.FindFirst());
-        var isReady = look.Found.Values.All(static health => health is { HasQuorum: true, OwnStoreFails: false });
+        var isReady = look.Found.Values.All(static health => health is { IsUsable: true, OwnStoreFails: false });
         var isWell = isReady && !look.Found.Values.Any(static health => health.IsDegraded)
             && !(certificate?.NotAfter <= now);
         string?[] sentences =

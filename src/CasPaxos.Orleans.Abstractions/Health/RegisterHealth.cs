@@ -4,7 +4,9 @@ namespace CasPaxos.Orleans.Health;
 /// Health of one use of registers in this process: the register service, or a provider's own databases. The data of the
 /// health check contains one for each name.
 /// </summary>
-/// <param name="HasQuorum">True if enough slots serve for every operation.</param>
+/// <param name="HasQuorum">
+/// True if enough slots serve for every operation. With several teams, this is the quorum of team 0.
+/// </param>
 /// <param name="Slots">The slots, in their order; empty if none answered.</param>
 /// <param name="Problem">Why the state of the slots is not known; null if it is.</param>
 /// <param name="ClusterId">The id of the cluster of acceptors; null if not known.</param>
@@ -20,11 +22,15 @@ public sealed record RegisterHealth(
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
     /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. In the entry
     /// <c>continuous-backup</c>, also if its last step has failed. The entry
-    /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating.
+    /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating. With
+    /// several teams, also true if some of them have no quorum, and others do.
     /// </summary>
-    public bool IsDegraded => HasQuorum
+    public bool IsDegraded => IsUsable
         && (Backup is { Degrades: true } || Clock is not null
             || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
+
+    /// <summary>The teams, in their order; null unless there are several.</summary>
+    public IReadOnlyList<TeamHealth>? Teams { get; init; }
 
     /// <summary>In the entries <c>backup</c> and <c>continuous-backup</c>, their state; otherwise null.</summary>
     public BackupHealth? Backup { get; init; }
@@ -41,10 +47,17 @@ public sealed record RegisterHealth(
     /// <summary>In the entry <c>clock</c>, what is wrong; otherwise null.</summary>
     internal ClockHealth? Clock { get; init; }
 
+    /// <summary>
+    /// True if any registers can be used. All silos see the same sick team, so taking them out of service would stop
+    /// the other teams too.
+    /// </summary>
+    internal bool IsUsable => HasQuorum || Teams?.Any(static team => team.ServesRegisters) == true;
+
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? Clock?.Warning ?? Backup?.ToString() ?? string.Join(' ', Slots
-        .Select(slot => slot.Reachable
-            ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
-            : $"Slot {slot.Slot}: {slot.Problem}")
-        .OfType<string>());
+    public override string ToString() => Problem ?? Clock?.Warning ?? Backup?.ToString() ?? string.Join(
+        ' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
+
+    private static string? FindProblem(SlotHealth slot) => slot.Reachable
+        ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
+        : $"Slot {slot.Slot}: {slot.Problem}";
 }

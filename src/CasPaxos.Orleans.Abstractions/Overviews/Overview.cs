@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
@@ -44,14 +45,24 @@ internal sealed record Overview(
     /// <summary>The latest events of the members, the newest first; null if they are not known.</summary>
     public IReadOnlyList<ConfigurationEvent>? History { get; init; }
 
+    /// <summary>The teams; null unless there are several.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<TeamHealth>? Teams { get; init; }
+
     public bool IsHealthy => ClockWarning is null
         && Slots.All(static slot => slot.Problem is null && slot.Store?.Warning is null)
         && Silos.All(static silo => silo.Ways?.All(static way => way.Milliseconds is not null) == true);
 
     public string Summary =>
-        $"{(IsHealthy ? "Healthy" : HasQuorum ? "Degraded" : "No quorum answers in time")}: " +
+        $"{(IsHealthy ? "Healthy" : IsUsable ? "Degraded" : "No quorum answers in time")}: " +
         $"{Slots.Count(static slot => slot.Problem is null)} of {Slots.Count} slots serve, and " +
         $"{Silos.Count(static silo => silo.Ways is not null)} of {Silos.Count} silos answer. Epoch {Epoch}.";
+
+    internal static string[] TeamColumns =>
+        ["Team", "Health", "Serving", "Share", "Partitions", "Change", "Slots", "Zones"];
+
+    internal string[] SlotColumns =>
+        ["Slot", "Health", .. Teams is null ? [] : (string[])["Team", "Zone"], .. SlotView.Columns];
 
     internal string? StopNote => MayStop is null ? null : StopRule.Describe(StopObstacle);
 
@@ -69,8 +80,26 @@ internal sealed record Overview(
         ? $"Behind: the registers that a slot lacked in the verification of {at:u}."
         : "Behind: not known before the first verification.";
 
-    public static string Describe(MemberChangeProgress change) =>
-        $"A change by {change.By} is under way: {change.Registers:N0}" +
+    private bool IsUsable => HasQuorum || Teams?.Any(static team => team.ServesRegisters) == true;
+
+    /// <summary>Returns the cells after the first two <see cref="TeamColumns"/>.</summary>
+    public static string[] FiguresOf(TeamHealth health) =>
+    [
+        $"{health.Serving} of {health.Team.Slots.Count}", health.Team.Share, $"{health.Team.Partitions:N0}",
+        health.Team.Activity, string.Join(", ", health.Team.Slots),
+        health.Zones.Count > 0 ? string.Join(", ", health.Zones) : "–",
+    ];
+
+    /// <summary>Returns the cells after the first two <see cref="SlotColumns"/>.</summary>
+    public string[] FiguresOf(SlotView slot) => Teams?.First(one => one.Team.Slots.Contains(slot.Slot)) is { } own
+        ? [$"{own.Team.Number}", slot.Store?.Zone ?? "–", .. slot.Figures()]
+        : slot.Figures();
+
+    public string Describe(MemberChangeProgress change) =>
+        (Teams?.Sum(static one => one.Team.Giving) is > 0 and var moving
+            ? $"A hand-over of {moving:N0} partitions"
+            : "A change") +
+        $" by {change.By} is under way: {change.Registers:N0}" +
         $"{(change.Total is { } total ? $" of about {total:N0}" : "")} registers copied" +
         $"{(change.TimeLeft is { } left ? $", about {left} left" : "")}.";
 
@@ -80,9 +109,14 @@ internal sealed record Overview(
         Silos = [.. Silos.Select(static (silo, i) => silo with { Name = $"Silo {i + 1}" })],
         Slots =
         [
-            .. Slots.Select(static slot =>
-                slot with { Address = null, Problem = slot.Problem is null ? null : PublicProblems.NotServing }),
+            .. Slots.Select(static slot => slot with
+            {
+                Address = null,
+                Problem = slot.Problem is null ? null : PublicProblems.NotServing,
+                Store = slot.Store?.WithoutPlaces(),
+            }),
         ],
+        Teams = TeamHealth.WithoutPlaces(Teams),
         Change = Change is null ? null : Change with { By = "an admin" },
         History = null,
     };
@@ -108,14 +142,14 @@ internal sealed record Way(int Slot, double? Milliseconds, bool HasAcceptor)
 internal sealed record SlotView(
     int Slot, MemberState State, string? Address, string? Problem, long? Epoch, long? Rows, long? Behind, long? Bytes)
 {
-    public static readonly string[] Columns = ["Slot", "Health", "Role", "Epoch", "Rows", "Behind", "Size", "Address"];
+    public static readonly string[] Columns = ["Role", "Epoch", "Rows", "Behind", "Size", "Address"];
 
     /// <summary>The store of a node; null for other slots, or if it did not answer.</summary>
     public StoreStatusInfo? Store { get; init; }
 
     public string Health => Problem is null ? "serves" : "down";
 
-    /// <summary>Returns the cells after the first two <see cref="Columns"/>.</summary>
+    /// <summary>Returns the cells of the <see cref="Columns"/>.</summary>
     public string[] Figures() => Array.ConvertAll(
         [
             $"{State}".ToLowerInvariant(), $"{Epoch}", $"{Rows:N0}", $"{Behind:N0}",

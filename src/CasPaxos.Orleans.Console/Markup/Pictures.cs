@@ -11,30 +11,31 @@ internal static class Pictures
     private const int RowHeight = 56;
     private const int BoxWidth = 120;
 
-    /// <summary>Silos on the left, slots on the right, and a line for each way between them.</summary>
+    /// <summary>Silos on the left, slots or teams on the right, and a line for each way between them.</summary>
     public static Html Topology(Overview cluster)
     {
-        var height = RowHeight * Math.Max(cluster.Silos.Count, cluster.Slots.Count);
+        var ends = Destination.Of(cluster);
+        var height = RowHeight * Math.Max(cluster.Silos.Count, ends.Count);
+        var (kind, slot) = cluster.Teams is null ? ("slots", "the slot") : ("teams", "a slot of the team");
         var ways =
             from silo in cluster.Silos.Index()
-            from slot in cluster.Slots.Index()
-            let way = silo.Item.FindWay(slot.Item.Slot)
+            from end in ends.Index()
+            let way = end.Item.FindWay(silo.Item)
             where way is not null
             select H($"""
                 <path class="{Parts.Tone(way.Milliseconds is not null)}{(way.HasAcceptor ? " hosts" : "")}"
                 d="M{BoxWidth} {Middle(silo.Index, cluster.Silos.Count)}
-                L{Width - BoxWidth} {Middle(slot.Index, cluster.Slots.Count)}"/>
+                L{Width - BoxWidth} {Middle(end.Index, ends.Count)}"/>
                 """);
         var silos = cluster.Silos.Select(
             (silo, i) => Box(1, Middle(i, cluster.Silos.Count), silo.Name, silo.Health, silo.Ways is not null));
-        var slots = cluster.Slots.Select((slot, i) => Box(
-            Width - BoxWidth - 1, Middle(i, cluster.Slots.Count), $"Slot {slot.Slot}", slot.Health,
-            slot.Problem is null));
+        var boxes = ends.Select(
+            (end, i) => Box(Width - BoxWidth - 1, Middle(i, ends.Count), end.Name, end.State, end.IsWell));
         return H($"""
             <figure class="card"><svg class="topology" viewBox="0 0 {Width} {height}" role="img"
-            aria-label="Silos and slots. The table of silos has the same facts.">{ways}{silos}{slots}</svg>
-            <figcaption class="hint">Thick: the silo runs the slot's acceptor.
-            Dashed: it cannot use the slot.</figcaption>
+            aria-label="Silos and {kind}. The table of silos has the same facts.">{ways}{silos}{boxes}</svg>
+            <figcaption class="hint">Thick: the silo runs the acceptor of {slot}.
+            Dashed: it cannot use {slot}.</figcaption>
             </figure>
             """);
 

@@ -16,18 +16,21 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
     private const int RefreshMilliseconds = 750;
 
     private static readonly string[] Fields = ["remove", "add", "reason", "rate", "degraded"];
+    private static readonly string[] MemberColumns = ["Slot", "Address", "State", "Team"];
 
     public async Task<IResult> ShowAsync(Visit visit)
     {
         var cluster = await monitor.ReadAsync(visit.Caller, visit.Aborted);
         var body = H($"""
             <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy)}
+            <div>{TeamHealth.ProblemsOf(cluster.Teams).Select(static problem => Notice(problem, isGood: false))}</div>
             {Notice(cluster.StopNote, cluster.MayStop == true)}
             <div>{from backup in new[] { cluster.Backup, cluster.ContinuousBackup } where backup is not null
                 select Notice($"{backup}", !backup.NeedsAttention)}</div>
-            <div>{Progress(visit, cluster.Change)}</div>
+            <div>{Progress(visit, cluster)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
-            {Slots(cluster)}{Nodes(cluster)}{Silos(cluster)}{History(cluster)}
+            <div>{Teams(cluster)}</div>{Slots(cluster)}{Nodes(cluster)}{Silos(cluster, Destination.Of(cluster))}
+            {History(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
                 static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
@@ -58,14 +61,15 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
 
         var plan = await members.PlanAsync(change, visit.Aborted);
         var fields = Fields.Select(name => Hidden(name, visit.Field(name))).Append(Hidden("epoch", plan.Epoch - 1));
+        var (ofHome, columns) = plan.Teams.Count > 1 ? (" of team 0", 4) : ("", 3);
         var body = H($"""
             {Notice("The change is possible. Nothing was changed yet.", isGood: true)}
             {Facts(
                 ("Registers to copy", plan.Change?.Total is { } total ? $"about {total:N0}" : null),
-                ("Prepare quorum", plan.PrepareQuorum),
-                ("Accept quorum", plan.AcceptQuorum))}
-            {Table("Members", ["Slot", "Address", "State"], plan.Members.Select(
-                static object?[] (member) => [member.Slot, member.Address, member.State]))}
+                ($"Prepare quorum{ofHome}", plan.PrepareQuorum),
+                ($"Accept quorum{ofHome}", plan.AcceptQuorum))}
+            {Table("Members", MemberColumns[..columns], plan.Members.Select(
+                member => new object?[] { member.Slot, member.Address, member.State, member.Team }[..columns]))}
             {Form(visit, "change", H($"{fields}<button>Begin the change</button>{Link("Cancel", "cluster")}"))}
             """);
         return new Page(visit, "Dry run", body) { Section = "Cluster" };
@@ -88,9 +92,15 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             ("faulted", one => one.Faulted))}
         """);
 
+    private static Html? Teams(Overview cluster) => cluster.Teams is not { } teams ? null : Table(
+        "Teams",
+        Overview.TeamColumns,
+        teams.Select(
+            static object?[] (one) => [one.Team.Number, Badge(one.State, one.IsWhole), .. Overview.FiguresOf(one)]));
+
     private static Html Slots(Overview cluster) => H($"""
-        {Table("Slots", SlotView.Columns, cluster.Slots.Select(
-            static object?[] (slot) => [slot.Slot, Badge(slot.Health, slot.Problem is null), .. slot.Figures()]))}
+        {Table("Slots", cluster.SlotColumns, cluster.Slots.Select(
+            object?[] (slot) => [slot.Slot, Badge(slot.Health, slot.Problem is null), .. cluster.FiguresOf(slot)]))}
         <p class="hint">{cluster.LagNote}</p>
         <div>{from slot in cluster.Slots
             where slot.Problem is not null
@@ -102,14 +112,14 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         {cluster.Warnings.Select(static warning => H($"""<p class="notice bad">{warning}</p>"""))}</div>
         """);
 
-    private static Html Silos(Overview cluster) => Table(
+    private static Html Silos(Overview cluster, List<Destination> destinations) => Table(
         "Silos",
-        ["Silo", "State", .. cluster.Slots.Select(static slot => $"To slot {slot.Slot}"), "Version"],
+        ["Silo", "State", .. destinations.Select(static one => one.Column), "Version"],
         cluster.Silos.Select(object?[] (silo) =>
         [
             silo.Name,
             Badge(silo.Health, silo.Ways is not null),
-            .. cluster.Slots.Select(slot => silo.FindWay(slot.Slot)),
+            .. destinations.Select(one => one.Describe(silo)),
             silo.Version,
         ]));
 
@@ -121,8 +131,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         <p class="hint">{cluster.Healing}</p></div>
         """);
 
-    private static Html? Progress(Visit visit, MemberChangeProgress? change) => change is null ? null : H($"""
-        <div class="card"><label>{Overview.Describe(change)}
+    private static Html? Progress(Visit visit, Overview cluster) => cluster.Change is not { } change ? null : H($"""
+        <div class="card"><label>{cluster.Describe(change)}
         <progress value="{change.Registers}" max="{Math.Max(change.Total ?? 0, change.Registers + 1)}"></progress>
         </label>
         {(!visit.IsAdmin ? null

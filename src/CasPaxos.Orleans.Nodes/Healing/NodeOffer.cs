@@ -22,6 +22,9 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     /// <summary>See <see cref="StoreOffer.MayFormTeam"/>.</summary>
     public Func<bool> KnowAllTeams { get; init; } = static () => false;
 
+    /// <summary>The zone of this node; null if its settings name none.</summary>
+    public string? Zone => options.Zone?.Trim() is [_, ..] zone ? zone : null;
+
     /// <summary>True if the node has found its cluster.</summary>
     public bool IsMade => _cluster is not null;
 
@@ -60,7 +63,7 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
 
     public SlotFacts AddTo(SlotFacts facts) => facts with
     {
-        Zone = options.Zone?.Trim() is [_, ..] zone ? zone : null,
+        Zone = Zone,
         MayBeSpare = options.CanBeSpare,
         Offer = _cluster is { } cluster
             ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = KnowAllTeams() }

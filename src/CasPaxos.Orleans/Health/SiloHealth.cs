@@ -17,6 +17,7 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
     {
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, SiloHealth>());
         services.AddHostedService<ProcessWatch>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TeamWatch>();
         services.TryAddSingleton<IPeerClocks, PeerClocks>();
         ClockWatch.AddTo(services);
     }

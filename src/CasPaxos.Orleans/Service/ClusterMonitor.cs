@@ -5,6 +5,7 @@ using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
+using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
@@ -68,7 +69,9 @@ internal sealed class ClusterMonitor(
         }
 
         var all = await shared.WaitAsync(cancellationToken);
-        var (rows, bytes) = (all.Slots.Max(static slot => slot.Rows), all.Slots.Max(static slot => slot.Bytes));
+        var teams = all.Teams?.Count ?? 1; // A measurement reads the registers of all.
+        var (rows, bytes) =
+            (teams * all.Slots.Max(static slot => slot.Rows), teams * all.Slots.Max(static slot => slot.Bytes));
         var isSmall = rows is null ? bytes <= SmallBytes : rows <= SmallRows;
         OperationSender.Forget(UpdateLagAsync(measures: isSmall && all.IsHealthy && caller.May(AccessRights.Admin)));
         return (caller.May(AccessRights.Admin) ? all : all.WithoutPlaces()) with
@@ -116,20 +119,20 @@ internal sealed class ClusterMonitor(
         var checks = silos.SelectMany(static silo => silo.Report?.Slots ?? []).ToLookup(static check => check.Way.Slot);
         var slots = ClusterMembers.MembersOf(configuration)
             .Select(member => Describe(member, configuration.Incarnations[member.Slot], checks[member.Slot])).ToList();
-        var serving = slots.Where(static slot => slot.Problem is null)
-            .Aggregate(default(SlotSet), static (all, slot) => all.With(slot.Slot));
+        var health = slots.ConvertAll(
+            static slot => new SlotHealth(slot.Slot, slot.Problem is null, null) { Store = slot.Store });
+        var serving = SlotSet.Of(health.Where(static slot => slot.Reachable).Select(static slot => slot.Slot));
 
         // A slot that one silo cannot use is no reserve for that silo.
         var obstacle = StopRule.FindObstacle(
-            slots.Select(slot => new SlotHealth(
-                slot.Slot, slot.Problem is null && checks[slot.Slot].All(static check => check.Problem is null), null)
+            health.Select(slot => slot with
             {
-                Store = slot.Store,
+                Reachable = slot.Reachable && checks[slot.Slot].All(static check => check.Problem is null),
             }),
             configuration);
         return new Overview(
             configuration.Epoch,
-            configuration.IsReadQuorum(serving),
+            configuration.Views.All(view => view.IsReadQuorum(serving)),
             [.. silos.Select(silo => Describe(silo.Member, silo.Report))],
             slots,
             _load.Samples,
@@ -139,6 +142,7 @@ internal sealed class ClusterMonitor(
         {
             MayStop = obstacle is null,
             StopObstacle = obstacle,
+            Teams = TeamHealth.Of(TeamStatusInfo.Of(configuration), health, configuration),
             Backup = backups.Health,
             ContinuousBackup = continuous.Health,
             ClockWarning = clocks.Health?.Warning,

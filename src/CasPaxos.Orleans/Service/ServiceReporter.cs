@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
@@ -6,6 +7,14 @@ using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Service;
+
+/// <summary>How a silo has found the teams of an epoch. They are null unless there are several.</summary>
+internal sealed record TeamLook(long Epoch, IReadOnlyList<TeamHealth>? Teams)
+{
+    private readonly long _taken = Stopwatch.GetTimestamp();
+
+    public TimeSpan Age => Stopwatch.GetElapsedTime(_taken);
+}
 
 /// <summary>Reports the silos, slots and acceptors, as this silo sees them.</summary>
 internal sealed class ServiceReporter(
@@ -19,6 +28,9 @@ internal sealed class ServiceReporter(
 {
     private readonly Lock _gate = new();
     private Task<ClusterSurvey>? _survey;
+
+    /// <summary>The teams of the last status, whoever has asked for it; null before the first one.</summary>
+    public TeamLook? Latest { get; private set; }
 
     /// <summary>Takes a survey. Concurrent callers share it, because it may read all registers.</summary>
     /// <exception cref="Registers.RegisterException">Too few slots answer.</exception>
@@ -45,6 +57,7 @@ internal sealed class ServiceReporter(
         var configuration = registers.Configuration;
         var status = await SlotLooks.AskAsync(
             configuration, slot => SlotAsync(configuration, slot, patience, cancellationToken));
+        Latest = new(status.Epoch, TeamHealth.Of(status.Teams, status.Slots.Select(SlotHealth.Of), configuration));
         return status with
         {
             Silos =

@@ -39,4 +39,7 @@ public sealed record StoreFigures(
 
     /// <summary>About how many registers the store lacks; null if not known.</summary>
     public long? Lacking { get; init; }
+
+    /// <summary>The zone of the node; null if its settings name none.</summary>
+    public string? Zone { get; init; }
 }

@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using System.Diagnostics.Metrics;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Partitions;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Membership;
+
+namespace CasPaxos.Orleans.Health;
+
+/// <summary>
+/// Measures the teams. Every silo does so, because the one that was chosen might have failed with its team. It asks
+/// nobody unless there are several teams and something collects the metrics.
+/// </summary>
+internal sealed class TeamWatch : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Each look writes to every slot, so the look of a health check is used if it is this recent.</summary>
+    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(15);
+
+    private readonly SiloRegisters _registers;
+    private readonly ServiceReporter _reporter;
+    private readonly PeriodicSweep _looks;
+    private volatile MemberChangeProgress? _handOver;
+
+    public TeamWatch(SiloRegisters registers, ServiceReporter reporter)
+    {
+        (_registers, _reporter) = (registers, reporter);
+        _looks = new PeriodicSweep(
+            Interval, isMine: () => TeamTelemetry.IsCollected && registers.Configuration.Teams.Length > 1, LookAsync);
+    }
+
+    /// <summary>The teams at the last look; empty unless there are several.</summary>
+    public IReadOnlyList<TeamHealth> Teams =>
+        _reporter.Latest?.Teams is { } teams && _registers.Configuration.Teams.Length > 1 ? teams : [];
+
+    /// <summary>What the hand-over under way has copied; null if there is none, or if that is not known.</summary>
+    public long? Copied => _handOver is { } known && _registers.Configuration.IsHandingOver ? known.Registers : null;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        TeamTelemetry.Add(this);
+        _looks.Participate(lifecycle, nameof(TeamWatch));
+    }
+
+    public void Dispose()
+    {
+        TeamTelemetry.Remove(this);
+        _looks.Dispose();
+    }
+
+    private async Task LookAsync(CancellationToken stop)
+    {
+        try
+        {
+            var configuration = _registers.Configuration;
+            if (_reporter.Latest is not { } look || look.Epoch != configuration.Epoch || look.Age >= Fresh)
+            {
+                await _reporter.StatusAsync(HealthLooks.SlotPatience, stop);
+            }
+
+            // A command may do the copying, so only the configuration register knows the progress.
+            _handOver = configuration.IsHandingOver
+                ? ClusterMembers.Of(await new MembershipChanges(_registers.Client, new()).ReadAsync(stop)).Change
+                : null;
+        }
+#pragma warning disable CA1031 // Whatever has failed, the next look must run. The margins show a missing quorum.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            // The progress stays as it was, which is what an alert for a stalled hand-over looks for.
+        }
+    }
+}
+
+/// <summary>The metrics of teams. A process with several silos reports what the first of them sees.</summary>
+internal static class TeamTelemetry
+{
+    private static readonly Meter Meter = new(Telemetry.Name);
+
+    private static readonly ObservableGauge<long> Margin = Meter.CreateObservableGauge(
+        "caspaxos.team.margin",
+        static () => Observe(static team => team.Margin),
+        "{slot}",
+        "How many more slots of a team may fail, as this silo sees it; below 0 without a quorum. Tag: team.");
+
+    private static ImmutableArray<TeamWatch> _watches = [];
+
+    static TeamTelemetry()
+    {
+        Meter.CreateObservableGauge(
+            "caspaxos.team.serving",
+            static () => Observe(static team => team.Serving),
+            "{slot}",
+            "The slots of a team that serve, as this silo sees it. Tag: team.");
+        Meter.CreateObservableGauge(
+            "caspaxos.team.partitions",
+            static () => Observe(static team => team.Team.Partitions),
+            "{partition}",
+            "How many of the 4,096 partitions a team has. Tag: team.");
+        Meter.CreateObservableGauge(
+            "caspaxos.team.giving",
+            static () => Observe(static team => team.Team.Giving),
+            "{partition}",
+            "How many of its partitions a team is handing over. Tag: team.");
+        Meter.CreateObservableGauge(
+            "caspaxos.team.taking",
+            static () => Observe(static team => team.Team.Taking),
+            "{partition}",
+            "How many further partitions a team is taking. Tag: team.");
+        Meter.CreateObservableGauge(
+            "caspaxos.team.leftovers",
+            static () => Observe(static team => team.Team.HasLeftovers ? 1 : 0),
+            description: "1 until a team has dropped the rows of partitions that it no longer has. Tag: team.");
+        Meter.CreateObservableGauge(
+            "caspaxos.hand_over.copied",
+            static () => _watches.Max(static watch => watch.Copied) is { } copied
+                ? [new Measurement<long>(copied)]
+                : Array.Empty<Measurement<long>>(),
+            "{register}",
+            "Registers that the hand-over under way has copied, whichever process does the work.");
+    }
+
+    public static bool IsCollected => Margin.Enabled;
+
+    public static void Add(TeamWatch watch) =>
+        ImmutableInterlocked.Update(ref _watches, static (all, one) => all.Add(one), watch);
+
+    public static void Remove(TeamWatch watch) =>
+        ImmutableInterlocked.Update(ref _watches, static (all, one) => all.Remove(one), watch);
+
+    private static IEnumerable<Measurement<long>> Observe(Func<TeamHealth, long> figure) =>
+        from team in _watches.Select(static watch => watch.Teams).FirstOrDefault(static teams => teams.Count > 0) ?? []
+        select new Measurement<long>(figure(team), new KeyValuePair<string, object?>("team", team.Team.Number));
+}
