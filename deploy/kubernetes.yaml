@@ -1,4 +1,4 @@
-# Three nodes, each with its own volume. README.md has the steps.
+# Three nodes, each with its own volume. README.md has the steps, and docs/deployment.md those for more nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -27,7 +27,7 @@ kind: PodDisruptionBudget
 metadata:
   name: caspaxos
 spec:
-  maxUnavailable: 1
+  maxUnavailable: 1 # Also with many pods, because any two of them may be in one team.
   selector:
     matchLabels:
       app.kubernetes.io/name: caspaxos
@@ -37,7 +37,10 @@ kind: StatefulSet
 metadata:
   name: caspaxos
 spec:
-  replicas: 3 # Further pods are spares. They take the place of a member that is down for ten minutes.
+  # Further pods are spares. They replace a member that is down for ten minutes, or form teams after 'cluster grow'.
+  # Run 'cluster drain' before you lower the number: Kubernetes removes the last pods at once, in spite of the budget.
+  replicas: 3
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain} # So such a mistake loses no data.
   serviceName: caspaxos-nodes
   podManagementPolicy: Parallel # The first pod cannot become ready alone.
   # A rolling update of parallel pods deletes one even while another is down, and ignores the disruption budget.
@@ -98,6 +101,13 @@ spec:
             - {name: CasPaxos__Access__1__Rights, value: Read}
             - {name: CasPaxos__Access__1__Prefix, value: prometheus/} # It needs no registers.
             - {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: caspaxos, key: prometheus}}}
+            # For 'kubectl exec caspaxos-0 -- caspaxos …'. The command finds further members through these.
+            - name: CASPAXOS_DIRECT
+              value: >-
+                http://caspaxos-0.caspaxos-nodes:7070
+                http://caspaxos-1.caspaxos-nodes:7070
+                http://caspaxos-2.caspaxos-nodes:7070
+            - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: caspaxos, key: cluster}}}
           # A node that waits for its init or for the others is alive, and must not be restarted.
           livenessProbe:
             httpGet: {path: /health/live, port: http}

@@ -8,13 +8,14 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Playwright;
 using Orleans.Configuration;
 
 namespace CasPaxos.Console.Tests;
 
 /// <summary>Three nodes in their own processes, an application's silo in this one, and a browser.</summary>
+#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ConsoleCluster : IAsyncLifetime
+#pragma warning restore CA1001
 {
     public const string Admin = "admin-0123456789abcdef0123456789abcdef";
 
@@ -24,12 +25,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
     /// <summary>An admin without rights to any register.</summary>
     public const string Operator = "operator-0123456789abcdef0123456789abcdef";
 
-    private static readonly string? Chromium = new[]
-    {
-        Environment.GetEnvironmentVariable("CASPAXOS_CHROMIUM"), "/usr/bin/chromium", "/usr/bin/google-chrome",
-    }.FirstOrDefault(File.Exists);
-
-    private static readonly Dictionary<string, string> Rules = new()
+    internal static readonly Dictionary<string, string> Rules = new()
     {
         ["CasPaxos:Access:0:Name"] = "ada",
         ["CasPaxos:Access:0:Token"] = Admin,
@@ -43,8 +39,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
         ["CasPaxos:Access:2:Rights"] = "Admin",
     };
 
-    private IPlaywright? _playwright;
-    private IBrowser? _browser;
+    private readonly Browser _browser = new();
 
     /// <summary>Silo 0 has access rules and the console. Silo 1 has only the console, and silo 2 has neither.</summary>
     public SiloProcessCluster Silos { get; private set; } = null!;
@@ -91,8 +86,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        await (_browser?.CloseAsync() ?? Task.CompletedTask);
-        _playwright?.Dispose();
+        await _browser.DisposeAsync();
         await Application.StopAsync();
         await Application.DisposeAsync();
         await Silos.DisposeAsync();
@@ -107,25 +101,8 @@ public sealed class ConsoleCluster : IAsyncLifetime
         ((Outcome.Applied)await Registers.GetAsync(new(key))).Current.Payload.ToArray();
 
     /// <summary>Opens a page in a new browser profile, and signs in with the keyboard.</summary>
-    internal async Task<Visitor> OpenAsync(string page, string? token = Admin, string? console = null)
-    {
-        const string Missing = "Chromium is missing: apt-get install chromium, or set CASPAXOS_CHROMIUM.";
-        Skip.If(Chromium is null && Environment.GetEnvironmentVariable("CI") is null, Missing);
-        _playwright ??= await Playwright.CreateAsync();
-        _browser ??= await _playwright.Chromium.LaunchAsync(
-            new() { ExecutablePath = Chromium ?? throw new InvalidOperationException(Missing) });
-        var visitor = new Visitor(await _browser.NewPageAsync(new() { BaseURL = console ?? Url }), console ?? Url);
-        await visitor.Page.GotoAsync(page);
-        if (token is not null)
-        {
-            await Expect(visitor.Page.GetByLabel("Token", new() { Exact = true })).ToBeFocusedAsync();
-            await visitor.Page.Keyboard.InsertTextAsync(token);
-            await visitor.Page.Keyboard.PressAsync("Enter");
-            await Expect(visitor.Control("Sign out")).ToBeVisibleAsync();
-        }
-
-        return visitor;
-    }
+    internal Task<Visitor> OpenAsync(string page, string? token = Admin, string? console = null) =>
+        _browser.OpenAsync(page, token, console ?? Url);
 }
 
 [CollectionDefinition(nameof(ConsoleCluster))]

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using CasPaxos.Testing;
 
@@ -71,6 +72,31 @@ internal sealed class ControlPlane : IAsyncDisposable
         var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
         return (process.ExitCode, texts[process.ExitCode == 0 ? 0 : 1]);
+    }
+
+    /// <summary>
+    /// Starts roll.sh. The API server is no proxy for loopback addresses, so curl sends these requests to the silos.
+    /// </summary>
+    [UnsupportedOSPlatform("windows")]
+    public async Task<LoggedProcess> StartRollAsync(IEnumerable<Uri> silos)
+    {
+        var proxies = silos.Select(static (url, i) =>
+            $"*:caspaxos-{i}:8080/proxy/*) exec curl --noproxy '*' -fs \"{url}${{3#*/proxy/}}\";;");
+        await File.WriteAllTextAsync(PathOf("kubectl"), $"""
+            #!/bin/sh
+            case "$3" in {string.Join(' ', proxies)} esac
+            exec {string.Join(' ', Kubectl)} "$@"
+            """);
+        File.SetUnixFileMode(PathOf("kubectl"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        var roll = new LoggedProcess(
+            PathOf("roll.log"),
+            [Checkout.PathOf("deploy", "roll.sh")],
+            new Dictionary<string, string>
+            {
+                ["PATH"] = $"{PathOf("")}:{Environment.GetEnvironmentVariable("PATH")}",
+            });
+        roll.Start();
+        return roll;
     }
 
     public async ValueTask DisposeAsync()

@@ -35,7 +35,7 @@ public sealed class RolloutTests
             static generation => generation == "2");
         Assert.Equal(_ids, await ListAsync(plane));
 
-        await using var roll = await StartRollAsync(plane, cluster);
+        await using var roll = await plane.StartRollAsync(cluster.HttpUrls);
         for (var pods = 1; roll.Id is not null; pods++) // Each pod has the whole limit of one wait.
         {
             await Eventually.HoldsAsync(async () =>
@@ -55,28 +55,6 @@ public sealed class RolloutTests
     private static async Task<string[]> ListAsync(ControlPlane plane) =>
         (await plane.RunAsync("get", "pods", "-o", "jsonpath={.items[*].metadata.uid}"))
             .Split(' ', StringSplitOptions.RemoveEmptyEntries);
-
-    /// <summary>The API server is no proxy for loopback addresses, so curl sends these requests to the silos.</summary>
-    private static async Task<LoggedProcess> StartRollAsync(ControlPlane plane, SiloProcessCluster cluster)
-    {
-        var proxies = cluster.HttpUrls.Select(static (url, i) =>
-            $"*:caspaxos-{i}:8080/proxy/*) exec curl --noproxy '*' -fs \"{url}${{3#*/proxy/}}\";;");
-        await File.WriteAllTextAsync(plane.PathOf("kubectl"), $"""
-            #!/bin/sh
-            case "$3" in {string.Join(' ', proxies)} esac
-            exec {string.Join(' ', plane.Kubectl)} "$@"
-            """);
-        File.SetUnixFileMode(plane.PathOf("kubectl"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var roll = new LoggedProcess(
-            plane.PathOf("roll.log"),
-            [Checkout.PathOf("deploy", "roll.sh")],
-            new Dictionary<string, string>
-            {
-                ["PATH"] = $"{plane.PathOf("")}:{Environment.GetEnvironmentVariable("PATH")}",
-            });
-        roll.Start();
-        return roll;
-    }
 
     private static async Task<bool> IsReadyAsync(SiloProcess silo)
     {

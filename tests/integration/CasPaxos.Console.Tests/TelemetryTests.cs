@@ -27,6 +27,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         var alerts = k8s.KubernetesYaml.Deserialize<RuleFile>(
             File.ReadAllText(Checkout.PathOf("deploy", "prometheus-alerts.yaml")));
         var queries = string.Join('\n', dashboard["panels"]!.AsArray()
+            .SelectMany(panel => panel!["panels"]?.AsArray().ToList() ?? [panel])
             .SelectMany(panel => panel!["targets"]!.AsArray(), (_, target) => $"{target!["expr"]}")
             .Concat(alerts.Groups.Single().Rules.Select(rule => $"{rule["expr"]}")));
         var page = File.ReadAllText(Checkout.PathOf("docs", "diagnostics.md"));
@@ -36,7 +37,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         Assert.Equal([], Find(scraped, @"(?m)^(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries + page, @"(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries, @"(\w+)=~?""|by \((?:(?<1>\w+)(?:, )?)+\)")
-            .Except(["job", "instance", .. StuckToolTests.Labels, .. Find(scraped, @"(\w+)=""")]));
+            .Except(["job", "instance", "team", .. StuckToolTests.Labels, .. Find(scraped, @"(\w+)=""")]));
     }
 
     [Fact]

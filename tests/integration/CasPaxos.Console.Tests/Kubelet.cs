@@ -1,0 +1,192 @@
+using System.Collections.Concurrent;
+using System.Text;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
+using k8s;
+using k8s.Models;
+
+namespace CasPaxos.Console.Tests;
+
+/// <summary>
+/// The kubelets of a <see cref="ControlPlane"/>. They run the container of each pod as a process, with the command and
+/// the variables that the API server has, and report its state. A folder is the volume of a pod.
+/// </summary>
+internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
+{
+    public const string SiloLabel = "app.kubernetes.io/name=caspaxos";
+
+    private const int PodsMax = 6;
+
+    private readonly int[] _ports = [.. Enumerable.Range(0, PodsMax).Select(static _ => FreePorts.Next())];
+    private readonly Dictionary<string, RunningPod> _pods = [];
+    private readonly ConcurrentDictionary<string, Task<V1Secret>> _secrets = [];
+
+    public static string Job => Checkout.PathOf("deploy", "kubernetes-init.yaml");
+
+    /// <summary>The HTTP APIs, by the numbers of the pods.</summary>
+    public Uri[] HttpUrls { get; } =
+        [.. Enumerable.Range(0, PodsMax).Select(static _ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
+
+    /// <summary>For each pod that was deleted, how many others were ready.</summary>
+    public List<int> ReadyAtDeletions { get; } = [];
+
+    public SiloProcess SiloOf(V1Pod pod) => _pods[pod.Name()].Silo;
+
+    /// <summary>Follows the steps of deploy/README.md, and waits until the three pods are ready.</summary>
+    /// <returns>The output of the job.</returns>
+    public async Task<string> DeployAsync()
+    {
+        Skip.If(ControlPlane.Programs is null, "Set CASPAXOS_KUBERNETES; see deploy/README.md.");
+        await plane.StartAsync();
+        string[] keys = ["cluster", "client", "admin", "prometheus"];
+        await plane.RunAsync(
+        [
+            "create", "secret", "generic", "caspaxos",
+            .. keys.Select(key => $"--from-literal={key}={Guid.NewGuid()}\n"), // As --from-file makes them.
+        ]);
+        await plane.RunAsync("apply", "-f", Checkout.PathOf("deploy", "kubernetes.yaml"));
+        await plane.RunAsync("create", "-f", Job);
+
+        var job = RunJobAsync("caspaxos-init");
+        await PodsAsync(SiloLabel, count: 3);
+        await ActAsync();
+        var output = await job;
+        await plane.RunAsync("wait", "--for=condition=Complete", "job/caspaxos-init", "--timeout=120s");
+        await UntilReadyAsync(3);
+        return output;
+    }
+
+    public async Task<IList<V1Pod>> ListAsync(string label) =>
+        KubernetesJson.Deserialize<V1PodList>(await plane.RunAsync("get", "pods", "-l", label, "-ojson")).Items;
+
+    public Task<IList<V1Pod>> PodsAsync(string label, int count) =>
+        Eventually.ReachedAsync(() => ListAsync(label), pods => pods.Count == count);
+
+    /// <summary>Acts until there are so many pods, and all of them are ready.</summary>
+    public Task UntilReadyAsync(int count) =>
+        Eventually.ReachedAsync(ActAsync, ready => ready == count && _pods.Count == count);
+
+    /// <summary>One round: stops the silos of deleted pods, starts those of new ones, and probes them.</summary>
+    /// <returns>The number of ready pods.</returns>
+    public async Task<int> ActAsync()
+    {
+        await Task.Delay(500);
+        var pods = await ListAsync(SiloLabel);
+        var deleted = _pods.Where(one => pods.All(pod => pod.Uid() != one.Value.Id)).ToList();
+        deleted.ForEach(one => _pods.Remove(one.Key));
+        ReadyAtDeletions.AddRange(deleted.Select(_ => _pods.Values.Count(static other => other.IsReady)));
+        await Task.WhenAll(deleted.Select(static one => StopAsync(one.Value.Silo)));
+        foreach (var pod in pods.Where(pod => !_pods.ContainsKey(pod.Name())))
+        {
+            _pods[pod.Name()] = new RunningPod(pod.Uid(), await StartSiloAsync(pod));
+        }
+
+        return (await Task.WhenAll(pods.Select(ReportAsync))).Count(static ready => ready);
+    }
+
+    /// <returns>The output of the container.</returns>
+    public async Task<string> RunJobAsync(string name)
+    {
+        var id = await plane.RunAsync("get", "job", name, "-o", "jsonpath={.metadata.uid}");
+        var pod = (await PodsAsync($"batch.kubernetes.io/controller-uid={id}", count: 1))[0];
+        var (exitCode, output) = await ExecuteAsync(pod, pod.Spec.Containers.Single().Command);
+        var phase = exitCode == 0 ? "Succeeded" : "Failed";
+        await plane.RunAsync(
+            "patch", "pod", pod.Name(), "--subresource=status", "-p", $$"""{"status":{"phase":"{{phase}}"} }""");
+        return output;
+    }
+
+    /// <summary>Runs the command line with the variables of a pod, as <c>kubectl exec</c> does.</summary>
+    public async Task<(int ExitCode, string Output)> ExecuteAsync(V1Pod pod, IList<string> command)
+    {
+        var variables = await VariablesAsync(pod);
+        (variables["CASPAXOS_ALLOW_SHARED_SERVER"], variables["CASPAXOS_TIMEOUT"]) = ("true", "60");
+        Assert.Equal("caspaxos", command[0]); // The image has this link to the program.
+        var program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
+        await using var process = new LoggedProcess(
+            plane.PathOf($"{Guid.NewGuid():n}.log"),
+            ["dotnet", "exec", program, .. command.Skip(1).Select(Localize)],
+            variables);
+        process.Start();
+        return (await process.WaitForExitAsync(TimeSpan.FromMinutes(5)), process.ReadLog());
+    }
+
+    public async Task<Dictionary<string, string>> VariablesAsync(V1Pod pod)
+    {
+        var variables = new Dictionary<string, string>();
+        foreach (var variable in pod.Spec.Containers.Single().Env)
+        {
+            variables[variable.Name] = Localize(variable.ValueFrom switch
+            {
+                { SecretKeyRef: { } secret } => await ReadAsync(secret),
+                { FieldRef.FieldPath: "metadata.name" } => pod.Name(),
+                { FieldRef.FieldPath: "status.podIP" } => "127.0.0.1",
+                _ => variable.Value.Replace("$(POD)", pod.Name()),
+            });
+            Assert.DoesNotContain(".caspaxos-nodes", variables[variable.Name]);
+        }
+
+        return variables;
+    }
+
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_pods.Values.Select(static pod => pod.Silo.DisposeAsync().AsTask()));
+
+    private static async Task StopAsync(SiloProcess silo)
+    {
+        await (silo.Id is null ? Task.CompletedTask : silo.StopAsync());
+        await silo.DisposeAsync();
+    }
+
+    private static async Task<bool> ProbeAsync(SiloProcess silo, V1Probe probe)
+    {
+        using var http = new HttpClient();
+        try
+        {
+            using var answer = await http.GetAsync(new Uri(silo.HttpUrl!, probe.HttpGet.Path));
+            return answer.IsSuccessStatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Puts addresses on this machine in place of the names of the pods.</summary>
+    private string Localize(string value) => _ports.Index().Aggregate(value, static (text, port) =>
+        text.Replace($"caspaxos-{port.Index}.caspaxos-nodes:7070", $"127.0.0.1:{port.Item}"));
+
+    private async Task<string> ReadAsync(V1SecretKeySelector secret) =>
+        Encoding.UTF8.GetString((await _secrets.GetOrAdd(secret.Name, async name =>
+            KubernetesJson.Deserialize<V1Secret>(await plane.RunAsync("get", "secret", name, "-ojson"))))
+            .Data[secret.Key]);
+
+    private async Task<bool> ReportAsync(V1Pod pod)
+    {
+        var ready = _pods[pod.Name()].IsReady = await ProbeAsync(SiloOf(pod), pod.Spec.Containers[0].ReadinessProbe);
+        var status = $$"""{"phase":"Running","conditions":[{"type":"Ready","status":"{{ready}}"}]}""";
+        var isKnown = pod.Status.Conditions?.Any(one => one.Type == "Ready" && one.Status == $"{ready}") == true;
+        return (isKnown || (await plane.TryAsync(
+            "patch", "pod", pod.Name(), "--subresource=status", "-p",
+            $$"""{"metadata":{"uid":"{{pod.Uid()}}"},"status":{{status}} }""")).ExitCode == 0) && ready;
+    }
+
+    /// <summary>Starts a silo, and waits until its liveness probe succeeds. All pods share this machine.</summary>
+    private async Task<SiloProcess> StartSiloAsync(V1Pod pod)
+    {
+        var settings = (await VariablesAsync(pod)).ToDictionary(one => one.Key.Replace("__", ":"), one => one.Value);
+        settings["Silo:HttpUrl"] = HttpUrls[pod.Name()[^1] - '0'].GetLeftPart(UriPartial.Authority);
+        (settings["Silo:SiloPort"], settings["Silo:GatewayPort"]) = ($"{FreePorts.Next()}", $"{FreePorts.Next()}");
+        settings["CasPaxos:Cluster:DataDirectory"] = plane.PathOf(pod.Name());
+        settings["CasPaxos:Cluster:AllowSharedServer"] = settings["CasPaxos:Cluster:AllowAnyFileSystem"] = "true";
+        var silo = SiloProcess.Start(settings, plane.PathOf($"{pod.Name()}.log"));
+        await silo.WaitUntilListeningAsync(silo.HttpUrl!);
+        Assert.True(await ProbeAsync(silo, pod.Spec.Containers[0].LivenessProbe));
+        return silo;
+    }
+
+    private sealed record RunningPod(string Id, SiloProcess Silo)
+    {
+        public bool IsReady { get; set; }
+    }
+}
