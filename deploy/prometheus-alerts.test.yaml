@@ -159,3 +159,67 @@ tests:
               summary: a was last whole 6m 0s ago. Stop no other node.
               runbook: docs/runbooks/catch-up.md
       - {alertname: CasPaxosNodeNotWhole, eval_time: 7m}
+
+  - name: Team 1 loses one node and then another. Silo b is cut off, and the new team 2 holds nothing yet.
+    interval: 1m
+    input_series:
+      - series: caspaxos_team_margin{job="caspaxos", instance="a", team="0"}
+        values: 1x12
+      - series: caspaxos_team_margin{job="caspaxos", instance="b", team="0"}
+        values: -2x12
+      - series: caspaxos_team_margin{job="caspaxos", instance="a", team="1"}
+        values: 1 0x6 -1x2 1 1
+      - series: caspaxos_team_margin{job="caspaxos", instance="a", team="2"}
+        values: -2x12
+      - series: caspaxos_team_partitions{job="caspaxos", instance="a", team="0"}
+        values: 2048x12
+      - series: caspaxos_team_partitions{job="caspaxos", instance="a", team="1"}
+        values: 2048x12
+      - series: caspaxos_team_partitions{job="caspaxos", instance="a", team="2"}
+        values: 0x12
+      - series: caspaxos_team_taking{job="caspaxos", instance="a", team="0"}
+        values: 0x12
+      - series: caspaxos_team_taking{job="caspaxos", instance="a", team="1"}
+        values: 0x12
+      - series: caspaxos_team_taking{job="caspaxos", instance="a", team="2"}
+        values: 0x10 1365 1365
+    alert_rule_test:
+      - {alertname: CasPaxosTeamAtRisk, eval_time: 4m}
+      - alertname: CasPaxosTeamAtRisk
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, team: "1"}
+            exp_annotations:
+              summary: Team 1 stops if one more of its nodes fails. Stop none of them. Run caspaxos status.
+      - {alertname: CasPaxosTeamWithoutQuorum, eval_time: 7m}
+      - alertname: CasPaxosTeamWithoutQuorum
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: caspaxos, team: "1"}
+            exp_annotations:
+              summary: Team 1 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+      - alertname: CasPaxosTeamWithoutQuorum
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: caspaxos, team: "2"}
+            exp_annotations:
+              summary: Team 2 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+
+  - name: A long hand-over raises no alarm until it stops copying.
+    interval: 1m
+    input_series:
+      - series: caspaxos_team_taking{job="caspaxos", instance="a", team="0"}
+        values: 0x50
+      - series: caspaxos_team_taking{job="caspaxos", instance="a", team="1"}
+        values: 2048x47 0x2
+      - series: caspaxos_hand_over_copied{job="caspaxos", instance="a"}
+        values: 0+1000x30 30000x16 stale
+    alert_rule_test:
+      - {alertname: CasPaxosHandOverStalled, eval_time: 40m}
+      - alertname: CasPaxosHandOverStalled
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, team: "1"}
+            exp_annotations:
+              summary: The hand-over to team 1 has copied nothing for ten minutes or more. Look for log event 2052.
+      - {alertname: CasPaxosHandOverStalled, eval_time: 49m}

@@ -22,6 +22,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Slot {{ $labels.slot }} does not answer. Run caspaxos status."
+      # With many teams, two dead nodes are far from half of the silos, and may fail under 1 % of the operations. The
+      # rules take the best view of all silos, because one that is cut off finds every team down.
+      - alert: CasPaxosTeamWithoutQuorum
+        expr: max by (job, team) (caspaxos_team_margin) < 0 and max by (job, team) (caspaxos_team_partitions + caspaxos_team_taking) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Team {{ $labels.team }} has no quorum, so its registers cannot be used. Run caspaxos status --direct."
+      - alert: CasPaxosTeamAtRisk
+        expr: max by (job, team) (caspaxos_team_margin) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Team {{ $labels.team }} stops if one more of its nodes fails. Stop none of them. Run caspaxos status."
+      # While team 0 has no quorum, a silo may not know the progress at all. That counts as none.
+      - alert: CasPaxosHandOverStalled
+        expr: max by (job, team) (caspaxos_team_taking) > 0 unless on (job) changes(caspaxos_hand_over_copied[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The hand-over to team {{ $labels.team }} has copied nothing for ten minutes or more. Look for log event 2052."
       - alert: CasPaxosOperationsFail
         expr: sum by (job) (rate(caspaxos_operation_duration_seconds_count{outcome=~"unavailable|unknown"}[5m])) > 0.01 * sum by (job) (rate(caspaxos_operation_duration_seconds_count[5m]))
         for: 1m
