@@ -198,12 +198,14 @@ tests:
           - exp_labels: {severity: critical, job: caspaxos, team: "1"}
             exp_annotations:
               summary: Team 1 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+              runbook: docs/runbooks/team-down.md
       - alertname: CasPaxosTeamWithoutQuorum
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: critical, job: caspaxos, team: "2"}
             exp_annotations:
               summary: Team 2 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+              runbook: docs/runbooks/team-down.md
 
   - name: A long hand-over raises no alarm until it stops copying.
     interval: 1m

@@ -30,6 +30,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Team {{ $labels.team }} has no quorum, so its registers cannot be used. Run caspaxos status --direct."
+          runbook: docs/runbooks/team-down.md
       - alert: CasPaxosTeamAtRisk
         expr: max by (job, team) (caspaxos_team_margin) == 0
         for: 5m
