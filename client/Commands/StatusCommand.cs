@@ -27,8 +27,8 @@ internal static class StatusCommand
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
         deadline.CancelAfter(context.Settings.Timeout);
         var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
-        var stopped =
-            status.Teams?.Where(team => team.Partitions > 0 && !team.HasQuorum(status.Serving)).ToList() ?? [];
+        var stopped = (status.Teams ?? [])
+            .Where(team => team.Partitions + team.Taking > 0 && !team.HasQuorum(status.Serving)).ToList();
         var exitCode = !status.HasQuorum || stopped.Count > 0 ? ExitCodes.Unavailable
             : context.Get(MayStop) && !status.MayStop ? ExitCodes.Problems
             : ExitCodes.Applied;
@@ -51,8 +51,9 @@ internal static class StatusCommand
 
         foreach (var team in stopped)
         {
+            var share = TeamStatusInfo.ShareOf(team.Partitions + team.Taking); // What moves needs its taker too.
             context.Printer.Note(
-                $"Team {team.Number} has no quorum: {team.Share} of the registers cannot be read or changed until " +
+                $"Team {team.Number} has no quorum: {share} of the registers cannot be read or changed until " +
                 $"more of the slots {string.Join(", ", team.Slots)} serve.");
         }
 
