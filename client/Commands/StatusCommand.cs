@@ -73,7 +73,7 @@ internal static class StatusCommand
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum})"));
         printer.Line(StopRule.Describe(status.StopObstacle));
-        TeamTable.Lines(status.Teams, status.Serving).ToList().ForEach(printer.Line);
+        TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
         {
             printer.Line("");

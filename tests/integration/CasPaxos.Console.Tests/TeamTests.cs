@@ -66,6 +66,10 @@ public sealed class TeamTests : IAsyncLifetime
         await UntilMeasuredAsync(1, "partitions", 1, 2048);
         Assert.Matches(@"1\W+serves\W+3 of 3\W+50.0 %[^\n]+rack-[\s\S]+To team 1", await UntilTopAsync(0, exitCode: 0));
 
+        await using var status = _cluster.StartCommand("status");
+        await status.WaitForExitAsync();
+        Assert.Matches(@"\n0 +0,1,2 +2048 +50.0 % +- +rack-a,rack-b,rack-c +yes", status.ReadLog());
+
         await using var tenant = await _browser.OpenAsync("", ConsoleCluster.Tenant, $"{_cluster.HttpUrls[0]}console/");
         await SeesTeamAsync(tenant, @"1\s*serves\s*3 of 3\s*50.0 %");
         await Expect(tenant.Main).Not.ToContainTextAsync("rack-");
