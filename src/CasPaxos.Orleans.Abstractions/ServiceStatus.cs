@@ -44,8 +44,22 @@ public sealed record ServiceStatus
     public IReadOnlyList<TeamStatusInfo>? Teams { get; init; }
 
     /// <summary>True while the members are being changed.</summary>
+    public bool IsChanging
+    {
+        get => Teams is null ? ForbidsStop : IsAnyTeamChanging;
+        init => ForbidsStop = IsAnyTeamChanging = value;
+    }
+
+    /// <summary>
+    /// A client of release 0.3 reads this as <see cref="IsChanging"/>. It would count all teams as one, and allow a
+    /// stop
+    /// that ends a quorum.
+    /// </summary>
     [Id(6)]
-    public bool IsChanging { get; init; }
+    internal bool ForbidsStop { get; init; }
+
+    [Id(8)]
+    internal bool IsAnyTeamChanging { get; init; }
 
     /// <summary>True if any one node or database may stop, so that a quorum remains.</summary>
     public bool MayStop => StopObstacle is null;

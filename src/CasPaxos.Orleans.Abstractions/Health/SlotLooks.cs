@@ -24,18 +24,22 @@ internal static class SlotLooks
 
     /// <summary>Asks all members at the same time.</summary>
     public static async Task<ServiceStatus> AskAsync(
-        Configuration configuration, Func<int, Task<SlotStatusInfo>> askAsync) => new()
+        Configuration configuration, Func<int, Task<SlotStatusInfo>> askAsync)
+    {
+        var status = new ServiceStatus
         {
             ClusterId = configuration.ClusterId,
             Epoch = configuration.Epoch,
             PrepareQuorum = configuration.PrepareQuorum,
             AcceptQuorum = configuration.AcceptQuorum,
             IsChanging = configuration.Changing.IsJoint,
-        Teams = TeamStatusInfo.Of(configuration),
+            Teams = TeamStatusInfo.Of(configuration),
             Silos = [],
             Slots = await Task.WhenAll(
                 Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains).Select(askAsync)),
         };
+        return status.Teams is null ? status : status with { ForbidsStop = !status.MayStop };
+    }
 
     /// <summary>Asks one slot. If it hangs or fails, this is its status, and it does not hide the others.</summary>
     public static async Task<SlotStatusInfo> WithinAsync(

@@ -33,6 +33,21 @@ public sealed class TeamHealthTests
         Assert.Equal(expected == HealthStatus.Healthy, health.MayStop);
     }
 
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(4)]
+    public async Task A_client_that_knows_no_teams_is_told_that_no_node_may_stop_if_one_team_has_no_reserve(int down)
+    {
+        var teams = Partitions.MapChanges.Plan(
+            Guid.NewGuid(), [.. Enumerable.Range(0, 6).Select(_ => new Member(Guid.NewGuid()))], teams: 2);
+        var slots = StatusOf(down < 0 ? "ssssss" : "ssssds", 2048, 0).Slots;
+
+        var status = await SlotLooks.AskAsync(teams, slot => Task.FromResult(slots[slot]));
+
+        Assert.False(status.IsChanging);
+        Assert.Equal((down < 0, down < 0), (status.MayStop, (status with { Teams = null }).MayStop));
+    }
+
     [Fact]
     public void The_leaving_and_the_joining_member_are_no_quorum_together()
     {
