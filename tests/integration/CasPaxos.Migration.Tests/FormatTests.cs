@@ -51,7 +51,8 @@ public sealed class FormatTests
 
         Assert.Equal(["http://db3:7070"], record.Spares);
         Assert.Equal((false, true), (record.IsActive(end.AddSeconds(-1)), record.IsActive(end)));
-        Assert.Equal(stored, Documents.Write(record));
+        Assert.Equal((false, 0, 0), (record.Grows, record.SparesKept, record.Draining.Count));
+        Assert.Equal(stored[..^2], Documents.Write(record)[..(stored.Length - 2)]); // The fields of growth follow.
         Assert.Throws<InvalidOperationException>(() => HealingRecord.Decode("""{"format":2,"on":true}"""u8));
     }
 
