@@ -150,7 +150,7 @@ public sealed class TeamTests : IAsyncLifetime
             await UntilAsync(0, "health/ready", HttpStatusCode.OK, "Healthy"),
             await UntilAsync(0, "metrics", HttpStatusCode.OK, "caspaxos_rounds_total"),
         ];
-        Assert.All(texts, static text => Assert.DoesNotMatch("(?i)team|partition", text));
+        Assert.All(texts, static text => Assert.DoesNotMatch(@"(?i)team|hand.over|\bpartition", text));
     }
 
     private Task<string> UntilMeasuredAsync(int silo, string name, int team, int value) =>
