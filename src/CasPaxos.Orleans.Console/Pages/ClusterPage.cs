@@ -133,7 +133,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
 
     private static Html? Progress(Visit visit, Overview cluster) => cluster.Change is not { } change ? null : H($"""
         <div class="card"><label>{cluster.Describe(change)}
-        <progress value="{change.Registers}" max="{Math.Max(change.Total ?? 0, change.Registers + 1)}"></progress>
+        {(change.Total is not { } total ? H($"<progress></progress>")
+            : H($"""<progress value="{change.Registers}" max="{Math.Max(total, change.Registers + 1)}"></progress>"""))}
         </label>
         {(!visit.IsAdmin ? null
             : Form(visit, Url("abort", ("change", change.Id)), H($"<button>Abort the change</button>")))}
