@@ -39,7 +39,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await watching;
 
         Assert.Contains("Shares: team 0 50.0 %, team 1 50.0 %", grown, StringComparison.Ordinal);
-        Assert.Contains($"may be removed: {nodes.Addresses[3]}", drained, StringComparison.Ordinal);
+        Assert.Matches($"may be removed: .*{nodes.Addresses[3]}", drained);
         await AssertFilledAsync(registers, "grown");
         foreach (var (number, first) in held.Index())
         {
@@ -202,7 +202,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     {
         await using var preview = nodes.StartCommand($"import {place} --prefix kept/ --dry-run");
         return await preview.WaitForExitAsync() == 0 && preview.ReadLog().Contains($"{Keys.Length} unchanged")
-            && (await nodes.RunAsync($"undo {place} --key {Keys[^1]} --show")).Contains(value);
+            && (await nodes.RunAsync($"undo {place} --key {Keys[^1]} --at latest --show")).Contains(value);
     });
 
     private static Task FillAsync(IRegisterClient registers, string value) => Task.WhenAll(Keys.Select(key =>

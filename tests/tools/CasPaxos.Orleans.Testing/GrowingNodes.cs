@@ -31,7 +31,8 @@ public sealed class GrowingNodes : IAsyncDisposable
     /// <summary>Starts further nodes until there are so many, and waits until they listen.</summary>
     public async Task StartAsync(int count)
     {
-        for (var node = _silos.Count; node < count; node++)
+        var first = _silos.Count;
+        for (var node = first; node < count; node++)
         {
             var settings = SiloProcessCluster.CommonSettings(node).Concat(_settings)
                 .Concat(TestNodes.SettingsOf([.. Addresses.Take(3).Select(one => new Uri(one))], 0, DataOf(node)))
@@ -41,7 +42,8 @@ public sealed class GrowingNodes : IAsyncDisposable
             _silos.Add(SiloProcess.Start(settings, _folder.PathOf($"silo-{node}.log")));
         }
 
-        await Task.WhenAll(_silos.Select((silo, node) => silo.WaitUntilListeningAsync(new Uri(Addresses[node]))));
+        await Task.WhenAll(
+            _silos.Index().Skip(first).Select(one => one.Item.WaitUntilListeningAsync(new Uri(Addresses[one.Index]))));
     }
 
     /// <summary>Starts nodes, and makes a cluster of them.</summary>
