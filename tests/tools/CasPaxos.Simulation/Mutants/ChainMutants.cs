@@ -11,7 +11,7 @@ internal static class ChainMutants
         new(
             "chain-trusts-a-lone-row",
             "A key is not read again although only one store has its newest row.",
-            new Patch(Step, "(winner.IsZero || configuration.IsReadQuorum(holders))", "true")),
+            new Patch(Step, "(winner.IsZero || configuration.OwnerOf(register.Key).IsReadQuorum(holders))", "true")),
         new(
             "chain-trusts-damage",
             "A key is not read again although a damaged row may hide a newer value.",

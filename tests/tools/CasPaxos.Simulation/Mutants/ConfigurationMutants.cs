@@ -12,7 +12,7 @@ internal static class ConfigurationMutants
     private const string Databases = "engine/Database.cs";
 
     private const string MeetsOldPrepares =
-        "&& (!IsJoint || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum)";
+        "&& (Halves.Length == 1 || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum)";
 
     public static readonly Mutant[] All =
     [
@@ -177,11 +177,9 @@ internal static class ConfigurationMutants
         New(
             "next-change-too-early",
             "A change begins before all registers are rewritten for the one before it.",
-            new Patch(
-                Configurations,
-                "CheckStable();\n        var (members, slots) = (Members, All);",
-                "var (members, slots) = (Members, Halves[^1].Slots);"),
-            new Patch(Configurations, "[Halves[0], after]", "[Halves[^1], after]"),
+            new Patch(Configurations, "CheckStable();\n        var team = ", "var team = "),
+            new Patch(Configurations, "(Members, team.All);", "(Members, team.Halves[^1].Slots);"),
+            new Patch(Configurations, "[team.Halves[0], after]", "[team.Halves[^1], after]"),
             new Patch(
                 Controlling,
                 "else if (record.Change is null)\n",

@@ -41,8 +41,7 @@ internal static class CutMutants
         Of(
             "cut-holds-one-half",
             "During a change of the members, only the old half stands still.",
-            new Patch(Attempt, "configuration.IsPrepareQuorum(_held)", "CutPage.Suffices(configuration, _held)"),
-            new Patch(Attempt, "configuration.IsPrepareQuorum(Counted)", "CutPage.Suffices(configuration, Counted)"))
+            new Patch(Attempt, "view.IsPrepareQuorum(slots)", "CutPage.Shows(view, slots)"))
             with { Reconfigures = true, From = CutJudge.FirstSeed + 17_900 },
         Of(
             "cut-reads-new-half",
@@ -92,8 +91,7 @@ internal static class CutMutants
 
     private static Patch[] Quorum(string test) =>
     [
-        new(Attempt, "configuration.IsPrepareQuorum(_held)", $"_held.{test}"),
-        new(Attempt, "configuration.IsPrepareQuorum(Counted)", $"Counted.{test}"),
-        new(Page, "Suffices(configuration, answered)", $"answered.{test}"),
+        new(Attempt, "view.IsPrepareQuorum(slots)", $"slots.{test}"),
+        new(Page, "Shows(configuration, answered)", $"answered.{test}"),
     ];
 }

@@ -19,7 +19,7 @@ internal static class LoadMutants
         Of(
             "load-by-a-minority",
             "A register counts as created when one slot has accepted it.",
-            "Configuration.IsAcceptQuorum(accepted)",
+            "Configuration.For(key).IsAcceptQuorum(accepted)",
             "accepted.Count > 0"),
     ];
 
