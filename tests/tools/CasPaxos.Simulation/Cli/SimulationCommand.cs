@@ -96,6 +96,12 @@ internal static class SimulationCommand
         Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Teams = new("--teams")
+    {
+        Description = $"Simulate teams that hand partitions over. These are the seeds from {TeamJudge.FirstSeed} on. " +
+            "Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -104,7 +110,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing, Backups,
+            Parts, Streams, Copies, Healing, Backups, Teams,
         };
         command.Validators.Add(static result =>
         {
@@ -139,9 +145,12 @@ internal static class SimulationCommand
         return command;
     }
 
+    private static long SeedOf(ParseResult result, long number) =>
+        result.GetValue(Teams) && number < TeamJudge.FirstSeed ? TeamJudge.FirstSeed + number : number;
+
     private static int Run(ParseResult result, TextWriter output)
     {
-        var first = result.GetValue(First);
+        var first = SeedOf(result, result.GetValue(First));
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
         (Option<bool> Option, Mutant[] Mutants, Func<long, long, TextWriter, int> Run)[] layers =
         [
@@ -177,11 +186,13 @@ internal static class SimulationCommand
         if (result.GetValue(Mutants))
         {
             var isRare = result.GetValue(Rare);
-            return MutantReport.Run([.. MutantCatalog.All.Where(one => one.IsRare == isRare)], first, output);
+            var all = result.GetValue(Teams) ? TeamMutants.All : MutantCatalog.All;
+            return MutantReport.Run([.. all.Where(one => one.IsRare == isRare)], first, output);
         }
 
         if (result.GetValue(Seed) is { } seed)
         {
+            seed = SeedOf(result, seed);
             return result.GetValue(Html) is { } file
                 ? HtmlReport.Write(seed, mutant, file, output)
                 : Replay.Run(seed, mutant, result.GetValue(Trace), output);

@@ -1,4 +1,5 @@
 using CasPaxos.Copies;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 
@@ -25,9 +26,9 @@ internal sealed class CatchUpPass
     private int _next;
     private int _looks;
 
-    private CatchUpPass(World world, Database own, int peer) =>
+    private CatchUpPass(World world, Database own, Configuration team, int peer) =>
         (_world, _own, _copies, _configuration, _peer, _began) =
-            (world, own, own.Copies!, own.Configuration!, peer, world.Cuts!.Now);
+            (world, own, own.Copies!, team, peer, world.Cuts!.Now);
 
     private SimulationRandom Random => _world.Random;
 
@@ -47,9 +48,9 @@ internal sealed class CatchUpPass
             }
 
             if (own is { IsUp: true, Configuration: { } known } && known.FindSlot(own.Incarnation) is { } slot
-                && known.Halves[0].Slots.Contains(slot) && known.All.Contains(peer) && peer != slot)
+                && known.Before.Contains(slot) && known.TeamOf(slot).All.Contains(peer) && peer != slot)
             {
-                var pass = new CatchUpPass(world, own, peer);
+                var pass = new CatchUpPass(world, own, known.TeamOf(slot), peer);
                 pass.Later(pass.ReadJournal);
             }
             else
@@ -69,7 +70,8 @@ internal sealed class CatchUpPass
 
         _next = journal.Count;
         foreach (var change in journal.Skip(_copies.Passes.GetValueOrDefault(peer.Incarnation).Position).Reverse()
-            .DistinctBy(static change => change.Register))
+            .DistinctBy(static change => change.Register)
+            .Where(change => !_configuration.IsLeftover(_world.Keys[change.Register], _peer)))
         {
             _named.Enqueue(change);
         }
@@ -174,7 +176,8 @@ internal sealed class CatchUpPass
             _world.Statistics.Add(Count.StoresWhole);
             for (var register = 0; register < _world.Keys.Length; register++)
             {
-                if (_world.Cuts!.FindMissed(register, _own.Stored(register).Accepted, time) is { } missed)
+                if (_configuration.For(_world.Keys[register]) == _configuration
+                    && _world.Cuts!.FindMissed(register, _own.Stored(register).Accepted, time) is { } missed)
                 {
                     _world.Invariants.Violate(register, "whole is true", $"Store {_own.Index} lacks {missed}.");
                 }

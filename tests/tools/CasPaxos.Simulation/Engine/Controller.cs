@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
+using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
 
@@ -14,6 +15,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private const int SlotsMax = 5;
 
     private readonly SimulationRandom _random = world.Random;
+    private readonly TeamChanges? _teams = world.Teams is null ? null : new TeamChanges(world);
     private Configuration? _joint; // The last one of this run; null if the run has taken part in no change.
 
     /// <summary>
@@ -90,7 +92,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         var known = world.Nodes[Node].Configuration;
         Execute(new Change.Read(), current =>
         {
-            var record = current.Exists ? ConfigurationCodec.Decode(current.Payload.Span) : new(known);
+            var record = current.Exists ? world.Decode(current.Payload) : new(known);
             if (record.Configuration.Epoch < known.Epoch || (!current.Exists && known.Epoch > 1))
             {
                 world.Invariants.Violate(Register, "configurations never go back", $"{this} knew epoch {known.Epoch}.");
@@ -111,6 +113,14 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         else if (record.Change is null && _joint is not null)
         {
             world.Statistics.Add(Count.Reconfigurations);
+            Begin();
+        }
+        else if (_teams?.Draw(record) is { } drawn && world.Supply.TryPlan(drawn.Configuration))
+        {
+            Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(drawn)));
+        }
+        else if (record.Change is null && _teams is not null)
+        {
             Begin();
         }
         else if (record.Change is null)
@@ -148,7 +158,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private void Announce(Configuration configuration, Configuration to)
     {
         world.Nodes[Node].Use(configuration);
-        foreach (var slot in to.All)
+        foreach (var slot in _teams?.DrawListeners(configuration, to) ?? to.All)
         {
             var request = new AcceptorRequest.Read(configuration.Epoch);
             world.Network.Introduce(this, new Effect.Send(slot, Attempt: 0, request, to), configuration);
@@ -164,7 +174,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         else if (step.Left.Count == 0)
         {
             var change = (Change.CompareAndSwap)step.ToChange();
-            world.Invariants.Epochs!.Stepped(ConfigurationCodec.Decode(change.Payload.Span).Configuration);
+            world.Invariants.Epochs!.Stepped(step.Configuration, world.Decode(change.Payload).Configuration);
             Write(change);
         }
         else
@@ -175,7 +185,10 @@ internal sealed class Controller(World world, int index) : IReplyTarget
                 new ProposerId(_random.NextGuid()),
                 _random.NextInt64(20),
                 step.Configuration,
-                world.Scenario.Settings);
+                world.Scenario.Settings)
+            {
+                MustHold = step.MustHoldFor(key),
+            };
             new TaskRun(world, $"{this}", Node, Array.IndexOf(world.Keys, key), rewriter, end =>
             {
                 if (end is Effect.Rewrite { Result: RewriteResult.Rewritten })
@@ -197,7 +210,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private void List(ChangeStep step)
     {
         var limit = _random.Between(1, 3);
-        var copies = world.CatchesUp && _random.Chance(0.9) ? new StepCopies(world, step) : null;
+        IStepCopies? copies = !world.CatchesUp || !_random.Chance(0.9) ? null
+            : step.Configuration.IsHandingOver ? new HandOverCopies(world, step)
+            : new StepCopies(world, step);
         foreach (var slot in step.Lists)
         {
             var store = world.FindStore(step.Configuration.Incarnations[slot]);
@@ -264,7 +279,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     }
 
     private void Write(Change change, Action? onApplied = null) => Execute(
-        change, current => Proceed(ConfigurationCodec.Decode(current.Payload.Span), current.ETag), onApplied);
+        change, current => Proceed(world.Decode(current.Payload), current.ETag), onApplied);
 
     /// <summary>Changes or reads the configuration register, and continues with its state.</summary>
     private void Execute(Change change, Action<Snapshot> next, Action? onApplied = null)

@@ -45,7 +45,8 @@ internal sealed class CutCoordinator
         {
             if (!world.Settling)
             {
-                new CutCoordinator(world, world.Random.Chance(0.3) ? world.Configuration : known).Begin();
+                var isInformed = world.Random.Chance(world.Teams is null ? 0.3 : 0.9);
+                new CutCoordinator(world, isInformed ? world.Configuration : known).Begin();
             }
         });
     }
@@ -139,8 +140,8 @@ internal sealed class CutCoordinator
             }
         }
 
-        bool IsEnough() => pages.Count >= wanted && (!_configuration.IsJoint || CutPage.Suffices(
-            _configuration, pages.Keys.Aggregate(default(SlotSet), static (slots, slot) => slots.With(slot))));
+        bool IsEnough() => pages.Count >= wanted && (_configuration is { IsJoint: false, Map: null }
+            || CutPage.Suffices(_configuration, SlotSet.Of(pages.Keys)));
     }
 
     private void Combine(Dictionary<int, CutPage> pages)
@@ -154,6 +155,7 @@ internal sealed class CutCoordinator
             return;
         }
 
+        _world.Statistics.Add(Count.CutsRead);
         _world.Cuts!.Check(_began, _rows, _damaged);
         _world.Cuts.Chain.Extend(_parent, _configuration, _began, (
             from one in _journals

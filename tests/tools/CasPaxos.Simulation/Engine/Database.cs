@@ -193,8 +193,10 @@ internal sealed class Database
     public void TryInstall(int register, long epoch, InstallTicket ticket, CopiedRow copy)
     {
         if (IsUp && _batch is null && !Snapshots!.StandsStill(_store)
-            && Copies!.Installs.Decide(Stored(register), epoch, ticket, copy) is { } row)
+            && Copies!.Installs.Decide(Stored(register).For(copy.Key, _durable[register]), epoch, ticket, copy)
+                is { } row)
         {
+            _world.Invariants.Installed(this, register, row.Accepted);
             Copies.Check(register, _lost.Remove(register, out var lost) ? _store.Of(lost) : Stored(register), row);
             Snapshots.Save(register, _durable[register], row);
             Copies.Changed(register, _durable[register], row);
@@ -237,6 +239,7 @@ internal sealed class Database
         }
 
         var state = _next.Of(_running[request.Register]);
+        state = state.For(_world.Keys[request.Register], state.Row);
         var decision = Memory?.Decide(request.Register, state, request.Request)
             ?? Acceptor.Decide(state, request.Request);
         if (decision.Persist is { } persist)

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 
 namespace CasPaxos.Simulation;
 
@@ -14,7 +15,7 @@ internal sealed class EpochBallots(World world)
     private readonly Dictionary<(int Register, Ballot Ballot), SlotSet> _promises = [];
     private readonly Dictionary<(int Register, long Epoch), Ballot> _highest = []; // Promised by a quorum.
     private readonly Dictionary<(int Register, long Epoch), Ballot> _lowest = []; // The same, in joint epochs.
-    private readonly Dictionary<long, Ballot> _floors = []; // Of finished changes, by their joint epoch.
+    private readonly Dictionary<(int Register, long Joint), Ballot> _floors = []; // Of finished changes.
 
     /// <summary>Called when a proposer sends a request.</summary>
     public void Sent(int register, AcceptorRequest request)
@@ -55,14 +56,14 @@ internal sealed class EpochBallots(World world)
     }
 
     /// <summary>Called before a controller records a step of a change, with the configuration after it.</summary>
-    public void Stepped(Configuration next)
+    public void Stepped(Configuration joint, Configuration next)
     {
-        if (!next.IsJoint)
+        for (var register = 0; !next.IsJoint && register < world.Keys.Length; register++)
         {
-            _floors[next.Epoch - 1] = next.Floors.Ballot;
-            for (var register = 0; register < world.Keys.Length; register++)
+            if (joint.For(world.Keys[register]).IsJoint)
             {
-                Check(register, joint: next.Epoch - 1);
+                _floors[(register, joint.Epoch)] = next.Floors.Ballot;
+                Check(register, joint.Epoch);
             }
         }
     }
@@ -82,7 +83,8 @@ internal sealed class EpochBallots(World world)
     private void Check(int register, long joint)
     {
         var old = Highest(register, joint - 1);
-        if (_floors.TryGetValue(joint, out var floor) && old > Ballot.Max(floor, Highest(register, joint)))
+        if (_floors.TryGetValue((register, joint), out var floor)
+            && old > Ballot.Max(floor, Highest(register, joint)))
         {
             world.Invariants.Violate(
                 register, "old ballots are outbid", $"The change of epoch {joint} ends below {old}.");

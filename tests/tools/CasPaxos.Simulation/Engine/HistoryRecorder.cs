@@ -62,6 +62,10 @@ internal sealed class HistoryRecorder(int registers)
     public void AddLastRead(World world, int register, long start, Outcome.Applied outcome) =>
         _history.Add(LastRead(world, register, start, outcome));
 
+    public void AddListed(World world, int register, long start, Snapshot found) => _history.Add(
+        LastRead(world, register, start, new Outcome.Applied(found.ETag, found, Recovered: false))
+            with { Client = "listing" });
+
     public void AddPossibleRead(World world, int register, Snapshot found) => PossibleReads.Add(
         LastRead(world, register, world.Stamp(), new Outcome.Applied(found.ETag, found, Recovered: false)));
 

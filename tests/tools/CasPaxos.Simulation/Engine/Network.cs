@@ -123,7 +123,8 @@ internal sealed class Network(World world)
     private void Deliver(Envelope request)
     {
         var store = world.FindStore(request.Send.Configuration.Incarnations[request.Send.Slot]);
-        if (store is not { IsUp: true } || store.IsCut(request.Sender.Node, isReply: false))
+        if (store is not { IsUp: true } || store.IsCut(request.Sender.Node, isReply: false)
+            || world.Supply.Refuses(store, request.Introduced))
         {
             TraceLoss(request);
             return;
@@ -156,7 +157,7 @@ internal sealed class Network(World world)
 
         if (reply is AcceptorReply.Behind && request.Introduced is null)
         {
-            Introduce(sender, request.Send, request.Send.Configuration);
+            Introduce(sender, request.Send, request.Send.Configuration.Whole);
         }
         else
         {

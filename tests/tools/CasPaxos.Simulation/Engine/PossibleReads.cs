@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Simulation;
@@ -14,12 +15,12 @@ internal static class PossibleReads
     /// <summary>Returns the different states that reads of a register may find.</summary>
     public static List<Snapshot> Of(World world, int register)
     {
-        var configuration = world.Configuration;
+        var configuration = world.Configuration.For(world.Keys[register]);
         var slots = default(SlotSet);
         var rows = new AcceptorRow[configuration.Incarnations.Length];
         foreach (var slot in configuration.All)
         {
-            if (world.FindStore(configuration.Incarnations[slot]) is { IsRefused: false } store
+            if (world.Supply.FindSound(configuration.Incarnations[slot]) is { IsRefused: false } store
                 && store.Stored(register).Row != AcceptorRow.Lost)
             {
                 slots = slots.With(slot);
@@ -28,10 +29,10 @@ internal static class PossibleReads
         }
 
         var found = new List<AcceptorRow>();
-        for (var bits = 1; bits <= slots.Bits; bits++)
+        for (var bits = -slots.Bits & slots.Bits; bits != 0; bits = (bits - slots.Bits) & slots.Bits) // Each subset.
         {
             var quorum = new SlotSet(bits);
-            if (quorum.Except(slots).Count == 0 && configuration.IsPrepareQuorum(quorum))
+            if (configuration.IsPrepareQuorum(quorum))
             {
                 var highest = Nothing;
                 foreach (var slot in quorum)

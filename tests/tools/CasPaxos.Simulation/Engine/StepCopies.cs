@@ -4,11 +4,21 @@ using CasPaxos.Records;
 
 namespace CasPaxos.Simulation;
 
+/// <summary>Copies the registers of a step that need no rewrite.</summary>
+internal interface IStepCopies
+{
+    /// <summary>Adds the rows of a page, at the moment of its listing.</summary>
+    void Add(int slot, Database store, List<RegisterKey> keys, Floors floors);
+
+    /// <summary>Takes the agreed registers out of the step.</summary>
+    void Copy();
+}
+
 /// <summary>
 /// The copies in one step of a change (rule M17). The install at the new member may be late or lost, because safety
 /// must not depend on it.
 /// </summary>
-internal sealed class StepCopies
+internal sealed class StepCopies : IStepCopies
 {
     private readonly World _world;
     private readonly ChangeStep _step;
@@ -32,7 +42,6 @@ internal sealed class StepCopies
         }
     }
 
-    /// <summary>Adds the rows of a page, at the moment of its listing.</summary>
     public void Add(int slot, Database store, List<RegisterKey> keys, Floors floors)
     {
         foreach (var key in keys)
@@ -43,7 +52,6 @@ internal sealed class StepCopies
         }
     }
 
-    /// <summary>Takes the agreed registers out of the step.</summary>
     public void Copy()
     {
         foreach (var agreed in _step.Left.Select(_listed.Find).OfType<AgreedRow>().ToList())

@@ -24,10 +24,13 @@ internal sealed class StoreCopies(World world)
         _erased[register] = Ballot.Max(_erased[register], after is null ? before!.Accepted : Ballot.Zero);
     }
 
+    /// <summary>A leftover may never have been chosen, so a lower ballot may come back with its partition.</summary>
+    public void Dropped(int register) => _erased[register] = Ballot.Zero;
+
     /// <summary>Checks an install against what the store has really promised, accepted and erased (rule 44).</summary>
     public void Check(int register, AcceptorState before, AcceptorRow row)
     {
-        var wrong = !world.Invariants.IsChosen(register, row.Accepted) ? "which is not chosen"
+        var wrong = !world.Invariants.MayBeInstalled(register, row.Accepted) ? "which is not chosen"
             : row.Accepted < _erased[register] ? $"and has erased {_erased[register]}"
             : row.Accepted <= before.Accepted ? $"over {before.Accepted}"
             : row.Promised < before.Promised ? $"and forgets its promise {before.Promised}"

@@ -1,5 +1,7 @@
+using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
+using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Simulation;
@@ -15,12 +17,14 @@ internal sealed class World
     private const long SettleMax = 60 * TimeSpan.TicksPerSecond;
 
     private readonly Client[] _clients;
+    private readonly Dictionary<string, ConfigurationRecord> _records = [];
     private long _lastStamp;
 
     public World(long seed, bool traced)
     {
         Random = new SimulationRandom(seed);
-        Scenario = ScenarioDrawing.Draw(seed, Random);
+        Teams = seed >= TeamJudge.FirstSeed ? new TeamJudge(this) : null;
+        Scenario = Teams is null ? ScenarioDrawing.Draw(seed, Random) : TeamChanges.DrawScenario(seed, Random);
         if (seed >= CutJudge.FirstSeed && Scenario.Registers is { Length: < 3 } few)
         {
             Scenario = Scenario with { Registers = [few[0], few[^1], few[0]] }; // One register cannot be torn.
@@ -37,12 +41,14 @@ internal sealed class World
             incarnations[i] = Random.NextGuid();
         }
 
-        Configuration = new Configuration(
-            Random.NextGuid(), 1, incarnations, Scenario.PrepareQuorum, Scenario.AcceptQuorum);
+        Configuration = Teams is not null && Scenario.Slots > Team.Size
+            ? MapChanges.Plan(
+                Random.NextGuid(), [.. incarnations.Select(static one => new Member(one))], Scenario.Slots / Team.Size)
+            : new Configuration(Random.NextGuid(), 1, incarnations, Scenario.PrepareQuorum, Scenario.AcceptQuorum);
         Invariants = new Invariants(this);
         Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
-        CatchesUp = seed >= CatchUpPass.FirstSeed && !ScenarioDrawing.Restores(seed);
-        Loads = seed >= Loader.FirstSeed && ScenarioDrawing.Reconfigures(seed);
+        CatchesUp = seed >= CatchUpPass.FirstSeed && !Scenario.PutsBack;
+        Loads = seed >= Loader.FirstSeed && Teams is null && ScenarioDrawing.Reconfigures(seed);
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
 
@@ -77,6 +83,9 @@ internal sealed class World
 
     /// <summary>Null if the seed takes no cuts.</summary>
     public CutJudge? Cuts { get; }
+
+    /// <summary>Null if the cluster of the seed never has a second team.</summary>
+    public TeamJudge? Teams { get; }
 
     /// <summary>True if the stores follow each other's journals.</summary>
     public bool CatchesUp { get; }
@@ -131,6 +140,13 @@ internal sealed class World
         return null;
     }
 
+    /// <summary>Reads a value of the configuration register. Each is decoded once, because a map takes long.</summary>
+    public ConfigurationRecord Decode(ReadOnlyMemory<byte> value)
+    {
+        var text = Encoding.UTF8.GetString(value.Span);
+        return _records.GetValueOrDefault(text) ?? (_records[text] = ConfigurationCodec.Decode(value.Span));
+    }
+
     /// <summary>Called when the configuration register holds a configuration.</summary>
     public void Decide(Configuration configuration)
     {
@@ -138,9 +154,10 @@ internal sealed class World
         {
             var reused = configuration.All.Except(Configuration.All)
                 .Intersect(SlotSet.First(Configuration.Members.Length));
-            var isAborted = Configuration.IsJoint && configuration.Halves[0] != Configuration.Halves[1];
+            var isAborted = Configuration.Halves is [_, var after] && configuration.Halves[0] != after;
             Statistics.Add(Count.SlotNumbersReused, reused.Count);
             Statistics.Add(Count.ChangesAborted, isAborted ? 1 : 0);
+            Teams?.Decided(Configuration, configuration);
             Configuration = configuration;
             Invariants.Decided();
         }
@@ -172,6 +189,20 @@ internal sealed class World
             }
         }
 
+        BeginWorkers();
+        RunUntil(() => Array.TrueForAll(_clients, static client => client.IsDone), "a client waits for ever");
+        Settling = true;
+        faults.Heal();
+        ReadLast();
+        foreach (var node in Nodes)
+        {
+            node.Room.CheckLast();
+            node.Retire();
+        }
+    }
+
+    private void BeginWorkers()
+    {
         if (Scenario.Faults.ReconfigureEvery > 0)
         {
             new Controller(this, 0).Begin();
@@ -195,14 +226,10 @@ internal sealed class World
             CatchUpPass.BeginLater(this);
         }
 
-        RunUntil(() => Array.TrueForAll(_clients, static client => client.IsDone), "a client waits for ever");
-        Settling = true;
-        faults.Heal();
-        ReadLast();
-        foreach (var node in Nodes)
+        if (Teams is not null)
         {
-            node.Room.CheckLast();
-            node.Retire();
+            TeamListing.BeginLater(this);
+            Stray.BeginLater(this);
         }
     }
 

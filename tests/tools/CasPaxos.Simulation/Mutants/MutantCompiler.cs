@@ -37,7 +37,7 @@ internal static class MutantCompiler
     private static readonly CSharpParseOptions Language = new(LanguageVersion.CSharp14);
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
-    private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "engine/"));
+    private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "listing/", "engine/"));
     private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
 
     /// <summary>The code of parts with its simulation, above the public types of the unchanged libraries.</summary>
@@ -88,7 +88,7 @@ internal static class MutantCompiler
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
     public static Assembly Load(Mutant mutant, bool forModel = false) =>
-        forModel || mutant.Patches.Any(static patch => patch.File.StartsWith("engine/", StringComparison.Ordinal))
+        forModel || mutant.Patches.Any(static patch => patch.File.Split('/')[0] is "engine" or "listing")
             ? Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("roots/", StringComparison.Ordinal)
             ? Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))

@@ -18,6 +18,8 @@ internal static class MutantRunner
     /// <summary>A mutant that survives so many seeds counts as a survivor.</summary>
     public const int SeedsMax = 40_000;
 
+    private const int TeamSeedsMax = 1000;
+
     // How many more seeds are run after one that only an invariant catches. The checker may catch one of them.
     private const int SeedsForChecker = 100;
 
@@ -61,11 +63,13 @@ internal static class MutantRunner
 
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
-        var found = Call<string[]>(
-            mutant, nameof(Campaign.FindViolation), first, SeedsMax, SeedsForChecker, mutant.Reconfigures);
+
+        // A seed with teams takes far longer than the others.
+        var (most, more) = first >= TeamJudge.FirstSeed ? (TeamSeedsMax, 0) : (SeedsMax, SeedsForChecker);
+        var found = Call<string[]>(mutant, nameof(Campaign.FindViolation), first, most, more, mutant.Reconfigures);
         if (found.Length == 0)
         {
-            return new MutantResult(mutant, null, "survived", SeedsMax, clock.Elapsed);
+            return new MutantResult(mutant, null, "survived", most, clock.Elapsed);
         }
 
         var seed = long.Parse(found[0], CultureInfo.InvariantCulture);
