@@ -92,10 +92,12 @@ declare -A commands=(
     [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
     [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
     [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
+    [teams]="$simulator --teams --seeds $((SEEDS / 20 + 1))"
+    [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
-every_simulation=(mutants seeds model coordination logs parts streams healing backups)
+every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
     all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;

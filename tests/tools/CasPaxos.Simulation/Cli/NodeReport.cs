@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Reflection;
 using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Copies;
+using CasPaxos.Simulation.Growing;
 using CasPaxos.Simulation.Healing;
 using Result = (string? Violation, int First, int Second);
 
@@ -20,7 +21,7 @@ internal sealed class NodeReport(Type simulation, string option, (string First, 
 
     public static readonly NodeReport Backups = new(typeof(ChainRun), "--backups", ("increments", "files deleted"));
 
-    private const int SeedsMax = 4000;
+    public static readonly NodeReport Growth = new(typeof(GrowthRun), "--growth", ("partitions moved", "needed"));
 
     /// <summary>Runs seeds. The exit code is 1 if one has a violation.</summary>
     public int Run(long first, long count, TextWriter output)
@@ -36,11 +37,11 @@ internal sealed class NodeReport(Type simulation, string option, (string First, 
         return wrong.Count > 0 ? 1 : 0;
     }
 
-    public MutantResult Hunt(Mutant mutant, long first)
+    public MutantResult Hunt(Mutant mutant, long first, int seedsMax = 4000)
     {
         var clock = Stopwatch.StartNew();
         var run = FindIn(MutantCompiler.Load(mutant));
-        for (var seed = first; seed < first + SeedsMax; seed++)
+        for (var seed = first; seed < first + seedsMax; seed++)
         {
             if (run(seed).Violation is { } violation)
             {
@@ -48,7 +49,7 @@ internal sealed class NodeReport(Type simulation, string option, (string First, 
             }
         }
 
-        return new MutantResult(mutant, null, "survived", SeedsMax, clock.Elapsed);
+        return new MutantResult(mutant, null, "survived", seedsMax, clock.Elapsed);
     }
 
     private Func<long, Result> FindIn(Assembly assembly) =>

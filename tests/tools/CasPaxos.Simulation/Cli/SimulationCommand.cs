@@ -102,6 +102,11 @@ internal static class SimulationCommand
             "Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Growth = new("--growth")
+    {
+        Description = "Simulate the planner of a cluster of 100 to 300 nodes. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -110,7 +115,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing, Backups, Teams,
+            Parts, Streams, Copies, Healing, Backups, Teams, Growth,
         };
         command.Validators.Add(static result =>
         {
@@ -122,11 +127,11 @@ internal static class SimulationCommand
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
                     || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)
-                    || result.GetValue(Backups)))
+                    || result.GetValue(Backups) || result.GetValue(Growth)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --copies, --healing and --backups.");
+                    "--streams, --copies, --healing, --backups and --growth.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -161,6 +166,7 @@ internal static class SimulationCommand
             (Copies, CopyMutants.All, NodeReport.Copies.Run),
             (Healing, HealingMutants.All, NodeReport.Healing.Run),
             (Backups, ChainMutants.All, NodeReport.Backups.Run),
+            (Growth, GrowthMutants.All, GrowthReport.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
             is { Option: not null } layer)

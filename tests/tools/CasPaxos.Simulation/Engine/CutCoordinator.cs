@@ -1,4 +1,5 @@
 using CasPaxos.Cuts;
+using CasPaxos.Partitions;
 
 namespace CasPaxos.Simulation;
 
@@ -161,6 +162,7 @@ internal sealed class CutCoordinator
             from one in _journals
             let opened = _opened[one.Key]
             where _attempt.Counted.Contains(one.Key) && opened.Store.Has(opened.Snapshot)
+            where _configuration.Map is null || _configuration.Views.Any(view => view.Halves[0].Slots.Contains(one.Key))
             select (one.Key, (one.Value.Position, one.Value.Copies, opened.Store.Peek(opened.Snapshot))))
                 .ToDictionary());
         End();

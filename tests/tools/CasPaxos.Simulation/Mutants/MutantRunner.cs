@@ -61,6 +61,11 @@ internal static class MutantRunner
             return NodeReport.Backups.Hunt(mutant, first);
         }
 
+        if (GrowthMutants.All.Contains(mutant))
+        {
+            return NodeReport.Growth.Hunt(mutant, first, seedsMax: 100);
+        }
+
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
 

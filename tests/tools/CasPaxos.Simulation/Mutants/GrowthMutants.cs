@@ -1,0 +1,40 @@
+namespace CasPaxos.Simulation;
+
+/// <summary>Mutants of the planner of a cluster with teams (rule P11).</summary>
+internal static class GrowthMutants
+{
+    private const string Planner = "core/ClusterPlanner.cs";
+    private const string Growth = "core/Growth.cs";
+
+    public static readonly Mutant[] All =
+    [
+        new(
+            "planner-grows-unasked",
+            "Spares form teams although no operator has allowed it.",
+            new Patch(Planner, "wishes.MayGrow && isSettled", "isSettled")),
+        new(
+            "planner-grows-at-once",
+            "The first spares form teams while others are still starting, so data moves twice.",
+            new Patch(Planner, "wishes.MayGrow && isSettled", "wishes.MayGrow")),
+        new(
+            "planner-heals-in-a-storm",
+            "Members are replaced while a third of all are silent.",
+            new Patch(Planner, "FindStorm(view) ?? ", "")),
+        new(
+            "hand-over-delays-healing",
+            "A dead member waits for the end of a hand-over.",
+            new Patch(Planner, "&& !serving.Contains(slot)", "&& slot < 0")),
+        new(
+            "taker-exceeds-its-share",
+            "One team takes all that is offered, and passes it on later.",
+            new Patch(Growth, "taken < wanted && ", "")),
+        new(
+            "larger-shares-change-hands",
+            "The partitions that do not divide evenly go to the first teams, whoever has them.",
+            new Patch(Growth, ".OrderByDescending(team => owned[team.Number].Count())", "")),
+        new(
+            "team-in-one-zone",
+            "A new team takes the next spares, in whatever zones they are.",
+            new Patch("core/NewTeams.cs", "Count() >= zones)", "Count() >= 1)")),
+    ];
+}
