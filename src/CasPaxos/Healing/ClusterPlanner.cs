@@ -35,7 +35,8 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         _spareSince = view.Empty.DistinctBy(static node => node.Address)
             .ToDictionary(static node => node.Address, node => _spareSince.GetValueOrDefault(node.Address, now));
         var steps = configuration.Teams.Select(team => _teams[team.Holder.Team].Plan(Narrow(view, team), now)).ToList();
-        var healing = FindStorm(view) ?? steps.Find(static step => step is not (null or HealingStep.Warn))
+        var healing = FindStorm(view) ?? steps.Find(step => ReplacesSilent(view, step))
+            ?? steps.Find(static step => step is not (null or HealingStep.Warn))
             ?? steps.Find(static step => step is not null);
         if (view.Record.Change is { } change)
         {
@@ -73,6 +74,10 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         new ConfigurationRecord(team, team.IsJoint ? view.Record.Change : null),
         [.. view.Members.Where(member => team.All.Contains(member.Slot))],
         view.Empty);
+
+    /// <summary>Such a step comes first. A team that only spreads over zones could take the last spare.</summary>
+    private static bool ReplacesSilent(HealingView view, HealingStep? step) =>
+        step is HealingStep.Replace { Slot: var slot } && view.Members.Any(one => one.Slot == slot && !one.Serves);
 
     /// <summary>Such a failure is rather one of the network. Copying would use up the spares and the disks.</summary>
     private static HealingStep.Warn? FindStorm(HealingView view) =>
