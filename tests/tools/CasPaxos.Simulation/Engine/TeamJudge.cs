@@ -98,7 +98,7 @@ internal sealed class TeamJudge(World world)
         var hasMoved = before.IsMoving && after.Team == before.Taker;
         foreach (var slot in next.Map!.Find(after.Taker).Slots)
         {
-            if (world.Supply.FindSound(next.Incarnations[slot]) is not { } store)
+            if (world.Supply.FindSound(next.Incarnations[slot]) is not { HasLostRows: false } store)
             {
                 continue;
             }

@@ -13,6 +13,9 @@ internal sealed record FleetNode(string Address, string Zone)
     /// <summary>The look at which it has last gone down.</summary>
     public int DownFrom { get; set; }
 
+    /// <summary>True if it has failed since the cluster was last at rest.</summary>
+    public bool HasFailed { get; set; }
+
     /// <summary>If it is no member, it has an empty store from this look on.</summary>
     public int EmptyFrom { get; set; }
 }

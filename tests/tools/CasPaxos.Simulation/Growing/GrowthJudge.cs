@@ -129,9 +129,11 @@ internal sealed class GrowthJudge(Fleet fleet)
         Require(
             form.Teams.All(team => team.DistinctBy(address => fleet[address].Zone).Count() >= zones),
             "A new team is in fewer zones than home.");
-        if (_hasDissolved)
+
+        // The planner cannot wait for nodes that a drain frees later, or that are down. So they are a new wish to grow.
+        if (_hasDissolved || form.Teams.SelectMany(static team => team).Any(address => fleet[address].HasFailed))
         {
-            EndWish(); // Nodes that a drain has freed form a team. That is the wish to grow.
+            EndWish();
         }
 
         _partitions.Clear();

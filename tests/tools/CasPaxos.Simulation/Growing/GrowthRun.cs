@@ -47,6 +47,9 @@ internal sealed class GrowthRun
 
     private Configuration Configuration => Fleet.Configuration;
 
+    /// <summary>True if no node is about to start or to return.</summary>
+    private bool IsCalm => Fleet.Nodes.All(node => node.UpFrom <= Fleet.Now || node.UpFrom == int.MaxValue);
+
     /// <summary>Mutants call this method by reflection.</summary>
     public static (string? Violation, int Moved, int Minimum) Run(long seed)
     {
@@ -129,14 +132,14 @@ internal sealed class GrowthRun
             var epoch = Configuration.Epoch;
             Work();
             Plan();
-            var isQuiet = epoch == Configuration.Epoch && !Configuration.IsJoint && accidents == 0
-                && Fleet.Nodes.All(node => node.UpFrom <= Fleet.Now || node.UpFrom == int.MaxValue);
+            var isQuiet = epoch == Configuration.Epoch && !Configuration.IsJoint && accidents == 0 && IsCalm;
             idle = isQuiet ? idle + 1 : 0;
         }
 
         Judge.Rests(Fleet.Look(), _wishes);
         Fleet.Nodes.Where(static node => node.UpFrom == int.MaxValue).Select(static node => node.Address)
             .Concat(_wishes.Draining).ToList().ForEach(Fleet.Remove);
+        Fleet.Nodes.ToList().ForEach(static node => node.HasFailed = false);
         _wishes = _wishes with { Draining = [] };
     }
 
@@ -168,7 +171,7 @@ internal sealed class GrowthRun
     private void Stop(FleetNode node, int back)
     {
         node.DownFrom = node.UpFrom <= Fleet.Now ? Fleet.Now : node.DownFrom;
-        node.UpFrom = Math.Max(node.UpFrom, back);
+        (node.UpFrom, node.HasFailed) = (Math.Max(node.UpFrom, back), true);
     }
 
     /// <summary>A change needs quorums, and every store that gets registers.</summary>
@@ -201,6 +204,13 @@ internal sealed class GrowthRun
         }
 
         Judge.Plans(view, _wishes, step);
+        if (step is HealingStep.Warn && Growth.FindSpares(view, _wishes.Draining).Count == 0 && IsCalm
+            && view.Members.FirstOrDefault(static member => !member.Serves) is { } dead)
+        {
+            // New teams have used up the spares. The operator does what the warning says.
+            Fleet.Start(Fleet[dead.Slot].Zone, Fleet.Now + 1);
+        }
+
         if (step is not (null or HealingStep.Warn))
         {
             _work = step is HealingStep.HandOver ? _random.Between(1, 10) : 1;

@@ -21,6 +21,10 @@ internal static class GrowthMutants
             "Members are replaced while a third of all are silent.",
             new Patch(Planner, "FindStorm(view) ?? ", "")),
         new(
+            "zones-before-healing",
+            "A team spreads over zones while a later team waits with a dead member.",
+            new Patch(Planner, " ?? steps.Find(step => ReplacesSilent(view, step))", "")),
+        new(
             "hand-over-delays-healing",
             "A dead member waits for the end of a hand-over.",
             new Patch(Planner, "&& !serving.Contains(slot)", "&& slot < 0")),

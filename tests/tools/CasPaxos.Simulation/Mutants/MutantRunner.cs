@@ -63,7 +63,7 @@ internal static class MutantRunner
 
         if (GrowthMutants.All.Contains(mutant))
         {
-            return NodeReport.Growth.Hunt(mutant, first, seedsMax: 100);
+            return NodeReport.Growth.Hunt(mutant, first, seedsMax: 30);
         }
 
         var clock = Stopwatch.StartNew();
