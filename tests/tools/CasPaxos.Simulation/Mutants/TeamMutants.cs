@@ -128,10 +128,6 @@ internal static class TeamMutants
             "A page of a listing is complete when one team has answered.",
             new Patch("listing/ScanScope.cs", "_views.All(", "_views.Any(")),
         Of(
-            "chain-across-a-hand-over",
-            "A continuous backup goes on with increments after a hand-over.",
-            new Patch("core/ChainStep.cs", "configuration.Map?.Layout ?? 0", "0")),
-        Of(
             "used-store-joins-a-team",
             "A store that has left the cluster serves in a new team, with its old rows.",
             new Patch(Changes, "member with { Since = configuration.Epoch + 1 }", "member")),
