@@ -96,6 +96,17 @@ internal static class SimulationCommand
         Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Teams = new("--teams")
+    {
+        Description = $"Simulate teams that hand partitions over. These are the seeds from {TeamJudge.FirstSeed} on. " +
+            "Also with --seed and --mutants.",
+    };
+
+    private static readonly Option<bool> Growth = new("--growth")
+    {
+        Description = "Simulate the planner of a cluster of 100 to 300 nodes. Also with --seed and --mutants.",
+    };
+
     public static RootCommand Create()
     {
         var command = new RootCommand(
@@ -104,7 +115,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing, Backups,
+            Parts, Streams, Copies, Healing, Backups, Teams, Growth,
         };
         command.Validators.Add(static result =>
         {
@@ -116,11 +127,11 @@ internal static class SimulationCommand
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
                     || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)
-                    || result.GetValue(Backups)))
+                    || result.GetValue(Backups) || result.GetValue(Growth)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --copies, --healing and --backups.");
+                    "--streams, --copies, --healing, --backups and --growth.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -139,9 +150,12 @@ internal static class SimulationCommand
         return command;
     }
 
+    private static long SeedOf(ParseResult result, long number) =>
+        result.GetValue(Teams) && number < TeamJudge.FirstSeed ? TeamJudge.FirstSeed + number : number;
+
     private static int Run(ParseResult result, TextWriter output)
     {
-        var first = result.GetValue(First);
+        var first = SeedOf(result, result.GetValue(First));
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
         (Option<bool> Option, Mutant[] Mutants, Func<long, long, TextWriter, int> Run)[] layers =
         [
@@ -152,6 +166,7 @@ internal static class SimulationCommand
             (Copies, CopyMutants.All, NodeReport.Copies.Run),
             (Healing, HealingMutants.All, NodeReport.Healing.Run),
             (Backups, ChainMutants.All, NodeReport.Backups.Run),
+            (Growth, GrowthMutants.All, GrowthReport.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
             is { Option: not null } layer)
@@ -177,11 +192,13 @@ internal static class SimulationCommand
         if (result.GetValue(Mutants))
         {
             var isRare = result.GetValue(Rare);
-            return MutantReport.Run([.. MutantCatalog.All.Where(one => one.IsRare == isRare)], first, output);
+            var all = result.GetValue(Teams) ? TeamMutants.All : MutantCatalog.All;
+            return MutantReport.Run([.. all.Where(one => one.IsRare == isRare)], first, output);
         }
 
         if (result.GetValue(Seed) is { } seed)
         {
+            seed = SeedOf(result, seed);
             return result.GetValue(Html) is { } file
                 ? HtmlReport.Write(seed, mutant, file, output)
                 : Replay.Run(seed, mutant, result.GetValue(Trace), output);
