@@ -114,6 +114,11 @@ internal sealed class GrowthRun
     private void Mark(List<int> leaving, List<string> draining)
     {
         Judge.Marks();
+        foreach (var node in _wishes.Draining.Select(address => Fleet[address]))
+        {
+            node.EmptyFrom = Math.Max(node.EmptyFrom, Fleet.Now); // Only now does the planner see it as a spare.
+        }
+
         Fleet.Write(Configuration.MarkLeaving(leaving), $"team {string.Join(", ", leaving)} is drained");
         _wishes = _wishes with { Draining = draining };
     }

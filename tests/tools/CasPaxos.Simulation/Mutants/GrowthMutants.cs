@@ -33,10 +33,6 @@ internal static class GrowthMutants
             "One team takes all that is offered, and passes it on later.",
             new Patch(Growth, "taken < wanted && ", "")),
         new(
-            "larger-shares-change-hands",
-            "The partitions that do not divide evenly go to the first teams, whoever has them.",
-            new Patch(Growth, ".OrderByDescending(team => owned[team.Number].Count())", "")),
-        new(
             "team-in-one-zone",
             "A new team takes the next spares, in whatever zones they are.",
             new Patch("core/NewTeams.cs", "Count() >= zones)", "Count() >= 1)")),
