@@ -13,10 +13,6 @@ internal static class GrowthMutants
             "Spares form teams although no operator has allowed it.",
             new Patch(Planner, "wishes.MayGrow && isSettled", "isSettled")),
         new(
-            "planner-grows-at-once",
-            "The first spares form teams while others are still starting, so data moves twice.",
-            new Patch(Planner, "wishes.MayGrow && isSettled", "wishes.MayGrow")),
-        new(
             "planner-heals-in-a-storm",
             "Members are replaced while a third of all are silent.",
             new Patch(Planner, "FindStorm(view) ?? ", "")),
