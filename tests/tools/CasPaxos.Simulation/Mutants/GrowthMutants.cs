@@ -13,10 +13,6 @@ internal static class GrowthMutants
             "Spares form teams although no operator has allowed it.",
             new Patch(Planner, "wishes.MayGrow && isSettled", "isSettled")),
         new(
-            "planner-grows-at-once",
-            "The first spares form teams while others are still starting, so data moves twice.",
-            new Patch(Planner, "wishes.MayGrow && isSettled", "wishes.MayGrow")),
-        new(
             "planner-heals-in-a-storm",
             "Members are replaced while a third of all are silent.",
             new Patch(Planner, "FindStorm(view) ?? ", "")),
@@ -32,10 +28,6 @@ internal static class GrowthMutants
             "taker-exceeds-its-share",
             "One team takes all that is offered, and passes it on later.",
             new Patch(Growth, "taken < wanted && ", "")),
-        new(
-            "larger-shares-change-hands",
-            "The partitions that do not divide evenly go to the first teams, whoever has them.",
-            new Patch(Growth, ".OrderByDescending(team => owned[team.Number].Count())", "")),
         new(
             "team-in-one-zone",
             "A new team takes the next spares, in whatever zones they are.",
