@@ -127,6 +127,10 @@ public abstract class CallTests(SharedCluster shared)
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : CallTests(nodes);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : CallTests(teams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : CallTests(adoNet);

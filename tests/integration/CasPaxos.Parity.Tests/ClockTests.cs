@@ -92,6 +92,10 @@ public abstract class ClockTests(SharedCluster shared)
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : ClockTests(nodes);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : ClockTests(teams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ClockTests(adoNet);

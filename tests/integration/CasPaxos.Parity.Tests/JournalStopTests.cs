@@ -13,7 +13,7 @@ public sealed class JournalStopTests
     public async Task Jobs_and_events_survive_the_kill_of_one_silo_and_of_all_and_a_restore()
     {
         using var folder = new TemporaryFolder("caspaxos-jobs-");
-        var nodes = new NodeProviders(3);
+        var (nodes, backup) = (new NodeProviders(3), folder.PathOf("backup.jsonl"));
         await using (var cluster = await Cluster.StartAsync(nodes, silos: 3, inProcesses: true))
         {
             foreach (var round in new[] { "one", "all", "restore" })
@@ -21,7 +21,7 @@ public sealed class JournalStopTests
                 await PrepareAsync(cluster, round);
             }
 
-            await CommandAsync(nodes, folder, "backup");
+            await nodes.CommandAsync("backup", backup);
 
             await ((ProcessSilo)cluster.Silos[1]).KillAsync();
             await cluster.RestartAsync([cluster.Silos[1]]);
@@ -32,7 +32,7 @@ public sealed class JournalStopTests
             await CheckAsync(cluster, "all");
         }
 
-        await using var restored = await Cluster.StartAsync(new Restored(new(3), folder), silos: 3);
+        await using var restored = await Cluster.StartAsync(new Restored(new(3), backup), silos: 3);
         await CheckAsync(restored, "restore");
     }
 
@@ -64,32 +64,14 @@ public sealed class JournalStopTests
             }
         })));
 
-    private static async Task CommandAsync(NodeProviders nodes, TemporaryFolder folder, params string[] command)
-    {
-        var settings = nodes.SettingsOf(0).Select(setting => setting.Split('=', 2)).ToList();
-        await File.WriteAllTextAsync(folder.PathOf("secret"), Values("ClusterSecrets:").Single());
-        await using var process = new LoggedProcess(
-            folder.PathOf($"{command[0]}.log"),
-            [
-                "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"), .. command,
-                folder.PathOf("backup.jsonl"), .. Values("Nodes:").SelectMany(node => new[] { "--direct", node }),
-                "--secret-file", folder.PathOf("secret"), "--allow-shared-server", "--timeout", "120",
-            ]);
-        process.Start();
-        Assert.True(await process.WaitForExitAsync() == 0, process.ReadLog());
-
-        IEnumerable<string> Values(string name) =>
-            settings.Where(one => one[0].Contains(name, StringComparison.Ordinal)).Select(one => one[1]);
-    }
-
     /// <summary>New nodes, which get the backup instead of an initialisation.</summary>
-    private sealed class Restored(NodeProviders nodes, TemporaryFolder folder) : IProviders
+    private sealed class Restored(NodeProviders nodes, string backup) : IProviders
     {
         public string[] ClientSettings => nodes.ClientSettings;
 
         public string[] SettingsOf(int silo) => nodes.SettingsOf(silo);
 
-        public Task InitializeAsync() => CommandAsync(nodes, folder, "restore", "--init");
+        public Task InitializeAsync() => nodes.CommandAsync("restore", "--init", backup);
 
         public ValueTask DisposeAsync() => nodes.DisposeAsync();
     }

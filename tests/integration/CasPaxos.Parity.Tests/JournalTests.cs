@@ -70,6 +70,10 @@ public abstract class JournalTests(SharedCluster shared)
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : JournalTests(nodes);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : JournalTests(teams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : JournalTests(adoNet);

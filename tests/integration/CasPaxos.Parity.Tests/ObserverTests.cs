@@ -56,6 +56,10 @@ public abstract class ObserverTests(SharedCluster shared)
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : ObserverTests(nodes);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : ObserverTests(teams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ObserverTests(adoNet);

@@ -117,6 +117,14 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
     [Collection(nameof(Nodes))]
     public sealed class DurableOnNodes(Nodes nodes) : StreamTests(nodes, Hosts.DurableStreams);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : StreamTests(teams);
+
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class DurableOnTeams(Teams teams) : StreamTests(teams, Hosts.DurableStreams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : StreamTests(adoNet);

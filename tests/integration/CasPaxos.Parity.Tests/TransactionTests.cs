@@ -82,6 +82,10 @@ public abstract class TransactionTests(SharedCluster shared)
     [Collection(nameof(Nodes))]
     public sealed class OnNodes(Nodes nodes) : TransactionTests(nodes);
 
+    [Collection(nameof(Teams))]
+    [Trait("Category", "Slow")]
+    public sealed class OnTeams(Teams teams) : TransactionTests(teams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : TransactionTests(adoNet);

@@ -17,21 +17,25 @@ public interface IProviders : IAsyncDisposable
 /// <summary>The first silos are nodes. Further silos have no slot.</summary>
 internal sealed class NodeProviders(int count) : IProviders
 {
+    public const string Secret = "a secret of silos that are only tests";
+
     private const string Section = "--CasPaxos:Cluster:";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-parity-");
     private readonly int[] _ports = [.. Enumerable.Range(0, count).Select(_ => FreePorts.Next())];
 
+    public string[] Addresses => [.. _ports.Select(port => $"http://127.0.0.1:{port}")];
+
     public string[] ClientSettings =>
     [
-        .. _ports.Select((port, node) => $"{Section}Nodes:{node}=http://127.0.0.1:{port}"),
+        .. Addresses.Select((address, node) => $"{Section}Nodes:{node}={address}"),
         $"{Section}ClientSecrets:0=a secret of clients that are only tests",
     ];
 
     private string[] SiloSettings =>
     [
         .. ClientSettings,
-        $"{Section}ClusterSecrets:0=a secret of silos that are only tests",
+        $"{Section}ClusterSecrets:0={Secret}",
         $"{Section}AllowSharedServer=true",
         $"{Section}AllowAnyFileSystem=true",
     ];
@@ -41,7 +45,7 @@ internal sealed class NodeProviders(int count) : IProviders
         :
         [
             .. SiloSettings,
-            $"{Section}Node=http://127.0.0.1:{_ports[silo]}",
+            $"{Section}Node={Addresses[silo]}",
             $"{Section}DataDirectory={Path.Combine(_folder.FullName, $"node{silo}")}",
         ];
 
@@ -63,6 +67,21 @@ internal sealed class NodeProviders(int count) : IProviders
                 }
             },
             failure => failure is null);
+    }
+
+    /// <summary>Runs <c>caspaxos</c> on all nodes, and requires that it succeeds.</summary>
+    public async Task CommandAsync(params string[] command)
+    {
+        await using var process = new LoggedProcess(
+            Path.Combine(_folder.FullName, $"{command[0]}.log"),
+            [
+                "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"), .. command,
+                .. Addresses.SelectMany(node => new[] { "--direct", node }),
+                "--allow-shared-server", "--timeout", "120",
+            ],
+            new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
+        process.Start();
+        Assert.True(await process.WaitForExitAsync() == 0, process.ReadLog());
     }
 
     public ValueTask DisposeAsync()

@@ -1,16 +1,17 @@
 namespace CasPaxos.Parity.Tests;
 
-/// <summary>Four silos for all tests that stop nothing. They start when the first test needs them.</summary>
-public abstract class SharedCluster(Func<Task<IProviders>> providers) : IAsyncLifetime
+/// <summary>Silos for all tests that stop nothing. They start when the first test needs them.</summary>
+public abstract class SharedCluster(Func<Task<IProviders>> providers, int silos = Cluster.BackOffice + 1)
+    : IAsyncLifetime
 {
     private readonly Lazy<Task<Cluster>> _cluster =
-        new(() => Task.Run(async () => await Cluster.StartAsync(await providers(), Cluster.BackOffice + 1)));
+        new(() => Task.Run(async () => await Cluster.StartAsync(await providers(), silos)));
 
-    public Task<Cluster> GetAsync() => _cluster.Value;
+    public virtual Task<Cluster> GetAsync() => _cluster.Value;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
+    public virtual async Task DisposeAsync()
     {
         if (_cluster is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
         {
@@ -25,6 +26,10 @@ public sealed class AdoNet() : SharedCluster(AdoNetProviders.StartAsync);
 
 [CollectionDefinition(nameof(Nodes))]
 public sealed class NodesCollection : ICollectionFixture<Nodes>;
+
+/// <summary>Runs alone, because seven silos in this process would starve those of the other tests.</summary>
+[CollectionDefinition(nameof(Teams), DisableParallelization = true)]
+public sealed class TeamsCollection : ICollectionFixture<Teams>;
 
 [CollectionDefinition(nameof(AdoNet))]
 public sealed class AdoNetCollection : ICollectionFixture<AdoNet>;
