@@ -7,6 +7,7 @@
 #   ./demo.sh --seconds 60 --registers 500      ./demo.sh --help lists all options
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers
 #   ./demo.sh --machines                        as root: an application from the packages, on three machines and a spare
+#   ./demo.sh --grow                            as root: it grows from 3 to 9 machines and back, with load and kills
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -17,8 +18,8 @@ fi
 if [[ " $* " == *[\ =:]postgres\ * ]]; then
     scripts/postgres-available.sh
 fi
-if [[ " $* " == *" --machines "* && $(id -u) -ne 0 ]]; then
-    echo "--machines needs root, because its machines are network, mount and UTS namespaces. Run it with sudo."
+if [[ " $* " =~ \ (--machines|--grow)\  && $(id -u) -ne 0 ]]; then
+    echo "${BASH_REMATCH[1]} needs root, because its machines are network, mount and UTS namespaces. Run it with sudo."
     exit 1
 fi
 

@@ -12,6 +12,14 @@ internal static class DemoCommand
     private const int SecondsDefault = 40;
     private const int SecondsMin = 20; // The events divide this time into up to five parts, which must be visible.
 
+    private const string OnMachines = "Instead, build an application from the packages, and run it on three machines "
+        + "and a spare, which are made of namespaces. It loses a disk and a machine, heals itself, starts again, and "
+        + "must have all its data.";
+
+    private const string Growing = "Instead, grow that application from 3 to 9 machines and back, under load and "
+        + "with kills. It must lose nothing, its history must be linearizable, and a backup from the middle of a "
+        + "hand-over must restore.";
+
     /// <summary>Runs the demonstration. Returns 0 only if it succeeds.</summary>
     public static Task<int> RunAsync(string[] arguments)
     {
@@ -52,7 +60,7 @@ internal static class DemoCommand
         {
             store, seconds, registers, workers, seed, export,
         };
-        var machines = AddMachines(root);
+        var (machines, grow) = (AddAlone(root, "--machines", OnMachines), AddAlone(root, "--grow", Growing));
         root.SetAction(async (parsed, signal) =>
         {
             using var told = signal.Register(static () => DemoRun.Fail("a signal has interrupted the demonstration."));
@@ -64,6 +72,7 @@ internal static class DemoCommand
                 parsed.GetValue(seed),
                 parsed.GetValue(export));
             var isFine = parsed.GetValue(machines) ? MachinesDemo.RunAsync()
+                : parsed.GetValue(grow) ? GrowDemo.RunAsync()
                 : settings.InPostgres ? PostgresDemo.RunAsync(settings)
                 : NodesDemo.RunAsync(settings);
             return await ReportAsync(isFine) ? 0 : 1;
@@ -101,24 +110,22 @@ internal static class DemoCommand
         return export;
     }
 
-    private static Option<bool> AddMachines(RootCommand root)
+    private static Option<bool> AddAlone(RootCommand root, string name, string description)
     {
-        var machines = new Option<bool>("--machines")
+        var alone = new Option<bool>(name)
         {
-            Description = "Instead, build an application from the packages, and run it on three machines and a spare, "
-                + "which are made of namespaces. It loses a disk and a machine, heals itself, starts again, and must "
-                + "have all its data. Needs root on Linux, and takes no other option.",
+            Description = $"{description} Needs root on Linux, and takes no other option.",
         };
-        machines.Validators.Add(result =>
+        alone.Validators.Add(result =>
         {
             var other = root.Options.FirstOrDefault(
-                option => option != machines && result.GetResult(option) is { Implicit: false });
+                option => option != alone && result.GetResult(option) is { Implicit: false });
             if (result.GetValueOrDefault<bool>() && other is not null)
             {
-                result.AddError($"{other.Name} has no meaning with --machines. Leave one of them out.");
+                result.AddError($"{other.Name} has no meaning with {name}. Leave one of them out.");
             }
         });
-        root.Add(machines);
-        return machines;
+        root.Add(alone);
+        return alone;
     }
 }

@@ -8,11 +8,9 @@ namespace CasPaxos.Demo;
 /// <param name="shop">The program of the shop.</param>
 internal sealed class ShopOperator(MachineRoom room, string shop)
 {
-    /// <summary>The default is ten minutes.</summary>
-    public const string ReplaceAfter = "00:00:45";
-
     private const string DataDirectory = $"{MachineRoom.Disk}/shop";
     private const string Section = "CasPaxos:Cluster:";
+    private const string Cli = "caspaxos-cli.dll";
     private const int AttemptsMax = 5;
 
     /// <summary>The exit codes after which <c>caspaxos</c> may be repeated. A very busy computer causes them.</summary>
@@ -23,6 +21,9 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
 
     private readonly string _clusterSecret = RandomNumberGenerator.GetHexString(64);
     private readonly string _clientSecret = RandomNumberGenerator.GetHexString(64);
+
+    /// <summary>The setting of this name; null for its default, ten minutes.</summary>
+    public string? ReplaceAfter { get; set; }
 
     /// <summary>False where the temporary folder is in memory or in a container's writable layer.</summary>
     public bool HasRealDisks => room.FileSystem is "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs";
@@ -40,26 +41,39 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         RunAsync(machine, "caspaxos-silo", "caspaxos-silo.dll", "init", OfNode(nodes[0], nodes));
 
     /// <summary>Runs <c>caspaxos</c>, which finds the other nodes through this one.</summary>
-    public Task CommandAsync(string machine, string node, string arguments) => RunAsync(
-        machine,
-        "caspaxos",
-        "caspaxos-cli.dll",
-        arguments,
-        new Dictionary<string, string> { ["CASPAXOS_DIRECT"] = UrlOf(node), ["CASPAXOS_SECRET"] = _clusterSecret });
+    public Task CommandAsync(string machine, string node, string arguments) =>
+        RunAsync(machine, "caspaxos", Cli, arguments, OfCommand([node]));
+
+    /// <summary>Starts <c>caspaxos</c>, and does not wait for it.</summary>
+    public SiloProcess BeginCommand(string machine, string node, string arguments) =>
+        Begin(machine, "caspaxos", Cli, arguments, OfCommand([node]));
+
+    /// <summary>Makes a cluster of empty nodes from a backup.</summary>
+    public Task RestoreAsync(string machine, string[] nodes, string backup) =>
+        RunAsync(machine, "caspaxos", Cli, $"restore --init {backup}", OfCommand(nodes));
+
+    /// <summary>Returns the settings of an Orleans client.</summary>
+    public Dictionary<string, string> OfClient(IEnumerable<string> nodes) =>
+        new(nodes.Select((node, number) => KeyValuePair.Create($"{Section}Nodes:{number}", UrlOf(node))))
+        {
+            [$"{Section}ClientSecrets:0"] = _clientSecret,
+        };
+
+    private SiloProcess Begin(
+        string machine, string name, string program, string arguments, Dictionary<string, string> settings)
+    {
+        Story.Note($"{machine}$ {name} {arguments}");
+        return room.Start(machine, Path.Combine(AppContext.BaseDirectory, program), settings, arguments);
+    }
 
     private async Task RunAsync(
         string machine, string name, string program, string arguments, Dictionary<string, string> settings)
     {
         for (var attempt = 1; ; attempt++)
         {
-            DemoRun.Say($"         {machine}$ {name} {arguments}");
-            var command = room.Start(machine, Path.Combine(AppContext.BaseDirectory, program), settings, arguments);
-            var exitCode = await command.WaitForExitAsync();
-            foreach (var line in command.ReadLog().TrimEnd().Split('\n'))
-            {
-                DemoRun.Say($"           {line}");
-            }
-
+            var command = Begin(machine, name, program, arguments, settings);
+            var exitCode = await command.WaitForExitAsync(TimeSpan.FromMinutes(10));
+            Story.Quote(command.ReadLog());
             if (exitCode == 0)
             {
                 return;
@@ -72,11 +86,11 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         }
     }
 
-    private Dictionary<string, string> OfClient(string[] nodes) =>
-        new(nodes.Select((node, number) => KeyValuePair.Create($"{Section}Nodes:{number}", UrlOf(node))))
-        {
-            [$"{Section}ClientSecrets:0"] = _clientSecret,
-        };
+    private Dictionary<string, string> OfCommand(string[] nodes) => new()
+    {
+        ["CASPAXOS_DIRECT"] = string.Join('|', nodes.Select(UrlOf)),
+        ["CASPAXOS_SECRET"] = _clusterSecret,
+    };
 
     private Dictionary<string, string> OfNode(string machine, string[] nodes)
     {
@@ -85,7 +99,11 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         settings[$"{Section}DataDirectory"] = DataDirectory;
         settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
         settings[$"{Section}CanBeSpare"] = "true";
-        settings[$"{Section}ReplaceAfter"] = ReplaceAfter;
+        if (ReplaceAfter is not null)
+        {
+            settings[$"{Section}ReplaceAfter"] = ReplaceAfter;
+        }
+
         if (!HasRealDisks)
         {
             settings[$"{Section}AllowAnyFileSystem"] = "true";
