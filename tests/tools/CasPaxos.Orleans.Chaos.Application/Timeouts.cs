@@ -11,17 +11,22 @@ public static class Timeouts
 
     internal static readonly TimeSpan ReminderPeriod = TimeSpan.FromSeconds(3);
 
-    internal static void Shorten(ISiloBuilder silo) => silo
+    /// <param name="isCrowded">
+    /// True if many silos share the cores. With short probes, those that start would be declared dead again and again.
+    /// </param>
+    internal static void Shorten(ISiloBuilder silo, bool isCrowded) => silo
         .Configure<HostOptions>(static host => host.ShutdownTimeout = Seconds(10))
         .Configure<SiloMessagingOptions>(static messaging =>
         {
             messaging.ResponseTimeout = messaging.SystemResponseTimeout = Seconds(5);
             messaging.MaxRequestProcessingTime = Seconds(15);
         })
-        .Configure<ClusterMembershipOptions>(static members =>
+        .Configure<ClusterMembershipOptions>(members =>
         {
-            (members.ProbeTimeout, members.TableRefreshTimeout) = (Seconds(2), Seconds(3));
-            (members.IAmAliveTablePublishTimeout, members.DeathVoteExpirationTimeout) = (Seconds(4), Seconds(15));
+            var factor = isCrowded ? 3 : 1;
+            (members.ProbeTimeout, members.TableRefreshTimeout) = (factor * Seconds(2), factor * Seconds(3));
+            members.IAmAliveTablePublishTimeout = factor * Seconds(4);
+            members.DeathVoteExpirationTimeout = factor * Seconds(15);
         })
         .Configure<GrainCollectionOptions>(static grains =>
         {

@@ -3,7 +3,7 @@ using CasPaxos.Orleans.Testing;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Runs rounds on one cluster. It begins a new cluster for an upgrade, and after a problem.</summary>
-internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, int seed, int patience)
+internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, int teams, int seed, int patience)
 {
     /// <returns>True if no round had a problem.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<Round> rounds)
@@ -51,7 +51,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
         problems.ForEach(static problem => EventRun.Report($"PROBLEM {problem}"));
         EventRun.Report($"The logs are in {logs}. This command repeats it:\n" +
             $"dotnet run -c Release --project tests/tools/CasPaxos.Orleans.Chaos -- events --seed {seed} {arguments} " +
-            $"--patience {patience}" +
+            $"--patience {patience}" + (teams == 1 ? "" : $" --teams {teams}") +
             (workloads.SequenceEqual(Workload.Names) ? "" : $" --workloads {string.Join(' ', workloads)}"));
     }
 
@@ -63,7 +63,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
         var run = new EventRun(network, workloads, TimeSpan.FromSeconds(patience));
         try
         {
-            await run.StartAsync(rounds);
+            await run.StartAsync(rounds, teams);
             while (begun < rounds.Count && problems.Count == 0)
             {
                 problems = await run.RunAsync(rounds[begun++], seed, isControl);

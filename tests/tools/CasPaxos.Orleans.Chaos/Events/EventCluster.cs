@@ -4,19 +4,22 @@ using CasPaxos.Orleans.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>Three silos, each a node with the application. Like a supervisor, it restarts those that end.</summary>
+/// <summary>Silos, each a node with the application. Like a supervisor, it restarts those that end.</summary>
 /// <param name="network">Gives each silo an address of its own; null to use the loopback address.</param>
 /// <param name="application">The settings of the application.</param>
 internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, string> application) : IAsyncDisposable
 {
-    /// <summary>Three nodes, and the silo of a second cluster.</summary>
-    public const int Places = 4;
+    public const int TeamSize = 3;
+
+    /// <summary>The nodes of two teams, and the silo of a second cluster.</summary>
+    public const int Places = (2 * TeamSize) + 1;
 
     private readonly ConcurrentQueue<SiloProcess> _processes = [];
     private readonly ConcurrentQueue<int> _faked = [];
     private readonly int[] _cuts = new int[Places];
     private readonly SemaphoreSlim _cutting = new(1);
     private readonly PeriodicTimer _supervision = new(TimeSpan.FromMilliseconds(500));
+    private Machine[] _spares = [];
     private int _deployments;
 
     public DirectoryInfo Folder { get; } = Directory.CreateTempSubdirectory("caspaxos-events-");
@@ -24,7 +27,16 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     /// <summary>How long the campaign waits for something that makes no progress.</summary>
     public required TimeSpan Patience { get; set; }
 
+    /// <summary>In the order of their teams.</summary>
     public IReadOnlyList<Machine> Nodes { get; private set; } = [];
+
+    public int Teams => Nodes.Count / TeamSize;
+
+    /// <summary>True if there are two teams, now or later. The silos get less load and longer probes.</summary>
+    public bool IsCrowded => Teams > 1 || CanGrow;
+
+    /// <summary>True while a second team has yet to be formed.</summary>
+    public bool CanGrow => _spares.Length > 0 && Teams == 1;
 
     /// <summary>The silo of a second cluster, if there is one. It is not restarted, since it may be refused.</summary>
     public Machine? Guest { get; set; }
@@ -37,20 +49,36 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
     public SiloNetwork? Network => network;
 
-    /// <param name="programs">The folder with the application.</param>
-    public async Task StartAsync(string programs, bool hasDisks, bool hasClock)
+    /// <summary>Starts empty nodes, which wait for their initialisation.</summary>
+    /// <param name="programs">The folder with the application. An earlier release begins with one team.</param>
+    public async Task StartAsync(string programs, int teams, bool hasDisks, bool hasClock)
     {
-        while (hasDisks && Disks.Count < Places - 1)
+        while (hasDisks && Disks.Count < teams * TeamSize)
         {
             Disks.Add(await NodeDisk.CreateAsync());
         }
 
         Clock = hasClock ? new FakeClock(Path.Combine(Folder.FullName, "clock")) : null;
         Clock?.Set(hours: 0);
-        Nodes = [.. Enumerable.Range(0, Places - 1).Select(place => CreateMachine(place, programs))];
+        var (present, all) = (AppContext.BaseDirectory, Enumerable.Range(0, teams * TeamSize));
+        Nodes = [.. all.Take(programs == present ? Places : TeamSize).Select(place => CreateMachine(place, programs))];
+        _spares = [.. all.Skip(Nodes.Count).Select(place => CreateMachine(place, present))];
+        await Task.WhenAll(_spares.Select(static spare => spare.HoldDownAsync()));
         _ = SuperviseAsync();
-        await TestNodes.InitializeAsync([.. Nodes.Select(static node => node.Node)]);
-        await WaitUntilReadyAsync(Nodes);
+    }
+
+    /// <summary>Starts the nodes of the second team as spares.</summary>
+    public Task StartSparesAsync()
+    {
+        Nodes = [.. Nodes, .. _spares];
+        Array.ForEach(_spares, static spare => spare.Release());
+        return WaitUntilReadyAsync(_spares);
+    }
+
+    public async Task StopSparesAsync()
+    {
+        await Task.WhenAll(_spares.Select(static spare => spare.HoldDownAsync(isOrderly: true)));
+        Nodes = [.. Nodes.Except(_spares)];
     }
 
     public Machine CreateMachine(int place, string programs) => new(
@@ -135,15 +163,23 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     private SiloProcess Start(Machine machine)
     {
         var isNode = machine.Place < Nodes.Count;
+        var isSpare = _spares.Contains(machine);
+        var named = isSpare ? Nodes : Nodes.Except(_spares); // Nobody changes the settings of the first nodes.
         var ofNodes = TestNodes.SettingsOf(
-            [.. Nodes.Select(static node => node.Node)], isNode ? machine.Place : null, machine.DataDirectory);
+            [.. named.Select(static node => node.Node)], isNode ? machine.Place : null, machine.DataDirectory);
         var settings = new Dictionary<string, string>(application.Concat(ofNodes))
         {
             ["Silo:AdvertisedIPAddress"] = machine.HttpUrl.Host,
             ["Silo:SiloPort"] = $"{machine.SiloPort}",
             ["Silo:HttpUrl"] = machine.HttpUrl.GetLeftPart(UriPartial.Authority),
+            ["Silo:IsCrowded"] = $"{IsCrowded}",
             ["Silo:ClusterId"] = isNode ? $"deployment-{_deployments}" : $"second-{machine.SiloPort}",
         };
+        if (isSpare)
+        {
+            settings["CasPaxos:Cluster:CanBeSpare"] = "true";
+        }
+
         var log = Path.Combine(Folder.FullName, $"silo-{machine.Place}.log");
         var clock = machine.Place == 0 ? Clock : null;
         File.AppendAllText(log, $"{DateTime.Now:HH:mm:ss} The campaign starts {machine.Programs}\n");

@@ -38,6 +38,13 @@ internal static class EventCommand
         DefaultValueFactory = _ => 120,
     };
 
+    private static readonly Option<int> Teams = new Option<int>("--teams")
+    {
+        Description = "With 2, there are six nodes, and the events begin during a hand-over of partitions. An " +
+            "upgrade begins with three nodes, and they grow afterwards.",
+        DefaultValueFactory = _ => 1,
+    }.AcceptOnlyFromAmong("1", "2");
+
     private static readonly Option<string[]> Workloads = new Option<string[]>("--workloads")
     {
         Description = "What the application does.",
@@ -53,7 +60,7 @@ internal static class EventCommand
             "exit status is 1 if anything acknowledged is lost or reordered, if a journaled state is not the sum of " +
             "its events, or if the application does not recover.")
         {
-            Pairs, Count, Faults, Control, Patience, Workloads, seed,
+            Pairs, Count, Faults, Control, Patience, Teams, Workloads, seed,
         };
         command.SetAction(async parsed =>
         {
@@ -91,8 +98,8 @@ internal static class EventCommand
         }
 
         await using var network = reason is null ? await SiloNetwork.CreateAsync(EventCluster.Places) : null;
-        var campaign = new EventCampaign(
-            network, [.. parsed.GetValue(Workloads)!.Distinct()], seed, parsed.GetValue(Patience));
+        string[] workloads = [.. parsed.GetValue(Workloads)!.Distinct()];
+        var campaign = new EventCampaign(network, workloads, parsed.GetValue(Teams), seed, parsed.GetValue(Patience));
         var isJudgeSound = !parsed.GetValue(Control) || await campaign.ControlAsync();
         return (rounds.Count == 0 || await campaign.RunAsync(rounds)) && isJudgeSound;
     }

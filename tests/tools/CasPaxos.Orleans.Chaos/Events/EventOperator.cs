@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
+using CasPaxos.Grpc;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
@@ -20,6 +22,55 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     private volatile bool _isDisposed;
 
     private string Backup => Path.Combine(cluster.Folder.FullName, $"backup-{_backup.Began}.jsonl");
+
+    private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
+
+    public Task InitializeAsync() => cluster.Teams == 1
+        ? TestNodes.InitializeAsync(Addresses)
+        : InsistAsync(() => RunAsync($"init --teams {cluster.Teams} --wait 170 --resume"));
+
+    /// <summary>Connects to the present nodes, but not to a cluster that is being restored.</summary>
+    /// <exception cref="InvalidOperationException">It is not possible now.</exception>
+    public async Task<(RegisterClient, IDisposable)> ConnectAsync()
+    {
+        var (restores, restoring) = (_restores, _restoring);
+        try
+        {
+            var nodes = await TestNodes.OpenAsync(Addresses);
+            if (restoring.IsCompleted && restores == _restores)
+            {
+                return (new RegisterClient(nodes.Configuration, nodes.Acceptors), nodes);
+            }
+
+            nodes.Dispose();
+            throw new InvalidOperationException("A restore is under way.");
+        }
+        catch (GrpcClusterException refused)
+        {
+            throw new InvalidOperationException(refused.Message, refused);
+        }
+    }
+
+    /// <summary>While a silo of an earlier release runs, spares must form no team, and the command says why.</summary>
+    public async Task TryToGrowTooEarlyAsync()
+    {
+        await cluster.StartSparesAsync();
+        var (_, output) = await InsistAsync(async () =>
+        {
+            var (exitCode, output) = await RunAsync("cluster grow --to 6 --wait 0");
+            Expect.That(exitCode != 0, $"The cluster has grown beside a silo of an earlier release: {output}");
+            return (output.Contains("earlier release", StringComparison.Ordinal) ? 0 : exitCode, output);
+        });
+        EventRun.Report($"  Growing is refused: {output.Trim().Split('\n')[^1]}");
+        await cluster.StopSparesAsync();
+    }
+
+    public async Task GrowAsync()
+    {
+        await cluster.StartSparesAsync();
+        var (_, output) = await InsistAsync(() => RunAsync("cluster grow --to 6"));
+        EventRun.Report($"  The cluster has grown:\n{output.TrimEnd()}");
+    }
 
     public async Task BackUpAsync()
     {
@@ -57,6 +108,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         node.Release();
         await InsistAsync(async () =>
         {
+            await (cluster.Teams > 1 && restores == _restores ? AbortHandOverAsync() : Task.CompletedTask);
+
             // A restore makes a new cluster of the present nodes, so nothing is left to replace.
             var replace = $"cluster replace --slot {slot} --with {node.Node.GetLeftPart(UriPartial.Authority)}";
             var result = restores == _restores ? await RunAsync(replace) : (ExitCode: 0, Output: "");
@@ -75,9 +128,21 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     }
 
     /// <summary>Warnings may precede the line of JSON.</summary>
-    private static string? SlotOf(Uri node, string shown) =>
-        JsonNode.Parse(shown[shown.IndexOf('{', StringComparison.Ordinal)..(shown.LastIndexOf('}') + 1)])!["members"]!
-            .AsArray().FirstOrDefault(member => new Uri((string)member!["address"]!) == node)?["slot"]?.ToString();
+    private static JsonArray ListOf(string name, string shown) => JsonNode.Parse(
+        shown[shown.IndexOf('{', StringComparison.Ordinal)..(shown.LastIndexOf('}') + 1)])![name]!.AsArray();
+
+    private static string? SlotOf(Uri node, string shown) => ListOf("members", shown)
+        .FirstOrDefault(member => new Uri((string)member!["address"]!) == node)?["slot"]?.ToString();
+
+    /// <summary>A cluster has one change at a time, and a hand-over cannot end without the lost node.</summary>
+    private async Task AbortHandOverAsync()
+    {
+        if (await RunAsync("cluster show --json") is (0, var shown)
+            && ListOf("teams", shown).Any(static team => (int)team!["giving"]! > 0))
+        {
+            await RunAsync("cluster abort");
+        }
+    }
 
     private async Task RestoreNowAsync(bool isSecret)
     {
@@ -93,7 +158,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
 
         machines.ForEach(static machine => machine.Wipe(takesNewAddress: false));
         machines.ForEach(static machine => machine.Release());
-        await InsistAsync(() => RunAsync($"restore {Backup} --init"));
+        await InsistAsync(() => RunAsync($"restore {Backup} --init --teams {cluster.Teams}"));
     }
 
     private async Task<(int ExitCode, string Output)> InsistAsync(

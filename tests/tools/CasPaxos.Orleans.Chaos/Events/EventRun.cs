@@ -21,6 +21,7 @@ internal sealed class EventRun : IAsyncDisposable
     private readonly WebApplication _witness;
     private readonly EventOperator _commands;
     private readonly List<Workload> _workloads;
+    private HandOvers? _handOvers;
 
     public EventRun(SiloNetwork? network, string[] workloads, TimeSpan patience)
     {
@@ -39,14 +40,17 @@ internal sealed class EventRun : IAsyncDisposable
     public static void Report(string text) => Console.WriteLine($"{DateTime.Now:HH:mm:ss}  {text}");
 
     /// <param name="rounds">All rounds that may follow. Only the first can be an upgrade.</param>
-    public async Task StartAsync(IReadOnlyList<Round> rounds)
+    public async Task StartAsync(IReadOnlyList<Round> rounds, int teams)
     {
         await _witness.StartAsync();
         await Cluster.StartAsync(
             rounds[0].Has(Incident.Upgrade) ? await Baseline.BuildApplicationAsync() : AppContext.BaseDirectory,
+            teams,
             hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
                 && await NodeDisk.SkipReasonAsync() is null,
             hasClock: rounds.Any(static round => round.Has(Incident.Clock)));
+        await _commands.InitializeAsync();
+        await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
     }
 
     /// <param name="isControl">True to keep a restore from the judge.</param>
@@ -63,6 +67,7 @@ internal sealed class EventRun : IAsyncDisposable
             await WaitForProgressAsync(each: 3);
             if (round.Has(Incident.Undo, Incident.Restore))
             {
+                await (FindHandOvers()?.WaitUntilUnderWayAsync() ?? Task.CompletedTask);
                 await _commands.BackUpAsync();
                 await WaitForProgressAsync(each: 3);
             }
@@ -71,10 +76,13 @@ internal sealed class EventRun : IAsyncDisposable
             var incidents = new Incidents(round, round.CreateRandom(seed), Cluster, _commands, _timeline, streams)
             {
                 IsControl = isControl,
+                HandOvers = FindHandOvers(),
             };
             await incidents.CauseAsync();
             await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
             Report("  The events have ended.");
+            await (Cluster.CanGrow ? _commands.GrowAsync() : Task.CompletedTask);
+            await FinishHandOverAsync();
             await WaitForProgressAsync(each: 3);
         }
         finally
@@ -92,6 +100,7 @@ internal sealed class EventRun : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await (_handOvers?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _commands.DisposeAsync();
         await Cluster.DisposeAsync();
         await _witness.DisposeAsync();
@@ -109,6 +118,20 @@ internal sealed class EventRun : IAsyncDisposable
         {
             workload.Problems.Enqueue(silence.Message);
             return $"{workload.Name} none";
+        }
+    }
+
+    /// <returns>Null while there is only one team.</returns>
+    private HandOvers? FindHandOvers() =>
+        _handOvers ??= Cluster.Teams > 1 ? new HandOvers(_commands.ConnectAsync, seconds: 6) : null;
+
+    /// <summary>The judge is to read at the takers what the givers had during the events.</summary>
+    private async Task FinishHandOverAsync()
+    {
+        if (_handOvers is { } handOvers)
+        {
+            await handOvers.WaitUntilMovedAsync(moreThan: handOvers.Moved);
+            Report($"  A hand-over has ended. So far, {handOvers.Moved:N0} partitions have moved.");
         }
     }
 

@@ -22,12 +22,16 @@ internal sealed class Incidents(
     /// <summary>True to keep a restore from the judge.</summary>
     public bool IsControl { get; init; }
 
+    /// <summary>Null if the cluster has one team.</summary>
+    public HandOvers? HandOvers { get; init; }
+
     public async Task CauseAsync()
     {
         var victims = round.Incidents.ToDictionary(static incident => incident, _ => _victims.Dequeue());
         await (round.Has(Incident.Upgrade) ? PrepareUpgradeAsync() : Task.CompletedTask);
         await (round.Has(Incident.SecondCluster) ? StartSecondClusterAsync() : Task.CompletedTask);
         _slot = victims.TryGetValue(Incident.Replace, out var lost) ? await commands.FindSlotAsync(lost) : "";
+        await (HandOvers?.WaitForBeginningAsync() ?? Task.CompletedTask);
         var ends = new List<Func<Task>>();
         foreach (var incident in round.Incidents)
         {
@@ -72,7 +76,7 @@ internal sealed class Incidents(
     {
         // Sometimes too short, and sometimes long enough, for the others to declare a silo dead.
         var (fault, state) = (TimeSpan.FromSeconds(random.Next(2, 13)), TimeSpan.FromSeconds(random.Next(11, 15)));
-        Machine[] two = [victim, _victims.Peek()];
+        Machine[] two = [victim, _victims.First(other => other.Team == victim.Team)];
         var variant = random.Next(6);
         EventRun.Report($"  {Round.NameOf(incident)}" + incident switch
         {
@@ -116,16 +120,24 @@ internal sealed class Incidents(
 
     private async Task<Func<Task>> LoseQuorumAsync(Machine[] two, int variant)
     {
+        // If only one team fails, the other one rightly goes on acknowledging.
+        var isTotal = cluster.Teams == 1 || random.Next(2) == 0;
+        Machine[] lost = [.. two, .. cluster.Nodes.Where(node => isTotal && node.Team != two[0].Team).Take(2)];
+
         // Only if disks hang do all silos live through it, with whatever they have given up meanwhile.
         var (harm, end) = variant switch
         {
-            < 3 when cluster.Disks.Count > 0 => ("hang on their disks", await FreezeAsync(two)),
-            3 when cluster.Network is not null => ("are cut off", await CutAsync(two, Timeouts.Outage)),
-            0 or 2 or 4 => ("are paused", Pause(two, Timeouts.Outage)),
-            _ => ("are killed", await HoldDownAsync(two, Timeouts.Outage)),
+            < 3 when cluster.Disks.Count > 0 => ("hang on their disks", await FreezeAsync(lost)),
+            3 when cluster.Network is not null => ("are cut off", await CutAsync(lost, Timeouts.Outage)),
+            0 or 2 or 4 => ("are paused", Pause(lost, Timeouts.Outage)),
+            _ => ("are killed", await HoldDownAsync(lost, Timeouts.Outage)),
         };
-        timeline.AddOutage(Timeouts.Outage);
-        EventRun.Report($"    Silos {two[0].Place} and {two[1].Place} {harm}.");
+        if (isTotal)
+        {
+            timeline.AddOutage(Timeouts.Outage);
+        }
+
+        EventRun.Report($"    Silos {string.Join(" and ", lost.Select(static node => node.Place))} {harm}.");
         return end;
     }
 
@@ -209,6 +221,7 @@ internal sealed class Incidents(
             await cluster.WaitUntilReadyAsync([node]);
         }
 
+        await (cluster.CanGrow ? commands.TryToGrowTooEarlyAsync() : Task.CompletedTask);
         _stopped = isLate ? cluster.Nodes[2] : null;
         await (_stopped?.HoldDownAsync(isOrderly: true) ?? Task.CompletedTask);
         _stopped?.Programs = Present;

@@ -19,6 +19,8 @@ internal sealed class Machine(int place, IPAddress address, string directory, Fu
 
     public int Place => place;
 
+    public int Team => place / EventCluster.TeamSize;
+
     public string DataDirectory => directory;
 
     public Uri HttpUrl { get; } = new($"http://{address}:{FreePorts.Next()}");

@@ -7,6 +7,9 @@ internal sealed class Silos(EventCluster cluster, HttpClient http, string worklo
 {
     public string Workload => workload;
 
+    /// <summary>The factor for the pauses of writers.</summary>
+    public int Slowness => cluster.IsCrowded ? 4 : 1;
+
     public string LastFailure { get; private set; } = "none";
 
     /// <summary>Asks a random silo. Returns null if it fails or is silent, so that the outcome is unknown.</summary>

@@ -48,11 +48,12 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(Enumerable.Range(0, writers).Select(async writer =>
     {
-        for (; !stop.IsCancellationRequested; await Task.Delay(PauseOf(writer), CancellationToken.None))
+        while (!stop.IsCancellationRequested)
         {
             var (number, sent) = (Interlocked.Increment(ref _sent), Timeline.Now);
             var isAcknowledged = await SendAsync(writer, number);
             Entries.Enqueue(new(number, writer, sent, Timeline.Now, isAcknowledged));
+            await Task.Delay(silos.Slowness * PauseOf(writer), CancellationToken.None);
         }
     }));
 
