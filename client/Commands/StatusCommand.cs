@@ -46,7 +46,7 @@ internal static class StatusCommand
         }
         else
         {
-            Print(context.Printer, status, warnings);
+            Print(context.Printer, status, warnings, exitCode == ExitCodes.Unavailable);
         }
 
         foreach (var team in stopped)
@@ -65,13 +65,13 @@ internal static class StatusCommand
         return exitCode;
     }
 
-    private static void Print(Printer printer, ServiceStatus status, IReadOnlyList<string> warnings)
+    private static void Print(Printer printer, ServiceStatus status, IReadOnlyList<string> warnings, bool lacksQuorum)
     {
         printer.Line(string.Create(
             CultureInfo.InvariantCulture,
-            $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(status.HasQuorum ? "yes" : "NO")} " +
+            $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(lacksQuorum ? "NO" : "yes")} " +
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
-            $"{status.PrepareQuorum}, accept {status.AcceptQuorum})"));
+            $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{(status.Teams is null ? "" : " in team 0")})"));
         printer.Line(StopRule.Describe(status.StopObstacle));
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)

@@ -57,6 +57,10 @@ internal static class DrainCommand
                 [
                     .. draining.Select(static node => $"{node} would be drained."),
                     .. leaving.Select(static team => $"Team {team} would give its share away, and be dissolved."),
+                    .. FindFreed(view.Record.Configuration, leaving).Except(draining)
+                        .Select(static node => $"{node} would become a spare, and may replace a drained member."),
+                    .. view.Members.Where(static member => !member.Serves)
+                        .Select(static member => $"Slot {member.Slot} does not serve, so the drain may wait."),
                     "Nothing was changed.",
                 ]);
         }
@@ -71,6 +75,11 @@ internal static class DrainCommand
             cancels ? "No node is drained." : $"These nodes may be removed: {string.Join(", ", draining)}");
         return ExitCodes.Applied;
     }
+
+    private static IEnumerable<string> FindFreed(Configuration configuration, List<int> leaving) => configuration.Teams
+        .Where(team => leaving.Contains(team.Holder.Team))
+        .SelectMany(static team => team.All.ToList())
+        .Select(slot => configuration.Members[slot].Address).OfType<string>();
 
     private static bool IsMarked(Configuration configuration, List<int> leaving) =>
         (configuration.Map?.Teams ?? []).All(team => team.IsLeaving == leaving.Contains(team.Number));

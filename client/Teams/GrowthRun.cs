@@ -68,8 +68,8 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
 
     private static CommandFailedException Stopped(int code, string why) => new(
         code,
-        $"{why} The cluster remains in use. Repeat the command to go on; with self-healing on, the silos do so by " +
-        "themselves. 'caspaxos cluster abort' takes a hand-over back.");
+        $"{why} The cluster remains in use. Repeat the command to go on. With self-healing on, the silos finish " +
+        "a drain, and fill teams that are formed already. 'caspaxos cluster abort' takes a hand-over back.");
 
     /// <summary>
     /// A replacement needs an unchanged epoch, so the command must not begin the next step before it.

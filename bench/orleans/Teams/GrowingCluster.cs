@@ -14,6 +14,10 @@ internal readonly record struct NodeUse(double CpuSeconds, long ReceivedBytes);
 /// <summary>Node processes, each in a network namespace. The command line lets them grow.</summary>
 internal sealed class GrowingCluster(SiloNetwork network, bool placesNear) : IAsyncDisposable
 {
+    /// <summary>The idle threads of twelve processes would take both cores, and would count as work.</summary>
+    private static readonly Dictionary<string, string> NoSpinning =
+        new() { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0" };
+
     private readonly TemporaryFolder _folder = new("caspaxos-bench-");
     private readonly List<LoggedProcess> _silos = [];
 
@@ -35,7 +39,8 @@ internal sealed class GrowingCluster(SiloNetwork network, bool placesNear) : IAs
                     .. network.LauncherOf(node), "dotnet", "exec", typeof(TeamSilo).Assembly.Location, TeamSilo.Command,
                     _folder.PathOf($"node-{node}"), $"{placesNear}", $"{network.AddressOf(node)}",
                     .. Home.Select(static home => home.GetLeftPart(UriPartial.Authority)),
-                ]));
+                ],
+                NoSpinning));
             _silos[node].Start();
         }
 

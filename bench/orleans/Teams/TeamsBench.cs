@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -23,16 +24,16 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
         var registers = new Option<int>("--registers")
         {
             Description = "Registers of 1 KiB, which are stored first.",
-            DefaultValueFactory = _ => 200_000,
+            DefaultValueFactory = _ => 100_000,
         };
         var rates = new Option<int[]>("--rates")
         {
             Description = "Grain writes a second in the whole cluster, for the CPU time.",
-            DefaultValueFactory = _ => [1000],
+            DefaultValueFactory = _ => [200, 600],
             AllowMultipleArgumentsPerToken = true,
         };
         var seconds =
-            new Option<int>("--seconds") { Description = "Time of each load.", DefaultValueFactory = _ => 20 };
+            new Option<int>("--seconds") { Description = "Time of each load.", DefaultValueFactory = _ => 12 };
         var anywhere = new Option<bool>("--anywhere") { Description = "Leaves PlaceGrainsNearState off." };
         var command = new Command("teams", "Grows a cluster from 3 nodes, and measures the busiest. Needs root.")
         {
@@ -108,13 +109,30 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
             // The placement applies when a grain is activated.
             await grains.GetGrain<IManagementGrain>(0).ForceActivationCollection(TimeSpan.Zero);
             var atOnce = new ParallelOptions { MaxDegreeOfParallelism = Writers };
-            await Parallel.ForAsync(0, 4 * Grains, atOnce, async (one, _) => await WriteAsync(grains, one % Grains));
+            await Parallel.ForAsync(0, 2 * Grains, atOnce, async (one, _) => await WriteAsync(grains, one % Grains));
             await MeasureStoresAsync();
             await MeasureCpuAsync(grains);
             Print("writes/s with limited stores", await cluster.LimitAsync(RowsPerSecond, () => SaturateAsync(grains)));
         }
 
         Console.Error.Write(cluster.ReadLogs().Replace($"{ApplicationSilo.Started}\n", "", StringComparison.Ordinal));
+    }
+
+    private static async Task<long> CountAsync(IAcceptor store, Configuration configuration)
+    {
+        var (rows, request) = (0L, new ScanRequest(configuration.Epoch, "", After: null, Limit: 10_000));
+        while (await store.ScanAsync(request, default) is var page)
+        {
+            rows += page.Rows.Count;
+            if (page.Complete)
+            {
+                break;
+            }
+
+            request = request with { After = page.Rows[^1].Key };
+        }
+
+        return rows;
     }
 
     private static byte[] NewValue() => System.Security.Cryptography.RandomNumberGenerator.GetBytes(ValueBytes);
@@ -143,7 +161,8 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
             stores = await opened.StatusAsync();
         }
 
-        Print("rows", stores.Max(static store => store.RowsEstimate!.Value));
+        Print("rows", (await Task.WhenAll(opened.Acceptors.Select(one => CountAsync(one, opened.Configuration))))
+            .Max());
         Print("MiB in the file", stores.Max(static store => store.Store!.FileBytes) / 1048576.0);
     }
 

@@ -39,6 +39,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     private Dictionary<string, TimeSpan> _offeredAt = [];
     private Dictionary<string, TimeSpan> _drainedAt = [];
     private Task _cleaning = Task.CompletedTask;
+    private TimeSpan? _hinderedSince;
     private TimeSpan _due;
 
     public Healer(
@@ -109,6 +110,9 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
 
     private async Task TakeAsync(HealingStep? step, HealingView view, CancellationToken stop)
     {
+        // A new team needs a moment until it serves, which is no reason for an alarm.
+        _hinderedSince = step is HealingStep.Warn ? _hinderedSince ?? _clock.Elapsed : null;
+        var isLasting = view.Record.Configuration.Map is null || _clock.Elapsed - _hinderedSince >= 3 * QuietInterval;
         switch (step)
         {
             case HealingStep.Replace replace:
@@ -118,8 +122,10 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
                 await Changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop);
                 LogTakenBack(step.Why);
                 break;
-            case HealingStep.Warn:
+            case HealingStep.Warn when isLasting:
                 Warn(step.Why);
+                break;
+            case HealingStep.Warn:
                 break;
             case HealingStep.Clean:
                 // It reads whole stores. The members are watched meanwhile.

@@ -121,7 +121,10 @@ internal sealed partial class NodeRole(
 
             var current = (await new MembershipChanges(registers, new()).ReadAsync(stop)).Configuration;
             var (healing, now) = (await HealingRecord.ReadAsync(registers, stop), TimeProvider.System.GetUtcNow());
-            if (!healing.IsActive(now) || !FormerStores.MaySetAside(identity.Incarnation, adopted, current))
+
+            // A drain needs the freed nodes as spares, whether or not the cluster heals itself.
+            if (!(healing.IsActive(now) || current.Map is not null)
+                || !FormerStores.MaySetAside(identity.Incarnation, adopted, current))
             {
                 Warn($"Its store has left the cluster. {healing.Describe(now)}");
                 return;

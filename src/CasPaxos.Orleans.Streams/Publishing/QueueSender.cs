@@ -133,6 +133,7 @@ internal sealed class QueueSender(
     {
         var request = new AppendRequest(_session, _id, ++_number, [.. batch.Select(static one => one.Record)]);
         var (mayBeStored, attempts, began) = (false, 0, time.GetTimestamp());
+        Exception? cause = null;
         while (true)
         {
             try
@@ -153,16 +154,29 @@ internal sealed class QueueSender(
             {
                 var isFinal = failure is UnauthorizedAccessException or ObjectDisposedException;
                 mayBeStored |= request.Session != Guid.Empty && failure is not UnauthorizedAccessException;
+                // A refusal says more than a later call without an answer, for example which team is down.
+                cause = failure is not (TimeoutException or OperationCanceledException) ? failure : cause ?? Silence();
                 if (isFinal || IsLate(batch[^1]))
                 {
-                    batch.ForEach(outgoing => outgoing.Fail(failure, mayBeStored));
-                    return failure;
+                    batch.ForEach(outgoing => outgoing.Fail(cause, mayBeStored));
+                    return cause;
+                }
+
+                // Early events do not wait for the last. But a request that may have arrived must be repeated as it is.
+                batch[..^1].FindAll(IsLate).ForEach(late => late.Fail(cause, mayBeStored));
+                if (!mayBeStored && batch.RemoveAll(static one => one.Task.IsCompleted) > 0)
+                {
+                    request = request with { Records = [.. batch.Select(static one => one.Record)] };
                 }
 
                 await Task.Delay(Detached.Pause(++attempts), time);
             }
         }
     }
+
+    private TimeoutException Silence() => new(
+        $"Queue {number} has not answered within PublishTimeout, which is {timeout.TotalSeconds:0.#} s. " +
+        "'caspaxos status' shows whether its slots serve.");
 
     private bool IsLate(OutgoingEvent outgoing) => time.GetElapsedTime(outgoing.Began) >= timeout;
 
@@ -174,7 +188,7 @@ internal sealed class QueueSender(
         {
             if (reply.Refusals?[place] is not { } refusal)
             {
-                outgoing.SetResult();
+                outgoing.TrySetResult();
             }
             else if (outgoing.MayBeStored)
             {
@@ -182,7 +196,7 @@ internal sealed class QueueSender(
             }
             else
             {
-                outgoing.SetException(refusal);
+                outgoing.TrySetException(refusal);
             }
         }
     }
@@ -202,7 +216,7 @@ internal sealed class OutgoingEvent(StreamId stream, byte[] record, long began)
     public bool MayBeStored { get; set; }
 
     public void Fail(Exception failure, bool mayBeStored) =>
-        SetException(Describe(failure, mayBeStored || MayBeStored));
+        TrySetException(Describe(failure, mayBeStored || MayBeStored));
 
     private Exception Describe(Exception failure, bool mayBeStored) =>
         failure is UnauthorizedAccessException && !mayBeStored ? failure : new StreamPublishException(

@@ -41,7 +41,7 @@ internal static class NewTeams
         view.Members.FirstOrDefault(static member => !member.IsNode) is { } database
             ? $"Only a cluster of nodes can grow, but slot {database.Slot} is in a database. Move it to a node first."
         : !spares.All(static node => node.MayFormTeam)
-            ? "A silo of an earlier release is running, or a silo is still starting. Upgrade all silos first."
+            ? "A spare is still starting. If this lasts, a silo of an earlier release runs. Upgrade all silos then."
         : view.Record.Configuration.Map is null && view.Members.FirstOrDefault(static one => !one.Serves) is { } absent
             ? $"Slot {absent.Slot} does not serve, so its release is not known. Start it, or replace it."
         : null;

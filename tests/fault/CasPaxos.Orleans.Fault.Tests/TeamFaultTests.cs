@@ -52,6 +52,26 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task Without_self_healing_the_nodes_of_a_dissolved_team_take_the_places_of_drained_ones()
+    {
+        await using var nodes = new GrowingNodes(6);
+        var registers = await CreateAsync(nodes, members: 6, "init --teams 2");
+        await nodes.RunAsync("cluster auto off");
+        var drain = $"cluster drain {nodes.Addresses[1]} {nodes.Addresses[4]} {nodes.Addresses[5]}";
+
+        var preview = await nodes.RunAsync($"{drain} --dry-run");
+        await nodes.RunAsync(drain);
+        foreach (var node in (int[])[1, 2, 4, 5]) // Without node 2, each quorum needs node 3.
+        {
+            await nodes.Silos[node].KillAsync();
+        }
+
+        Assert.Contains($"{nodes.Addresses[3]} would become a spare", preview, StringComparison.Ordinal);
+        await AssertFilledAsync(registers, "kept");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task What_is_wrong_is_named_and_nothing_changes()
     {
         await using var nodes = new GrowingNodes(3);

@@ -48,7 +48,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["caspaxos import-adonet"] = ["0 rows"],
         ["caspaxos cluster show"] = ["BEHIND", "accept 2 of 3 slots"],
         ["show --gateway"] = ["SLOT  VERSION", "silo-2  Active  2     0."],
-        ["cluster grow --to 6"] = ["1     3,4,5  2048        50.0 %"],
+        ["cluster grow --to 6"] = ["member  1     50.0 %"],
         ["cluster drain --team 1"] = ["These nodes may be removed"],
         ["caspaxos inspect"] = ["All slots agree"],
         ["verify --repair"] = ["All copies are current"],
