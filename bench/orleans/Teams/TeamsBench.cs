@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using CasPaxos.Grpc;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
@@ -118,7 +119,7 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
         Console.Error.Write(cluster.ReadLogs().Replace($"{ApplicationSilo.Started}\n", "", StringComparison.Ordinal));
     }
 
-    private static async Task<long> CountAsync(IAcceptor store, Configuration configuration)
+    private static async Task<long> CountAsync(GrpcAcceptor store, Configuration configuration)
     {
         var (rows, request) = (0L, new ScanRequest(configuration.Epoch, "", After: null, Limit: 10_000));
         while (await store.ScanAsync(request, default) is var page)
