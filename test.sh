@@ -94,12 +94,16 @@ declare -A commands=(
     [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
     [teams]="$simulator --teams --seeds $((SEEDS / 20 + 1))"
     [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
+    [weights]="$simulator --first 500000000 --seeds $((SEEDS / 5 + 1))"
+    [weighted-cuts]="$simulator --first 2500000000 --seeds $((SEEDS / 20 + 1))"
+    [weighted-teams]="$simulator --first 4500000000 --seeds $((SEEDS / 200 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
 every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
+every_simulation+=(weights weighted-cuts weighted-teams)
 case $mode in
-    default) programs=(bank audit) simulations=(mutants seeds coordination) && commands[mutants]+=" --sample" ;;
+    default) programs=(bank audit) simulations=(mutants seeds coordination weights) && commands[mutants]+=" --sample" ;;
     all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
     slow) programs=(locks events) simulations=("${every_simulation[@]}") ;;
     timing) programs=() simulations=() ;;

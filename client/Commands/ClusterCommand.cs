@@ -2,7 +2,9 @@ using System.CommandLine;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
+using CasPaxos.Weighing;
 using static CasPaxos.Client.CommandLineProgram;
+using static CasPaxos.Client.WeightOptions;
 
 namespace CasPaxos.Client;
 
@@ -70,8 +72,8 @@ internal static class ClusterCommand
 
     private static readonly Option<string?> CheckSilos = new("--check-silos")
     {
-        Description = "The gateway of a silo. The change is refused unless every silo can reach the new member. " +
-            "Needs the right Admin, and the other options of --gateway.",
+        Description = "The gateway of a silo. The change is refused unless every silo can reach the new member, " +
+            "or knows weights. Needs the right Admin, and the other options of --gateway.",
         HelpName = "HOST:PORT",
     };
 
@@ -107,17 +109,22 @@ internal static class ClusterCommand
                 "add",
                 "Adds a slot.",
                 context => ChangeAsync(context, removed: null, RequiredText(context, With)),
-                [With, CheckSilos, Prepare, Accept, .. ofChanges]),
+                [With, CheckSilos, Prepare, Accept, AcceptRisk, .. ofChanges]),
             Of(
                 "remove",
                 "Removes a slot.",
                 context => ChangeAsync(context, Required(context, Slot), added: null),
-                [Slot, Prepare, Accept, .. ofChanges]),
+                [Slot, Prepare, Accept, AcceptRisk, .. ofChanges]),
             Of(
                 "quorums",
                 "Changes the sizes of the quorums.",
                 context => ChangeAsync(context, removed: null, added: null),
-                [Prepare, Accept, .. ofChanges]),
+                [Prepare, Accept, AcceptRisk, .. ofChanges]),
+            Of(
+                "weights",
+                "Gives the slots more or fewer votes, and shows which losses the cluster then survives.",
+                WeighAsync,
+                [Words, WeightOptions.Team, AcceptRisk, CheckSilos, NoSilos, .. ofChanges]),
             Of(
                 "readdress",
                 "Records the new address of a slot whose store has moved with all its data.",
@@ -135,6 +142,25 @@ internal static class ClusterCommand
             : throw CommandFailedException.Usage(
                 "For embedded, --with must be the address of a node. For postgres, it must be a connection string.");
 
+    private static async Task<int> WeighAsync(CommandContext context)
+    {
+        if (Parse(context.Parsed.GetValue(Words)) is { } weights)
+        {
+            return await ChangeAsync(context, removed: null, added: null, weights);
+        }
+
+        await using var service = await context.ConnectDirectAsync();
+        var record = await new MembershipChanges(service.Client, new()).ReadAsync(context.Token);
+        var losses = await DecideAsync(FindLossesAsync());
+        return context.Finish(ExitCodes.Applied, LossTable.ToDocument(losses), [.. LossTable.Lines(losses)]);
+
+        async Task<Losses> FindLossesAsync()
+        {
+            var team = WeightChange.FindTeam(record.Configuration, context.Get(WeightOptions.Team) ?? 0);
+            return WeightCheck.LossesOf(team.Halves[^1], await WeightCheck.AskAsync(team, service.FindNode, context.Token));
+        }
+    }
+
     private static Task<int> HistoryAsync(CommandContext context) => RunAsync(
         context, async (_, changes, report) => report.History(await changes.ReadAsync(context.Token)));
 
@@ -150,7 +176,7 @@ internal static class ClusterCommand
         report.End(record);
     });
 
-    private static Task<int> ChangeAsync(CommandContext context, int? removed, string? added) =>
+    private static Task<int> ChangeAsync(CommandContext context, int? removed, string? added, int[]? weights = null) =>
         RunAsync(context, async (service, changes, report) =>
         {
             using var joining = added is null ? null : service.FindNewMember(added);
@@ -163,6 +189,9 @@ internal static class ClusterCommand
                 Reason = context.Get(Reason),
                 RegistersPerSecond = context.Get(Rate),
                 IfEpoch = context.Get(IfEpoch),
+                Weights = weights,
+                Team = context.Get(WeightOptions.Team) ?? 0,
+                AcceptRisk = context.Get(AcceptRisk),
             };
             var begun = await DecideAsync(
                 changes.Commands.BeginAsync(change, joining, context.Get(DryRun), context.Token));
@@ -213,16 +242,17 @@ internal static class ClusterCommand
         {
             AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null,
             AskSilosAsync = (address, stop) => AskSilosAsync(context, address, stop),
+            DoSilosKnowWeightsAsync = stop => DoSilosKnowWeightsAsync(context, stop),
+            ShowLosses = losses => context.Printer.Note(string.Join('\n', LossTable.Lines(losses))),
         };
         await using var service = await context.ConnectDirectAsync();
-        await run(service, new MembershipChanges(service.Client, options), report);
+        await run(service, new MembershipChanges(service.Client, options with { FindNode = service.FindNode }), report);
         return ExitCodes.Applied;
     }
 
     private static async Task<string?> AskSilosAsync(CommandContext context, string address, CancellationToken stop)
     {
-        if (ConnectionSettings.Read(context.Parsed, Environment.GetEnvironmentVariable, context.Get(CheckSilos))
-            is not ConnectionSettings.Silos settings)
+        if (FindSilos(context) is not { } settings)
         {
             context.Printer.Note($"Warning: without --check-silos, nothing checks that the silos can reach {address}.");
             return null;
@@ -231,6 +261,21 @@ internal static class ClusterCommand
         await using var silos = await SiloService.ConnectAsync(settings, stop);
         return await silos.ProbeAsync(address, stop);
     }
+
+    private static async Task<bool?> DoSilosKnowWeightsAsync(CommandContext context, CancellationToken stop)
+    {
+        if (FindSilos(context) is not { } settings)
+        {
+            return context.Get(NoSilos) ? true : null;
+        }
+
+        await using var silos = await SiloService.ConnectAsync(settings, stop);
+        return (await silos.StatusAsync(stop)).SilosKnowWeights;
+    }
+
+    private static ConnectionSettings.Silos? FindSilos(CommandContext context) =>
+        ConnectionSettings.Read(context.Parsed, Environment.GetEnvironmentVariable, context.Get(CheckSilos))
+            as ConnectionSettings.Silos;
 
     /// <summary>Waits for a write of the cluster's own registers, and gives its failures their exit codes.</summary>
     internal static async Task<T> DecideAsync<T>(Task<T> write)

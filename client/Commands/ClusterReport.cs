@@ -100,13 +100,15 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
 
     public static IEnumerable<string> MemberLines(ClusterMembers cluster)
     {
-        var slots = cluster.Members.Count(member => member is { State: not MemberState.Leaves, Team: 0 });
+        var home = cluster.Members.Where(member => member is { State: not MemberState.Leaves, Team: 0 }).ToList();
+        var (votes, hasWeights) = (home.Sum(member => member.Weight), cluster.Members.Any(member => member.Weight > 1));
         var teams = cluster.Teams.ToDictionary(static team => team.Number);
-        string[] columns = ["SLOT", "ADDRESS", "STATE"];
+        string[] columns = hasWeights ? ["SLOT", "ADDRESS", "STATE", "WEIGHT"] : ["SLOT", "ADDRESS", "STATE"];
         var table = new TextTable(teams.Count == 0 ? columns : [.. columns, "TEAM", "SHARE", "CHANGE"]);
         foreach (var member in cluster.Members)
         {
             string[] cells = [$"{member.Slot}", member.Address ?? "-", member.State.ToString().ToLowerInvariant()];
+            cells = hasWeights ? [.. cells, $"{member.Weight}"] : cells;
             table.Add(teams.GetValueOrDefault(member.Team) is { } team && TeamStatusInfo.Of(team, [], 0) is var info
                 ? [.. cells, $"{team.Number}", info.Share, info.Activity]
                 : cells);
@@ -114,7 +116,8 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
 
         var lines = table.Lines().Prepend(
             $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}; prepare needs {cluster.PrepareQuorum}, accept " +
-            $"{cluster.AcceptQuorum} of {slots} slots{(teams.Count > 1 ? " in team 0" : "")}");
+            $"{cluster.AcceptQuorum} of {votes} {(votes > home.Count ? "votes" : "slots")}" +
+            (teams.Count > 1 ? " in team 0" : ""));
         return cluster.Change is not { } change ? lines : lines.Append(
             $"A change is under way, begun by {change.By}: {Describe(change)}. Continue it with 'caspaxos cluster " +
             "resume', or take it back with 'caspaxos cluster abort'.");

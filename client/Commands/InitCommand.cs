@@ -41,7 +41,9 @@ internal static class InitCommand
         RunAsync,
         Resume,
         Wait,
-        Teams);
+        Teams,
+        WeightOptions.OfInit,
+        WeightOptions.AcceptRisk);
 
     /// <summary>
     /// Makes a cluster whose silos wait for a restore. Does nothing if an earlier run has made it, so that an
@@ -79,7 +81,12 @@ internal static class InitCommand
         var seconds = context.Get(Wait) is >= 0 and <= WaitSecondsMax and var wait
             ? wait
             : throw CommandFailedException.Usage($"--wait must be 0 to {WaitSecondsMax} seconds.");
-        var init = new ClusterInit(null, null, context.Get(Resume), settings.AllowSharedServer);
+        var init = new ClusterInit(null, null, context.Get(Resume), settings.AllowSharedServer)
+        {
+            Weights = WeightOptions.Parse(context.Get(WeightOptions.OfInit)),
+            AcceptRisk = context.Get(WeightOptions.AcceptRisk),
+            ShowLosses = losses => context.Printer.Note(string.Join('\n', LossTable.Lines(losses))),
+        };
         var (made, warnings) = await MakeAsync(context, settings, init, seconds, $" with {Resume.Name}");
         return context.Finish(
             ExitCodes.Applied,
@@ -111,11 +118,11 @@ internal static class InitCommand
                 TimeSpan.FromSeconds(seconds),
                 reason => context.Printer.Note($"Waiting, for {seconds} s at most. {reason}"),
                 context.Token);
-            return (made, made.AcceptQuorum < made.Slots ? [.. shared] : [.. shared, TooFew]);
+            return (made, made.AcceptQuorum < made.Slots || made.IsWeighted ? [.. shared] : [.. shared, TooFew]);
         }
-        catch (ArgumentException wrong) when (init.Teams != 1)
+        catch (ArgumentException wrong) when (init.Teams != 1 || init.Weights is not null)
         {
-            throw CommandFailedException.Usage($"--teams is {init.Teams}. {wrong.Message}");
+            throw CommandFailedException.Usage((init.Teams == 1 ? "" : $"--teams is {init.Teams}. ") + wrong.Message);
         }
         catch (ClusterException refused)
         {
@@ -151,8 +158,9 @@ internal static class InitCommand
 
     private static string[] Describe(Configuration made, IEnumerable<string> warnings) =>
     [
-        $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must " +
-        $"promise, {made.AcceptQuorum} must accept{(made.Map is null ? "" : " in team 0")}.",
+        $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} " +
+        $"{(made.Halves[0].IsWeighted ? "votes " : "")}must promise, {made.AcceptQuorum} must " +
+        $"accept{(made.Map is null ? "" : " in team 0")}.",
         .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}")
             .Select((line, slot) => made.Map is null ? line : $"{line}, team {made.TeamOf(slot).Holder.Team}"),
         .. warnings.Select(static warning => $"Warning: {warning}"),

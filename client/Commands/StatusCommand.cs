@@ -67,11 +67,14 @@ internal static class StatusCommand
 
     private static void Print(Printer printer, ServiceStatus status, IReadOnlyList<string> warnings, bool lacksQuorum)
     {
+        var votes = status.Quorums is { IsWeighted: true } half
+            ? $" votes, and they have {half.VotesOf(SlotSet.Of(status.Serving))}"
+            : "";
         printer.Line(string.Create(
             CultureInfo.InvariantCulture,
             $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(lacksQuorum ? "NO" : "yes")} " +
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
-            $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{(status.Teams is null ? "" : " in team 0")})"));
+            $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}{(status.Teams is null ? "" : " in team 0")})"));
         printer.Line(StopRule.Describe(status.StopObstacle));
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
@@ -188,6 +191,12 @@ internal static class StatusCommand
         json.WriteNumber("epoch", status.Epoch);
         json.WriteNumber("prepareQuorum", status.PrepareQuorum);
         json.WriteNumber("acceptQuorum", status.AcceptQuorum);
+        if (status.Weights is { } weights)
+        {
+            json.WritePropertyName("weights");
+            JsonSerializer.Serialize(json, weights, JsonSerializerOptions.Web);
+        }
+
         if (status.Teams is { } teams)
         {
             json.WritePropertyName("teams");

@@ -143,7 +143,7 @@ internal sealed class DirectService : IRegisterService
         var kind = nodes.Count == 0 ? "database" : nodes.Count == settings.Slots.Count ? "node" : "slot";
         return reached == 0
             ? new CommandFailedException(ExitCodes.Failed, $"Cannot connect to any {kind}. {failure.Message}")
-            : reached <= settings.Slots.Count / 2
+            : reached <= settings.Slots.Count / 2 || failure.LacksVotes
             ? new CommandFailedException(
                 ExitCodes.Unavailable, $"Unavailable, nothing was changed. Try again later. {failure.Message}")
             : new CommandFailedException(ExitCodes.Failed, failure.Message);

@@ -53,6 +53,9 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
             Reason = request.Reason,
             RegistersPerSecond = request.Rate,
             IfEpoch = request.IfEpoch,
+            Weights = request.Weights,
+            Team = request.Team,
+            AcceptRisk = request.AcceptRisk,
         };
         if (request.DryRun)
         {
@@ -146,7 +149,10 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
         bool DryRun = false,
         string? Reason = null,
         int? Rate = null,
-        long? IfEpoch = null);
+        long? IfEpoch = null,
+        int[]? Weights = null,
+        int Team = 0,
+        bool AcceptRisk = false);
 
     /// <summary>The body of a request for another address.</summary>
     private sealed record AddressRequest([property: JsonRequired] string Address);

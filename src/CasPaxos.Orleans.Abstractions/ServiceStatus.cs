@@ -35,9 +35,17 @@ public sealed record ServiceStatus
 
     /// <summary>True if enough slots serve for every operation.</summary>
     /// <remarks>With several teams, this is the quorum of team 0, which every silo needs.</remarks>
-    public bool HasQuorum => Teams is [var home, ..]
-        ? home.HasQuorum(Serving)
-        : Serving.Count() >= Math.Max(PrepareQuorum, AcceptQuorum);
+    public bool HasQuorum => Quorums.IsReadQuorum(SlotSet.Of(Serving));
+
+    /// <summary>
+    /// The votes of the <see cref="Slots"/>, in their order; null if each has one. The quorums then count votes.
+    /// </summary>
+    [Id(9)]
+    public IReadOnlyList<int>? Weights { get; init; }
+
+    /// <summary>True if the silo that answered sees only silos that know weights.</summary>
+    [Id(10)]
+    internal bool SilosKnowWeights { get; init; }
 
     /// <summary>The teams and their shares; null unless the cluster has grown.</summary>
     [Id(7)]
@@ -52,8 +60,7 @@ public sealed record ServiceStatus
 
     /// <summary>
     /// A client of release 0.3 reads this as <see cref="IsChanging"/>. It would count all teams as one, and allow a
-    /// stop
-    /// that ends a quorum.
+    /// stop that ends a quorum.
     /// </summary>
     [Id(6)]
     internal bool ForbidsStop { get; init; }
@@ -65,8 +72,12 @@ public sealed record ServiceStatus
     public bool MayStop => StopObstacle is null;
 
     /// <summary>Why no further node or database may stop; null if one may.</summary>
-    public string? StopObstacle =>
-        StopRule.FindObstacle(Slots.Select(SlotHealth.Of), Math.Max(PrepareQuorum, AcceptQuorum), IsChanging, Teams);
+    public string? StopObstacle => StopRule.FindObstacle(Slots.Select(SlotHealth.Of), Quorums, IsChanging, Teams);
+
+    /// <summary>The quorums of team 0.</summary>
+    internal Half Quorums => Teams is [var home, ..]
+        ? home.Quorums
+        : Half.Of(SlotSet.Of(Slots.Select(static slot => slot.Slot)), Weights, PrepareQuorum, AcceptQuorum);
 
     internal IEnumerable<int> Serving => Slots.Where(static slot => slot.Serves).Select(static slot => slot.Slot);
 

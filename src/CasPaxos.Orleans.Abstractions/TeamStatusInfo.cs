@@ -31,6 +31,12 @@ public sealed record TeamStatusInfo(
     [Id(7)]
     public bool IsLeaving { get; init; }
 
+    /// <summary>The votes of its slots, in their order; null if each has one. The quorum then counts votes.</summary>
+    [Id(8)]
+    public IReadOnlyList<int>? Weights { get; init; }
+
+    internal Half Quorums => Half.Of(SlotSet.Of(Slots), Weights, Quorum, Quorum);
+
     /// <summary>Its part of all registers, for people.</summary>
     internal string Share => ShareOf(Partitions);
 
@@ -48,7 +54,8 @@ public sealed record TeamStatusInfo(
     internal static TeamStatusInfo[]? Of(Configuration configuration) => configuration.Map is null
         ? null
         : [.. ClusterTeam.Of(configuration).Zip(
-            configuration.Teams, static (team, view) => Of(team, view.All.ToList(), view.ReadQuorum))];
+            configuration.Teams,
+            static (team, view) => Of(team, view.All.ToList(), view.ReadQuorum) with { Weights = view.ListWeights() })];
 
     internal static TeamStatusInfo Of(ClusterTeam team, IReadOnlyList<int> slots, int quorum) =>
         new(team.Number, slots, quorum, team.Partitions)
@@ -59,5 +66,5 @@ public sealed record TeamStatusInfo(
             IsLeaving = team.IsLeaving,
         };
 
-    internal bool HasQuorum(IEnumerable<int> serving) => serving.Count(Slots.Contains) >= Quorum;
+    internal bool HasQuorum(IEnumerable<int> serving) => Quorums.IsReadQuorum(SlotSet.Of(serving));
 }

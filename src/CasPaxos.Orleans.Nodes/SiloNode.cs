@@ -49,7 +49,7 @@ internal sealed partial class SiloNode
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
         _catchUp = new NodeCatchUp(_cluster.CatchUpInterval, _logger);
-        _offer = new NodeOffer(_cluster) { KnowAllTeams = KnowAllTeams };
+        _offer = new NodeOffer(_cluster) { AreSilosCurrent = AreSilosCurrent };
         _cluster.Tls?.WatchFiles(loggers);
 
         // Each session reads the current secrets, so that they can be replaced while the silo runs.
@@ -238,10 +238,10 @@ internal sealed partial class SiloNode
     }
 
     /// <summary>Only an active silo has seen the others, and a stopping one may have disposed its services.</summary>
-    private bool KnowAllTeams() => _role is not null
+    private bool AreSilosCurrent() => _role is not null
         && _server is not null
         && _services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active
-        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.ProtocolWithTeams;
+        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.ProtocolWithWeights;
 
     private AcceptorServerOptions ServerOptions() => new()
     {

@@ -40,8 +40,9 @@ internal sealed class ScanScope
         ? new(_configuration, answered, pages)
         : new(_configuration, answered, pages, Counts, _query.Limit) { Asked = Slots };
 
-    public string DescribeLack(SlotSet answered) => _configuration.Map is null
-        ? $"Only {answered.Count} of the {_configuration.ReadQuorum} needed acceptors answered. "
+    public string DescribeLack(SlotSet answered) => _configuration is { Map: null, Halves: [.., var half] }
+        ? $"Only {(half.IsWeighted ? half.VotesOf(answered) : answered.Count)} of the {half.ReadQuorum} needed " +
+            $"{(half.IsWeighted ? "votes" : "acceptors")} answered. "
         : $"Too few acceptors of {_views.First(view => !view.IsReadQuorum(answered)).DescribeTeam()} answered. ";
 
     private bool Counts(FoundRow found) => _configuration.For(found.Row.Key) is var view

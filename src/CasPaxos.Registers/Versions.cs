@@ -28,8 +28,8 @@ internal static class Versions
     /// <summary>From this version on, silos read packed states and events, and binary states.</summary>
     public const int ProtocolWithPacking = 5;
 
-    /// <summary>From this version on, processes know teams.</summary>
-    public const int ProtocolWithTeams = 5;
+    /// <summary>From this version on, processes know teams and weights.</summary>
+    public const int ProtocolWithWeights = 5;
 
     private const int CommitDigits = 7;
 

@@ -109,7 +109,9 @@ public sealed class Configuration
     /// Begins a change of the slots, or of the sizes of the quorums (rule 18). <see cref="Finish"/> and
     /// <see cref="Abort"/> end it.
     /// </summary>
-    /// <param name="added">The store of a new slot; null for none. The slot gets the lowest free number.</param>
+    /// <param name="added">
+    /// The store of a new slot; null for none. The slot gets the lowest free number, and the weight of the removed one.
+    /// </param>
     /// <param name="removed">The slot that leaves the cluster; null for none.</param>
     /// <param name="prepareQuorum">How many slots must promise afterwards; null for a majority.</param>
     /// <param name="acceptQuorum">How many slots must accept afterwards; null for a majority.</param>
@@ -139,9 +141,16 @@ public sealed class Configuration
             slots = slots.With(free);
         }
 
-        var majority = (slots.Count / 2) + 1;
-        var after = new Half(slots, prepareQuorum ?? majority, acceptQuorum ?? majority);
+        var after = team.Halves[0].ChangeTo(slots, prepareQuorum, acceptQuorum);
         return team.Next(members, [team.Halves[0], after], Floors);
+    }
+
+    /// <summary>Begins a change of the weights of this team. It is joint like any other (rule W2).</summary>
+    /// <inheritdoc cref="Half.Of"/>
+    internal Configuration BeginWeighing(IReadOnlyList<int> weights, int? prepare = null, int? accept = null)
+    {
+        CheckStable();
+        return Next(Members, [Halves[0], Half.Of(Halves[0].Slots, weights, prepare, accept)], Floors);
     }
 
     /// <summary>Ends a change: makes the stable configuration with the slots after it.</summary>
@@ -226,6 +235,9 @@ public sealed class Configuration
     /// <summary>See <see cref="Half.ReadQuorum"/>.</summary>
     public int ReadQuorum => Halves[^1].ReadQuorum;
 
+    /// <summary>True if a slot of any team has more than one vote, before or after a change.</summary>
+    internal bool IsWeighted => this.Teams.Any(static team => team.Halves.Any(static half => half.IsWeighted));
+
     /// <summary>The teams and their partitions; null for a cluster that has never had a second team.</summary>
     internal PartitionMap? Map { get; }
 
@@ -249,7 +261,7 @@ public sealed class Configuration
     /// </remarks>
     public bool IsPrepareQuorum(SlotSet slots) =>
         Suffices(slots, static half => half.PrepareQuorum)
-        && (Halves.Length == 1 || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum);
+        && (Halves.Length == 1 || Halves[0].IsReadQuorum(slots));
 
     /// <summary>Returns true if a value that these slots have accepted is chosen (paper §2.2, step 6).</summary>
     public bool IsAcceptQuorum(SlotSet slots) => Suffices(slots, static half => half.AcceptQuorum);
@@ -340,7 +352,7 @@ public sealed class Configuration
     {
         foreach (var half in Halves)
         {
-            if (slots.Intersect(half.Slots).Count < quorumOf(half))
+            if (!half.IsQuorum(slots, quorumOf(half)))
             {
                 return false;
             }

@@ -31,25 +31,35 @@ internal static class WireSlots
         }
     }
 
-    public static Description ToWire(this SlotFacts facts) => new()
+    public static Description ToWire(this SlotFacts facts)
     {
-        Problem = facts.Problem ?? "",
-        ProblemIsFinal = !facts.ProblemMayPass,
-        Server = facts.Server ?? "",
-        Store = facts.Store ?? "",
-        HowToClear = facts.HowToClear,
-        Identity = facts.Identity?.ToWire(),
-        Zone = facts.Zone ?? "",
-        Offer = facts.Offer is { } offer
-            ? new Offer
-            {
-                ClusterId = offer.ClusterId.ToWire(),
-                IsSpare = offer.IsSpare,
-                FreeBytes = offer.FreeBytes,
-                MayFormTeam = offer.MayFormTeam,
-            }
-            : null,
-    };
+        var message = new Description
+        {
+            Problem = facts.Problem ?? "",
+            ProblemIsFinal = !facts.ProblemMayPass,
+            Server = facts.Server ?? "",
+            Store = facts.Store ?? "",
+            HowToClear = facts.HowToClear,
+            Identity = facts.Identity?.ToWire(),
+            Zone = facts.Zone ?? "",
+            KnowsWeights = facts.KnowsWeights,
+            Offer = facts.Offer is { } offer
+                ? new Offer
+                {
+                    ClusterId = offer.ClusterId.ToWire(),
+                    IsSpare = offer.IsSpare,
+                    FreeBytes = offer.FreeBytes,
+                    MayFormTeam = offer.MayFormTeam,
+                }
+                : null,
+        };
+        if (facts.SilosKnowWeights is { } know)
+        {
+            message.SilosKnowWeights = know;
+        }
+
+        return message;
+    }
 
     /// <summary>Converts the description that a node has returned.</summary>
     /// <param name="description">The message.</param>
@@ -64,6 +74,8 @@ internal static class WireSlots
         HowToClear = description.HowToClear,
         Identity = description.Identity?.ToIdentity(),
         Zone = NullIfEmpty(description.Zone),
+        KnowsWeights = description.KnowsWeights,
+        SilosKnowWeights = description.HasSilosKnowWeights ? description.SilosKnowWeights : null,
         Offer = description.Offer is { } offer
             ? new StoreOffer(offer.ClusterId.ToGuid("The cluster's id"), offer.IsSpare, offer.FreeBytes)
             {

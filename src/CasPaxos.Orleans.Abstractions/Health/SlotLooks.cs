@@ -34,6 +34,9 @@ internal static class SlotLooks
             AcceptQuorum = configuration.AcceptQuorum,
             IsChanging = configuration.Changing.IsJoint,
             Teams = TeamStatusInfo.Of(configuration),
+            Weights = configuration.IsWeighted
+                ? configuration.All.ToList().Select(slot => configuration.TeamOf(slot).WeightOf(slot)).ToArray()
+                : null,
             Silos = [],
             Slots = await Task.WhenAll(
                 Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains).Select(askAsync)),

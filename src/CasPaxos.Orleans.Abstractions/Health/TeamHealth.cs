@@ -47,10 +47,10 @@ public sealed record TeamHealth(TeamStatusInfo Team, int Serving, int Margin, IR
             var own = team.Slots.SelectMany(slot => all[slot]).ToList();
             var serving = SlotSet.Of(own.Where(static slot => slot.Reachable).Select(static slot => slot.Slot));
             var margin = configuration?.TeamOf(team.Slots[0]).Halves
-                .Min(half => serving.Intersect(half.Slots).Count - half.ReadQuorum);
+                .Min(half => half.MarginOf(serving));
             var zones = own.Select(static slot => slot.Store?.Zone).OfType<string>().Distinct()
                 .Order(StringComparer.Ordinal);
-            return new(team, serving.Count, margin ?? serving.Count - team.Quorum, [.. zones]);
+            return new(team, serving.Count, margin ?? team.Quorums.MarginOf(serving), [.. zones]);
         }
     }
 

@@ -67,7 +67,10 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             {Facts(
                 ("Registers to copy", plan.Change?.Total is { } total ? $"about {total:N0}" : null),
                 ($"Prepare quorum{ofHome}", plan.PrepareQuorum),
-                ($"Accept quorum{ofHome}", plan.AcceptQuorum))}
+                ($"Accept quorum{ofHome}", plan.AcceptQuorum),
+                ("Weights", plan.Members.Any(static member => member.Weight > 1)
+                    ? string.Join(' ', plan.Members.Select(static member => member.Weight))
+                    : null))}
             {Table("Members", MemberColumns[..columns], plan.Members.Select(
                 member => new object?[] { member.Slot, member.Address, member.State, member.Team }[..columns]))}
             {Form(visit, "change", H($"{fields}<button>Begin the change</button>{Link("Cancel", "cluster")}"))}

@@ -19,8 +19,8 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     /// <summary>Why the node offers nothing although it has found a cluster; null if there is no such reason.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>See <see cref="StoreOffer.MayFormTeam"/>.</summary>
-    public Func<bool> KnowAllTeams { get; init; } = static () => false;
+    /// <summary>True if this silo is active, and all silos that it sees know teams and weights.</summary>
+    public Func<bool> AreSilosCurrent { get; init; } = static () => false;
 
     /// <summary>The zone of this node; null if its settings name none.</summary>
     public string? Zone => options.Zone?.Trim() is [_, ..] zone ? zone : null;
@@ -64,9 +64,10 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     public SlotFacts AddTo(SlotFacts facts) => facts with
     {
         Zone = Zone,
+        SilosKnowWeights = AreSilosCurrent(),
         MayBeSpare = options.CanBeSpare,
         Offer = _cluster is { } cluster
-            ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = KnowAllTeams() }
+            ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = AreSilosCurrent() }
             : null,
     };
 

@@ -28,6 +28,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         SiloRegisters registers,
         RegisterHost stores,
         StoreProbes probes,
+        SiloVersions versions,
         AcceptorMap map,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
@@ -37,6 +38,8 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         _checks = new MembershipOptions
         {
             AskSilosAsync = probes.FindProblemAsync,
+            FindNode = stores.FindNewMember,
+            DoSilosKnowWeightsAsync = _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
             FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
         };
         _sweeps = new PeriodicSweep(

@@ -52,8 +52,9 @@ internal sealed class Cut : IAsyncDisposable
     /// <summary>The slots whose snapshots show the moment.</summary>
     public IReadOnlyList<CutSlot> Counted => _counted;
 
-    private string Quorum =>
-        _configuration.Teams.Length > 1 ? "a quorum of a team's" : $"{_configuration.Halves[0].PrepareQuorum}";
+    private string Quorum => _configuration.Teams.Length > 1 ? "a quorum of a team's"
+        : _configuration.IsWeighted ? "a quorum of the"
+        : $"{_configuration.Halves[0].PrepareQuorum}";
 
     /// <summary>Takes a cut. Writes pause for about one round trip and one commit.</summary>
     /// <exception cref="CutException">No cut is possible now.</exception>
@@ -205,9 +206,19 @@ internal sealed class Cut : IAsyncDisposable
     /// <summary>Returns the slots that each team still lacks for its quorum, or else one more.</summary>
     private List<CutSlot> ChooseNext(List<CutSlot> unasked, SlotSet answered)
     {
-        var lacking = _configuration.Views.Select(static view => view.Halves[0]).Distinct().SelectMany(
-            half => unasked.Where(slot => half.Slots.Contains(slot.Slot))
-                .Take(half.PrepareQuorum - answered.Intersect(half.Slots).Count));
+        var lacking = new List<CutSlot>();
+        foreach (var half in _configuration.Views.Select(static view => view.Halves[0]).Distinct())
+        {
+            foreach (var slot in unasked.Where(slot => half.Slots.Contains(slot.Slot)))
+            {
+                if (!half.IsQuorum(answered, half.PrepareQuorum))
+                {
+                    lacking.Add(slot);
+                    answered = answered.With(slot.Slot);
+                }
+            }
+        }
+
         return [.. lacking.DefaultIfEmpty(unasked[0])];
     }
 

@@ -63,9 +63,9 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
     private static string DescribeQuorum(Configuration configuration) => configuration.Teams.Length > 1
         ? "a quorum of each team"
         : configuration.Halves is [var before, var after]
-        ? $"{before.ReadQuorum} of the {before.Slots.Count} slots before the change of the members, and " +
-            $"{after.PrepareQuorum} of the {after.Slots.Count} after it"
-        : $"{configuration.PrepareQuorum} of the {configuration.Slots} slots";
+        ? $"{before.Describe(before.ReadQuorum)} before the change of the members, and " +
+            $"{after.PrepareQuorum} of the {after.Votes} after it"
+        : configuration.Halves[0].Describe(configuration.PrepareQuorum);
 
     private async Task<Cut> TryAsync(Configuration configuration, TimeSpan limit)
     {
@@ -138,6 +138,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
                 CutProblem.TooSlow,
                 (configuration.Teams.Length > 1
                     ? "No quorums of all teams"
+                    : configuration.IsWeighted ? "No quorum"
                     : $"No {configuration.PrepareQuorum} slots") +
                 $" stood still together within {limit.TotalMilliseconds} ms. " +
                 $"Run the backup nearer to the slots, or when they have less load. {CutSlot.Explain(ready)}".Trim());

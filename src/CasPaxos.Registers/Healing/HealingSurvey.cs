@@ -60,7 +60,7 @@ internal sealed class HealingSurvey(
             }
             : null;
 
-    private static async Task<T?> OrNullAsync<T>(Task<T> call, CancellationToken deadline)
+    public static async Task<T?> OrNullAsync<T>(Task<T> call, CancellationToken deadline)
         where T : class
     {
         await ((Task)call.WaitAsync(deadline)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -37,7 +37,7 @@ internal sealed record Inspection(
         var shown = copies.Rows.Zip(
             copies.States, (found, state) => InspectedCopy.Of(found, state, !unlisted.Contains(found.Slot))).ToList();
         var agreed = shown.Where((copy, i) => copy.Etag is not null
-            && copies.Rows.Count(other => other.Holds(copies.Rows[i].Row)) >= half.ReadQuorum);
+            && half.IsReadQuorum(CopyReader.SlotsOf(copies.Rows.Where(other => other.Holds(copies.Rows[i].Row)))));
         return new Inspection(
             key.Text,
             agreed.FirstOrDefault()?.Etag,

@@ -26,7 +26,7 @@ internal enum CopyState
     Contradictory,
 
     /// <summary>
-    /// Most slots have nothing, so this value cannot be chosen. A creation was not finished, somebody has put an
+    /// Slots with most of the votes have nothing, so this value cannot be chosen. A creation was not finished, somebody has put an
     /// erased row back, or somebody has deleted the other rows.
     /// </summary>
     Orphan,
@@ -54,10 +54,11 @@ internal sealed class RegisterCopies
         _states = Array.ConvertAll(rows, found => FindDamage(found.Row, checksum, counterLimit));
         var intact = rows.Where((_, i) => _states[i] == CopyState.Current).ToArray();
 
-        // Of two values for the highest ballot, the more frequent one counts.
-        var newest = intact.DefaultIfEmpty().MaxBy(found => (found.Row.AcceptedBallot, HoldersOf(found.Row).Count)).Row;
+        // Of two values for the highest ballot, the one with more votes counts.
+        var newest = intact.DefaultIfEmpty()
+            .MaxBy(found => (found.Row.AcceptedBallot, half.VotesOf(HoldersOf(found.Row)))).Row;
         Holders = HoldersOf(newest);
-        IsAgreed = Holders.Count >= half.ReadQuorum;
+        IsAgreed = half.IsReadQuorum(Holders);
         if (newest.AcceptedBallot.IsZero)
         {
             return;
@@ -65,9 +66,9 @@ internal sealed class RegisterCopies
 
         Record = TryDecode(newest.Value);
         var isContradicted = intact.Count(found => found.Row.AcceptedBallot == newest.AcceptedBallot) > Holders.Count;
-        var empty = HoldersOf(default).Count;
+        var empty = half.VotesOf(HoldersOf(default));
         var isOrphan = Record is { IsTombstone: false }
-            && half.Slots.Count - empty < Math.Min(half.AcceptQuorum, empty);
+            && half.Votes - empty < Math.Min(half.AcceptQuorum, empty);
         MayRepair = !isOrphan && (IsAgreed || !isContradicted);
         for (var i = 0; i < rows.Length; i++)
         {

@@ -23,7 +23,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     public static async Task<string?> FindRefusalAsync(RegisterClient registers, CancellationToken cancellationToken)
     {
         var (members, query) = (registers.Configuration, new ListQuery(LockQueue.KeyPrefix) { Limit = 1 });
-        return CountListing(members) < members.ReadQuorum ? null : FindRefusal(
+        return !CanList(members) ? null : FindRefusal(
             members, await registers.Lister.ScanAsync(query, members.All, isPatient: true, cancellationToken));
     }
 
@@ -34,7 +34,7 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     /// <exception cref="InvalidOperationException">A slot that does not answer may have further rows.</exception>
     public async Task RaiseRowsAsync(ImportOptions options, Pace pace, CancellationToken cancellationToken)
     {
-        if (CountListing(registers.Configuration) >= registers.Configuration.ReadQuorum)
+        if (CanList(registers.Configuration))
         {
             await RaiseRowsAsync(LockQueue.KeyPrefix, static (_, _) => true, pace, cancellationToken);
             await RaiseRowsAsync(
@@ -96,9 +96,12 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     }
 
     /// <summary>Slots in grain storage cannot list their rows.</summary>
-    private static int CountListing(Configuration members) => members.Members.Count(static member =>
-        member.Incarnation != Guid.Empty
-        && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true);
+    private static SlotSet ListingOf(Configuration members) => SlotSet.Of(members.All.ToList().Where(
+        slot => members.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
+
+    private static int CountListing(Configuration members) => ListingOf(members).Count;
+
+    private static bool CanList(Configuration members) => members.Halves[^1].IsReadQuorum(ListingOf(members));
 
     /// <summary>Each row has left at least a promise at a quorum, unless that was erased.</summary>
     private static string? FindRefusal(Configuration members, FoundPage page) =>

@@ -8,4 +8,7 @@ public sealed record ClusterMember(int Slot, string? Address, MemberState State)
 {
     /// <summary>The number of its team. It is 0 unless the cluster has grown.</summary>
     public int Team { get; init; }
+
+    /// <summary>Its votes in the quorums of its team. During a change: after it, unless the member leaves.</summary>
+    public int Weight { get; init; } = 1;
 }

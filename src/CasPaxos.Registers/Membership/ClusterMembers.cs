@@ -39,6 +39,7 @@ public sealed record ClusterMembers(
             members.Add(new ClusterMember(slot, configuration.Members[slot].Address, state)
             {
                 Team = configuration.TeamOf(slot).Holder.Team,
+                Weight = configuration.TeamOf(slot).WeightOf(slot),
             });
         }
 
@@ -74,6 +75,7 @@ public sealed record ClusterMembers(
             address = member.Address,
             state = member.State.ToString().ToLowerInvariant(),
             team = member.Team,
+            weight = member.Weight,
         }),
         teams = Teams.Select(static team => new
         {

@@ -2,7 +2,7 @@ namespace CasPaxos.Registers.Membership;
 
 /// <summary>
 /// A change of the members of a cluster, or of its quorums: one slot leaves, one joins, or both. If neither does, only
-/// the quorums change.
+/// the weights or the quorums change.
 /// </summary>
 /// <param name="Removed">The slot that leaves the cluster. Its store may be lost. Null for none.</param>
 /// <param name="Added">
@@ -17,6 +17,20 @@ public sealed record MemberChange(int? Removed = null, string? Added = null)
 
     /// <summary>How many slots must accept afterwards; null for a majority.</summary>
     public int? AcceptQuorum { get; init; }
+
+    /// <summary>
+    /// The votes of each slot of the <see cref="Team"/>, 1 to 9, in the order of the slots. Quorums then count votes.
+    /// No slot may join or leave in the same change. Default null: the slots keep their weights.
+    /// </summary>
+    public IReadOnlyList<int>? Weights { get; init; }
+
+    /// <summary>The team that gets the <see cref="Weights"/>. Default 0.</summary>
+    public int Team { get; init; }
+
+    /// <summary>
+    /// True to allow weights that can leave an acknowledged write on one disk, or in one zone. Default false.
+    /// </summary>
+    public bool AcceptRisk { get; init; }
 
     /// <summary>
     /// True to begin although some of the slots that stay do not answer. A quorum must answer. Default false.

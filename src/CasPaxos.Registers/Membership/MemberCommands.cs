@@ -5,6 +5,7 @@ using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Weighing;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -53,8 +54,10 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             {
                 RegistersPerSecond = change.RegistersPerSecond,
             };
-            var planned = now.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum);
-            CheckTeam(planned.Configuration, member);
+            var planned = change.Weights is null && change.Team == 0
+                ? now.Begin(progress, member, change.Removed, change.PrepareQuorum, change.AcceptQuorum)
+                : new(WeightChange.Plan(now.Configuration, change), progress);
+            CheckTeam(planned.Configuration, member, change);
             if (joining is not null)
             {
                 await joining.CheckServerAsync(planned.Configuration, member!.Value, cancellationToken);
@@ -62,6 +65,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
 
             CheckStaysChangeable(planned.Configuration.Changing);
             await CheckMembersAsync(planned.Configuration.Changing, change.AllowDegraded, cancellationToken);
+            await WeightChange.CheckAsync(now.Configuration, planned.Configuration, change, options, cancellationToken);
             await CheckSilosAsync(joining, cancellationToken);
             var lister = await CheckListingAsync(planned.Configuration.Changing.Halves[0], cancellationToken);
             planned = planned with { Change = progress with { Total = await CountAsync(lister, cancellationToken) } };
@@ -153,6 +157,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         var (cluster, team) = (ClusterMembers.Of(record), record.Configuration.Changing);
         return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
             .Select(member => $"slot {member.Slot} ({member.Address}) {member.State.ToString().ToLowerInvariant()}")
+            .Concat(team.Halves.Any(static half => half.IsWeighted) ? [$"weights {WeightText.Of(team.Halves[^1])}"] : [])
             .Append($"prepare needs {team.PrepareQuorum}, accept {team.AcceptQuorum}"));
 
         static string ListOf(IEnumerable<int> teams) => string.Join(", ", teams.Distinct().Order());
@@ -161,14 +166,16 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     private static bool IsUnderWay(ConfigurationRecord record, MemberChange change, string? added)
     {
         var cluster = ClusterMembers.Of(record);
-        var after = record.Configuration.Changing.Halves[^1];
-        var majority = (after.Slots.Count / 2) + 1;
+        var (team, after) = (record.Configuration.Changing, record.Configuration.Changing.Halves[^1]);
+        var meant = change.Weights is { } weights && weights.Count == after.Slots.Count
+            ? Half.Of(after.Slots, weights, change.PrepareQuorum, change.AcceptQuorum)
+            : team.Halves[0].ChangeTo(after.Slots, change.PrepareQuorum, change.AcceptQuorum);
         return cluster.Change is not null && !record.Configuration.IsHandingOver
             && (change.IfEpoch is null || change.IfEpoch == cluster.Epoch - 1)
             && cluster.Members.FirstOrDefault(member => member.State == MemberState.Leaves)?.Slot == change.Removed
             && cluster.Members.FirstOrDefault(member => member.State == MemberState.Joins)?.Address == added
-            && after.PrepareQuorum == (change.PrepareQuorum ?? majority)
-            && after.AcceptQuorum == (change.AcceptQuorum ?? majority);
+            && (change.Weights is null || (change.Team, change.Weights.Count) == (team.Holder.Team, after.Slots.Count))
+            && after == meant;
     }
 
     /// <summary>True if the latest change was this replacement, and self-healing has made it.</summary>
@@ -198,14 +205,14 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         }
     }
 
-    private static void CheckTeam(Configuration planned, Member? added)
+    private static void CheckTeam(Configuration planned, Member? added, MemberChange change)
     {
         if (planned.Map is not null && added is { Address: var address } && !HealingSurvey.IsNode(address))
         {
             throw new ClusterException($"{address} is no node. A cluster that has had several teams takes only nodes.");
         }
 
-        if (planned.Changing is { Holder.Team: > 0 and var team } && added is null)
+        if (planned.Changing is { Holder.Team: > 0 and var team } && added is null && change.Weights is null)
         {
             throw new ClusterException(
                 $"Team {team} keeps its {Team.Size} members. Use 'caspaxos cluster replace', or 'caspaxos cluster " +
@@ -217,15 +224,19 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     private static void CheckStaysChangeable(Configuration planned)
     {
         var after = planned.Halves[^1];
-        var listing = planned.Members.Where((member, slot) => after.Slots.Contains(slot)
-            && member.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true).Count();
-        if (listing < after.ScanQuorum)
+        var listing = SlotSet.Of(after.Slots.ToList().Where(slot =>
+            planned.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
+        if (!after.IsScanQuorum(listing))
         {
             throw new ClusterException(
-                $"The members could never be changed again: {after.ScanQuorum} slots must list their registers for " +
-                $"that, but only {listing} could. Slots in grain storage cannot. Add a node or a database first.");
+                $"The members could never be changed again: {NameListers(after, "")} must list their registers for " +
+                $"that, but only {after.VotesOf(listing)} could. Slots in grain storage cannot. Add a node or a " +
+                "database first.");
         }
     }
+
+    private static string NameListers(Half half, string article) =>
+        half.IsWeighted ? $"slots with {half.ScanQuorum} votes" : $"{half.ScanQuorum} {article}slots";
 
     private static string Shorten(string note) => note.Length <= NoteMax ? note : note[..NoteMax];
 
@@ -278,19 +289,20 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     private async Task<IAcceptor> CheckListingAsync(Half before, CancellationToken cancellationToken)
     {
         var request = new ScanRequest(registers.Configuration.Epoch, Prefix: "", After: null, Limit: 1);
-        var (listed, failures) = (0, new List<string>());
+        var (listed, failures) = (default(SlotSet), new List<string>());
         await foreach (var scan in Task.WhenEach(registers.Configurations.QueuesOf(before.Slots).Select(async queue =>
         {
             await queue.Acceptor.ScanAsync(request, cancellationToken);
-            return queue.Acceptor;
+            return queue;
         })))
         {
             try
             {
-                var acceptor = await scan;
-                if (++listed == before.ScanQuorum)
+                var queue = await scan;
+                listed = listed.With(queue.Slot);
+                if (before.IsScanQuorum(listed))
                 {
-                    return acceptor;
+                    return queue.Acceptor;
                 }
             }
             catch (AcceptorUnavailableException failure)
@@ -300,8 +312,8 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         }
 
         throw new ClusterException(
-            $"{before.ScanQuorum} of the slots must list their registers for a change, but {listed} can. " +
-            string.Join(' ', failures),
+            $"For a change, {NameListers(before, "of the ")} must list their registers, but {before.VotesOf(listed)} " +
+            $"can. {string.Join(' ', failures)}",
             mayPass: true);
     }
 

@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Weighing;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -32,6 +33,15 @@ internal sealed record MembershipOptions
     /// null, they are not asked.
     /// </summary>
     public Func<string, CancellationToken, Task<string?>>? AskSilosAsync { get; init; }
+
+    /// <summary>Returns the store of a node, to ask for its zone and release; null if it cannot be reached.</summary>
+    public Func<string, NewMember?>? FindNode { get; init; }
+
+    /// <summary>Tells whether all silos know weights; its result is null if that is not known here.</summary>
+    public Func<CancellationToken, Task<bool?>>? DoSilosKnowWeightsAsync { get; init; }
+
+    /// <summary>Gets the losses that a team with weights will survive, before the change is checked.</summary>
+    public Action<Losses>? ShowLosses { get; init; }
 
     /// <summary>
     /// Returns the store of a slot and an incarnation, for a client that asks its slots through grains. If this is

@@ -203,14 +203,20 @@ internal static class ClusterDecisions
         }
 
         // The other teams are needed only for their own registers.
-        var home = configuration.Teams[0];
+        var (home, half) = (configuration.Teams[0], configuration.Halves[^1]);
         if (!home.IsPrepareQuorum(usable))
         {
+            var found = half.IsWeighted
+                ? $"{half.VotesOf(usable)} of {half.Votes} votes"
+                : $"{usable.Intersect(home.All).Count} of {home.Slots} slots";
             throw new ClusterException(
-                $"Only {usable.Intersect(home.All).Count} of {home.Slots} slots of " +
-                $"{(configuration.Map is null ? "" : "team 0 of ")}cluster {configuration.ClusterId} can be " +
-                $"used; {configuration.PrepareQuorum} are needed. {Reasons(members.Values)}",
-                mayPass: true);
+                $"Only {found} of {(configuration.Map is null ? "" : "team 0 of ")}cluster {configuration.ClusterId} " +
+                $"can be used; {configuration.PrepareQuorum} are needed. {Reasons(members.Values)}",
+                mayPass: true)
+            {
+                LacksVotes = home.IsWeighted && home.IsPrepareQuorum(
+                    usable.Union(SlotSet.Of(members.Where(one => IsAbsent(one.Value)).Select(one => one.Key)))),
+            };
         }
     }
 

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Weighing;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -15,6 +18,15 @@ internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool R
 
     /// <summary>How many teams the slots form.</summary>
     public int Teams { get; init; } = 1;
+
+    /// <summary>The votes of each slot; null for one each. The quorums are then majorities of the votes.</summary>
+    public IReadOnlyList<int>? Weights { get; init; }
+
+    /// <summary>True to allow weights that can leave an acknowledged write on one disk, or in one zone.</summary>
+    public bool AcceptRisk { get; init; }
+
+    /// <summary>Gets the losses that each team with weights will survive, before anything is written.</summary>
+    public Action<Losses>? ShowLosses { get; init; }
 }
 
 /// <summary>
@@ -36,9 +48,11 @@ internal static class ClusterSlots
         var planned = init.Teams == 1
             ? ClusterDecisions.Plan(stores, init.PrepareQuorum, init.AcceptQuorum, init.ClusterId)
             : ClusterDecisions.PlanTeams(stores, init.Teams, init.ClusterId);
+        planned = init.Weights is { } weights ? FirstWeights.Apply(planned, weights) : planned;
         var slots = await ProbeAsync(stores, cancellationToken);
         var warnings = ClusterDecisions.FindSharedServers(planned, slots, init.AllowSharedServer);
         var configuration = ClusterDecisions.Resume(slots, init.Resume) ?? planned;
+        CheckWeights(configuration, planned, slots, init);
         foreach (var slot in slots.Where(slot => slot.Identity is null))
         {
             var identity = StoredIdentity.OfFirst(configuration, slot.Slot);
@@ -84,6 +98,26 @@ internal static class ClusterSlots
         {
             found.Dispose();
             throw;
+        }
+    }
+
+    private static void CheckWeights(
+        Configuration configuration, Configuration planned, ImmutableArray<SlotFacts> slots, ClusterInit init)
+    {
+        var halves = configuration.Teams.Select(static team => team.Halves[0]).ToList();
+        if (init.Weights is not null && !halves.SequenceEqual(planned.Teams.Select(static team => team.Halves[0])))
+        {
+            throw new ClusterException(
+                $"The interrupted init has the weights {string.Join(' ', halves.Select(WeightText.Of))}. Finish it " +
+                "without weights, and change them with 'caspaxos cluster weights'.");
+        }
+
+        foreach (var half in halves.Where(half => half.IsWeighted && init.Weights is not null))
+        {
+            var losses = WeightCheck.LossesOf(half, slots);
+            init.ShowLosses?.Invoke(losses);
+            WeightCheck.CheckMembers(configuration, slots);
+            WeightCheck.CheckConsent(losses, init.AcceptRisk);
         }
     }
 

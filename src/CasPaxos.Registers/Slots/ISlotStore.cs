@@ -75,4 +75,7 @@ internal sealed class ClusterException(string message, bool mayPass = false, Exc
 
     /// <summary>True if an init has changed nothing, because a slot does not answer yet.</summary>
     public bool AwaitsSlot { get; init; }
+
+    /// <summary>True if slots with weights are down, so that even most of the slots may be no quorum.</summary>
+    public bool LacksVotes { get; init; }
 }

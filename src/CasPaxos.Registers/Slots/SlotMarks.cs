@@ -70,9 +70,12 @@ internal sealed class SlotMarks(
             opening = await store.ReadAsync(); // After the answers, because marks rise in the meantime.
 
             // Another team can refuse the store, but cannot confirm it (rule P12).
-            needed += answers.Keys.Count(
-                other => IsOfAnotherTeam(other) || (members is { Map: not null } && members.FindSlot(other) is null));
-            var verdict = Openings.Judge(opening.Marks, [.. answers.Values], needed);
+            var witnesses = answers.Keys.Where(
+                other => !IsOfAnotherTeam(other) && (members?.Map is null || members.FindSlot(other) is not null));
+            var missing = members is null
+                ? needed - witnesses.Count()
+                : Openings.CountMissingVotes(members, incarnation, witnesses);
+            var verdict = Openings.Judge(opening.Marks, [.. answers.Values], answers.Count + missing);
             WhyCopyWaits = verdict is OpeningVerdict.Refuse ? null : ExplainCopy(opening, members, answers.Keys);
             if (verdict is OpeningVerdict.Serve && WhyCopyWaits is null && opening.HowToConfirmCopy is not null)
             {
@@ -92,10 +95,8 @@ internal sealed class SlotMarks(
                     await store.ServeAsync();
                     break;
                 case OpeningVerdict.Wait wait:
-                    return "its server was started. It may serve when " + (wait.Missing == 1
-                        ? "one more slot has"
-                        : $"{wait.Missing} more slots have") +
-                        " confirmed that its data is not an old copy. Bring the other slots back.";
+                    return $"its server was started. It may serve when {NameMissing(wait.Missing, members)} " +
+                        "confirmed that its data is not an old copy. Bring the other slots back.";
                 case OpeningVerdict.Refuse:
                     await store.EndServiceAsync(PutBack);
                     return PutBack;
@@ -157,6 +158,10 @@ internal sealed class SlotMarks(
         "example from a backup, or another copy of it has served. It has lost promises and will not serve again. If " +
         "the original data still exists, start the server with the original. Otherwise replace the slot by a new " +
         "member with an empty store.";
+
+    private static string NameMissing(int votes, Configuration? members) => votes == 1 ? "one more slot has"
+        : members?.Halves[0].IsWeighted == true ? $"further slots with {votes} votes have"
+        : $"{votes} more slots have";
 
     /// <summary>Says whom a copy still waits for; null if the store is no copy, or has all the answers.</summary>
     private string? ExplainCopy(StoreOpening opening, Configuration? members, IEnumerable<Guid> answered)

@@ -14,12 +14,23 @@ public static class Openings
     /// <summary>How many other slots must answer before an opened store may serve.</summary>
     /// <remarks>
     /// With fewer answers, no quorum could include this slot anyway. If more were needed, a cluster that has lost a
-    /// minority of its slots for good could not be restarted.
+    /// minority of its slots for good could not be restarted. With weights, fewer answers may be enough.
     /// </remarks>
     public static int AnswersNeeded(Configuration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
         return configuration.Halves.Max(static half => Math.Min(half.PrepareQuorum, half.AcceptQuorum)) - 1;
+    }
+
+    /// <summary>Returns how many votes a store and its witnesses lack for a quorum; 0 or less if none.</summary>
+    /// <remarks>
+    /// A witness that is not in a half has one vote there. It is joining, or has joined since the store was closed.
+    /// </remarks>
+    internal static int CountMissingVotes(Configuration configuration, Guid own, IEnumerable<Guid> witnesses)
+    {
+        var slots = witnesses.Append(own).Select(configuration.FindSlot).ToList();
+        return configuration.Halves.Max(half => Math.Min(half.PrepareQuorum, half.AcceptQuorum)
+            - slots.Sum(slot => Math.Max(1, half.WeightOf(slot ?? -1))));
     }
 
     /// <summary>Decides whether an opened store may serve.</summary>

@@ -5,8 +5,8 @@ internal static class Wholeness
 {
     /// <summary>Returns true if every accept quorum has one of these slots.</summary>
     /// <remarks>The new half of a change counts too, because it may have finished the change and gone on.</remarks>
-    public static bool IsProvenBy(Configuration configuration, SlotSet slots) => configuration.Halves.All(
-        half => slots.Intersect(half.Slots).Count > half.Slots.Count - half.AcceptQuorum);
+    public static bool IsProvenBy(Configuration configuration, SlotSet slots) =>
+        configuration.Halves.All(half => half.MeetsEvery(slots, half.AcceptQuorum));
 
     /// <summary>Returns the latest time as of which a store is whole; null if too few peers were passed.</summary>
     /// <param name="configuration">The configuration in whose epoch all passes were made.</param>

@@ -74,7 +74,7 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
     internal static bool Shows(Configuration configuration, SlotSet slots)
     {
         var half = configuration.Halves[0];
-        return slots.Intersect(half.Slots).Count >= half.PrepareQuorum;
+        return half.IsQuorum(slots, half.PrepareQuorum);
     }
 
     /// <summary>A slot without a row has answered too. A damaged row is no answer (rule 21).</summary>

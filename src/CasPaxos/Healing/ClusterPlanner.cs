@@ -108,7 +108,7 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         var serving = ServingIn(view);
         var isStalled = joint.Any(one => one.Halves[^1].Slots.Except(serving).Count > 0 || !one.IsReadQuorum(serving));
         _stalled = !isStalled ? null : _stalled?.Change == change.Id ? _stalled : (change.Id, now);
-        var hasLostTaker = joint.Any(one => serving.Intersect(one.Halves[^1].Slots).Count < one.ReadQuorum);
+        var hasLostTaker = joint.Any(one => !one.Halves[^1].IsReadQuorum(serving));
         return healing is HealingStep.Replace { Slot: var slot } && !serving.Contains(slot)
             ? new HealingStep.TakeBack($"{healing.Why} Its replacement comes before the hand-over.")
             : now - _stalled?.Since >= (hasLostTaker ? _settle / 5 : replaceAfter)

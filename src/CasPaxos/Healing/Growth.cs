@@ -115,7 +115,7 @@ internal static class Growth
 
         var (serving, well) = (SlotsThat(view, static one => one.Serves), SlotsThat(view, static one => one.IsWell));
         var offered = new Queue<int>(surplus
-            .Where(one => one.Value > 0 && serving.Intersect(one.Key.Slots).Count >= one.Key.Halves[0].ReadQuorum)
+            .Where(one => one.Value > 0 && one.Key.Halves[0].IsReadQuorum(serving))
             .SelectMany(one => owned[one.Key.Number].TakeLast(one.Value)));
         var bytes = (double)map.Teams.Sum(team => BytesOf(view, team)) / Partition.Count;
         var (takers, obstacle) = (new Dictionary<int, int>(), "A team that must give partitions has no quorum.");

@@ -146,8 +146,10 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
     /// <summary>This gives up a working member, so all must be well, and the spare must have run for long.</summary>
     private HealingStep.Replace? FindSeparation(HealingView view)
     {
+        // Weights are an operator's choice of the zone that goes on, and any move could change that (rule W5).
         var configuration = view.Record.Configuration;
-        if (!view.Members.All(static member => member.IsWell && (member.Zone is not null || !member.IsNode))
+        if (configuration.Halves[0].IsWeighted
+            || !view.Members.All(static member => member.IsWell && (member.Zone is not null || !member.IsNode))
             || view.Members.Where(static member => member.IsNode).GroupBy(static member => member.Zone)
                 .MaxBy(static zone => zone.Count()) is not { } crowded
             || configuration.IsReadQuorum(configuration.All.Except(SlotsOf(crowded))))

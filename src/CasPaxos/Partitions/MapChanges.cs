@@ -21,7 +21,7 @@ internal static class MapChanges
 
         var home = members.Count - ((teams - 1) * Team.Size);
         var halves = Enumerable.Range(home, members.Count - home).Chunk(Team.Size).Select(SlotSet.Of)
-            .Prepend(SlotSet.First(home)).Select(Majority);
+            .Prepend(SlotSet.First(home)).Select(static slots => Half.Of(slots, weights: null));
         return new Configuration(clusterId, epoch: 1, [.. members], PartitionMap.Of([.. halves]), floors: default);
     }
 
@@ -41,7 +41,7 @@ internal static class MapChanges
                 }
 
                 var number = Enumerable.Range(1, map.Teams.Length).Except(map.Teams.Select(one => one.Number)).First();
-                map = map with { Teams = map.Teams.Insert(number, new Team(number, [Majority(slots)])) };
+                map = map with { Teams = map.Teams.Insert(number, new Team(number, [Half.Of(slots, weights: null)])) };
             }
 
             return Next(configuration, map, members);
@@ -89,8 +89,6 @@ internal static class MapChanges
         internal Configuration MarkClean(IReadOnlyCollection<int> teams) =>
             Change(configuration, team => teams.Contains(team.Number) ? team with { HasLeftovers = false } : team);
     }
-
-    private static Half Majority(SlotSet slots) => new(slots, (slots.Count / 2) + 1, (slots.Count / 2) + 1);
 
     private static PartitionMap MapOf(Configuration configuration)
     {

@@ -95,6 +95,15 @@ internal static class Routing
         public bool IsLeftover(RegisterKey key, int slot) =>
             configuration.Map is not null && !configuration.For(key).All.Contains(slot);
 
+        /// <summary>Returns the votes of a slot of a view: after a change, unless the slot leaves.</summary>
+        public int WeightOf(int slot) =>
+            configuration.Halves[^1].WeightOf(slot) is > 0 and var after ? after : configuration.Halves[0].WeightOf(slot);
+
+        /// <summary>Returns the weights of all slots of a view, in their order; null if none has a weight.</summary>
+        public int[]? ListWeights() => configuration.Halves.Any(static half => half.IsWeighted)
+            ? [.. configuration.All.ToList().Select(slot => configuration.WeightOf(slot))]
+            : null;
+
         /// <summary>Names a view for an operator.</summary>
         public string DescribeTeam() => configuration.Holder is var (team, taker) && team != taker
             ? $"team {team} (slots {ListOf(configuration.Halves[0].Slots)}) and team {taker} " +

@@ -100,7 +100,7 @@ public sealed class ChangeStep
 
     /// <summary>Returns true if the pages of these slots show every register of the change (rules M5 and P3).</summary>
     internal bool AreEnough(SlotSet listed) => Configuration.Joint.Select(static view => view.Halves[0])
-        .All(half => listed.Intersect(half.Slots).Count >= half.ScanQuorum);
+        .All(half => half.IsScanQuorum(listed));
 
     /// <summary>A giver drops all its copies, so the whole taker must hold what is handed over (rule P10).</summary>
     internal SlotSet MustHoldFor(RegisterKey key) => Configuration.For(key) switch

@@ -24,6 +24,9 @@ public static class ConfigurationCodec
     /// <summary>Only a cluster with a map has it. A process that knows no teams must not count its slots.</summary>
     private const int MapFormat = 2;
 
+    /// <summary>Only a cluster with weights has it, with or without a map. The same holds here (rule W4).</summary>
+    private const int WeightsFormat = 3;
+
     /// <summary>Room for the progress of a change. A character of a key takes up to six bytes in JSON.</summary>
     private const int ProgressMax = (6 * RegisterKey.BytesMax) + 1024;
 
@@ -63,11 +66,11 @@ public static class ConfigurationCodec
         {
             // The format comes first, because another format may have other fields.
             var format = JsonSerializer.Deserialize<FormatDocument>(bytes, Options).Format;
-            return format is Format or MapFormat
+            return format is Format or MapFormat or WeightsFormat
                 ? ToRecord(JsonSerializer.Deserialize<Document>(bytes, Options)!)
                 : throw new RecordFormatException(
                     $"The configuration of the cluster has format {format}, but this version knows only formats " +
-                    $"{Format} and {MapFormat}. Upgrade this process.");
+                    $"{Format} to {WeightsFormat}. Upgrade this process.");
         }
         catch (Exception exception) when (exception is JsonException or ArgumentException)
         {
@@ -79,7 +82,7 @@ public static class ConfigurationCodec
     {
         var (configuration, change) = (record.Configuration.Whole, record.Change);
         return new Document(
-            configuration.Map is null ? Format : MapFormat,
+            configuration.IsWeighted ? WeightsFormat : configuration.Map is null ? Format : MapFormat,
             configuration.ClusterId,
             configuration.Epoch,
             [.. configuration.Members.Select(static member => member == default ? (Member?)null : member)],
@@ -99,11 +102,11 @@ public static class ConfigurationCodec
         };
     }
 
-    internal static HalfDocument[] ToDocument(IEnumerable<Half> halves) =>
-        [.. halves.Select(static half => new HalfDocument([.. half.Slots], half.PrepareQuorum, half.AcceptQuorum))];
+    internal static HalfDocument[] ToDocument(IEnumerable<Half> halves) => [.. halves.Select(
+        static half => new HalfDocument([.. half.Slots], half.PrepareQuorum, half.AcceptQuorum, half.Weights))];
 
     internal static ImmutableArray<Half> ToHalves(HalfDocument[] halves) =>
-        [.. halves.Select(static half => new Half(ToSet(half.Slots), half.Prepare, half.Accept))];
+        [.. halves.Select(static half => Half.Of(ToSet(half.Slots), half.Weights, half.Prepare, half.Accept))];
 
     private static FloorsDocument ToDocument(Floors floors) =>
         new(floors.Ballot.Counter, floors.Ballot.Proposer.Value, floors.Version);
@@ -112,7 +115,7 @@ public static class ConfigurationCodec
     {
         ImmutableArray<Member> members = [.. document.Members.Select(static member => member.GetValueOrDefault())];
         var (id, epoch, floors) = (document.Cluster, document.Epoch, ToFloors(document.Floors));
-        var configuration = document.Format == Format
+        var configuration = document is { Format: Format } or { Format: WeightsFormat, Map: null }
             ? new Configuration(id, epoch, members, ToHalves(document.Halves), floors)
             : new Configuration(
                 id, epoch, members, (document.Map ?? throw new JsonException("It lacks its map.")).ToMap(), floors);
@@ -154,7 +157,7 @@ public static class ConfigurationCodec
         public MapDocument? Map { get; init; }
     }
 
-    internal readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept);
+    internal readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept, int[]? Weights = null);
 
     internal sealed record FloorsDocument(long Counter, Guid Proposer, long Version);
 

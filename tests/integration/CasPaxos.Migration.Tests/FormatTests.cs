@@ -28,7 +28,7 @@ public sealed class FormatTests
         var formats = (
             from file in Directory.EnumerateFiles(Checkout.PathOf("src"), "*.cs", SearchOption.AllDirectories)
             from Match number in Regex.Matches(
-                File.ReadAllText(file), "const (?:int|byte) (?:Map)?Format(?:Now|Version)? = ([0-9]+);")
+                File.ReadAllText(file), "const (?:int|byte) (?:Map|Weights)?Format(?:Now|Version)? = ([0-9]+);")
             select $"{Path.GetFileNameWithoutExtension(file)} {number.Groups[1]}").ToList();
 
         Assert.True(
@@ -65,6 +65,17 @@ public sealed class FormatTests
 
         Assert.Equal([0, 1, 2], record.Configuration.For(new RegisterKey("coordination/locks/a")).All.ToList());
         Assert.Equal([0, 1, 2, 3, 4, 5], record.Configuration.For(Key).All.ToList());
+        Assert.Equal(stored, ConfigurationCodec.Encode(record).ToArray());
+    }
+
+    [Fact]
+    public void A_configuration_with_weights_is_read_in_the_middle_of_their_change()
+    {
+        var stored = File.ReadAllBytes(Sample.PathOf("configuration-format-3", "record.json"));
+
+        var record = ConfigurationCodec.Decode(stored);
+
+        Assert.Equal([[2, 1, 1, 1], [1, 1, 2, 1]], record.Configuration.Halves.Select(static half => half.Weights));
         Assert.Equal(stored, ConfigurationCodec.Encode(record).ToArray());
     }
 

@@ -11,16 +11,22 @@ public sealed class GrowingNodes : IAsyncDisposable
 {
     private readonly TemporaryFolder _folder = new("caspaxos-growing-");
     private readonly IReadOnlyDictionary<string, string> _settings;
+    private readonly SiloNetwork? _network;
     private readonly List<SiloProcess> _silos = [];
     private readonly List<IHost> _clients = [];
 
     /// <param name="nodes">The most nodes that will be started. The first three are in the setting Nodes.</param>
     /// <param name="settings">Further settings of all silos.</param>
-    public GrowingNodes(int nodes, IReadOnlyDictionary<string, string>? settings = null)
+    /// <param name="network">Has a namespace for each node; null for the loopback address.</param>
+    public GrowingNodes(int nodes, IReadOnlyDictionary<string, string>? settings = null, SiloNetwork? network = null)
     {
-        Addresses = [.. Enumerable.Range(0, nodes).Select(static _ => $"http://127.0.0.1:{FreePorts.Next()}")];
-        _settings = settings ?? new Dictionary<string, string>();
+        Addresses = [.. Enumerable.Range(0, nodes).Select(node =>
+            network is null ? $"http://127.0.0.1:{FreePorts.Next()}" : $"http://{network.AddressOf(node)}:7070")];
+        (_settings, _network) = (settings ?? new Dictionary<string, string>(), network);
     }
+
+    /// <summary>Returns the zone of a node; null for none.</summary>
+    public Func<int, string?> ZoneOf { get; init; } = static _ => null;
 
     public IReadOnlyList<string> Addresses { get; }
 
@@ -39,7 +45,10 @@ public sealed class GrowingNodes : IAsyncDisposable
                 .ToDictionary();
             settings[$"{SiloSettings.ClusterSection}:Node"] = Addresses[node];
             settings[$"{SiloSettings.ClusterSection}:CanBeSpare"] = "true";
-            _silos.Add(SiloProcess.Start(settings, _folder.PathOf($"silo-{node}.log")));
+            settings[$"{SiloSettings.ClusterSection}:Zone"] = ZoneOf(node) ?? "";
+            _network?.SettingsOf(node).ToList().ForEach(setting => settings[setting.Key] = setting.Value);
+            _silos.Add(
+                SiloProcess.Start(settings, _folder.PathOf($"silo-{node}.log"), launcher: _network?.LauncherOf(node)));
         }
 
         await Task.WhenAll(
@@ -57,10 +66,10 @@ public sealed class GrowingNodes : IAsyncDisposable
         await Task.WhenAll(_silos.Select(static silo => silo.WaitUntilReadyAsync()));
     }
 
-    /// <summary>Connects an Orleans client to the first silo.</summary>
-    public async Task<IRegisterClient> ConnectAsync()
+    /// <summary>Connects an Orleans client to one silo.</summary>
+    public async Task<IRegisterClient> ConnectAsync(int silo = 0)
     {
-        _clients.Add(SiloClients.Build(SiloProcessCluster.ClusterId, [_silos[0].Gateway], static _ => { }));
+        _clients.Add(SiloClients.Build(SiloProcessCluster.ClusterId, [_silos[silo].Gateway], static _ => { }));
         await _clients[^1].StartAsync();
         return _clients[^1].Services.GetRequiredService<IRegisterClient>();
     }

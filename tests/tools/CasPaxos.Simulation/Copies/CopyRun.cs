@@ -32,8 +32,9 @@ internal sealed class CopyRun
     private CopyRun(long seed)
     {
         _random = new SimulationRandom(seed);
-        _heard = [.. Enumerable.Repeat<IReadOnlyList<OpeningMark>>([], _random.Pick([3, 5]))];
+        _heard = [.. Enumerable.Repeat<IReadOnlyList<OpeningMark>>([], _random.Pick([3, 4, 5]))];
         _members = Configuration.Majority(_random.NextGuid(), 1, [.. _heard.Select(_ => _random.NextGuid())]);
+        _members = seed % 3 == 0 ? WeightDrawing.Weigh(_members, _random) : _members;
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
@@ -57,7 +58,13 @@ internal sealed class CopyRun
         }
 
         var wasCopy = folder.IsCopy;
-        if (!Admit(folder))
+        var (serves, votes) = Admit(folder);
+        if (!wasCopy && folder.PutBack is null && serves != (2 * votes > _members.Halves[0].Votes))
+        {
+            return $"a store {(serves ? "serves" : "waits")}, and has {votes} votes with its witnesses";
+        }
+
+        if (!serves)
         {
             _refused += folder.PutBack is null ? 0 : 1;
             return null;
@@ -73,17 +80,19 @@ internal sealed class CopyRun
         return null;
     }
 
-    private bool Admit(Folder folder)
+    private (bool Serves, int Votes) Admit(Folder folder)
     {
         folder.Open(_random.NextGuid());
 
         // The questions run on other threads, so all failures are drawn before them.
-        var others = Enumerable.Range(1, _heard.Length - 1).ToDictionary(
-            slot => _members.Incarnations[slot],
-            ISlotWitness (slot) => new Member(_heard, slot, answers: _random.Pick([0, 1, 2, 2, 2])));
+        var answers = Enumerable.Range(1, _heard.Length - 1).ToDictionary(slot => slot, _ => _random.Pick([0, 1, 2, 2, 2]));
+        var others = answers.ToDictionary(
+            one => _members.Incarnations[one.Key], ISlotWitness (one) => new Member(_heard, one.Key, one.Value));
         using var marks = new SlotMarks(
             _members.Incarnations[0], () => others, static _ => Task.CompletedTask, Timeout.InfiniteTimeSpan);
-        return Task.Run(() => marks.AdmitAsync(folder, _members)).GetAwaiter().GetResult() is null;
+        return (
+            Task.Run(() => marks.AdmitAsync(folder, _members)).GetAwaiter().GetResult() is null,
+            answers.Keys.Where(slot => answers[slot] > 0).Append(0).Sum(_members.Halves[0].WeightOf));
     }
 
     /// <summary>Writes once. The node may stop before it raises its mark, and some members may miss that.</summary>

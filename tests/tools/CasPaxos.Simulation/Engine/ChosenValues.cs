@@ -114,7 +114,7 @@ internal sealed class ChosenValues(World world, int register)
         {
             var (view, holders) = (known.For(world.Keys[register]), Holders(proposal, known));
             proposal.IsAgreed |= view.Holder.IsMoving
-                ? view.Halves.Any(half => holders.Intersect(half.Slots).Count >= half.AcceptQuorum)
+                ? view.Halves.Any(half => half.IsQuorum(holders, half.AcceptQuorum))
                 : view.IsAcceptQuorum(holders);
             proposal.Installed.Add(store.Incarnation);
             proposal.Dropped.Remove(store.Incarnation);

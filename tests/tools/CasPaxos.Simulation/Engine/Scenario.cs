@@ -68,6 +68,12 @@ internal sealed record Scenario
 
     public required int AcceptQuorum { get; init; }
 
+    /// <summary>The votes of each slot; null for one each.</summary>
+    public int[]? Weights { get; init; }
+
+    /// <summary>The votes that are left after the loss of any one slot.</summary>
+    public int VotesWithoutOne => Weights is null ? Slots - 1 : Weights.Sum() - Weights.Max();
+
     public required Usage[] Registers { get; init; }
 
     public required int Nodes { get; init; }
@@ -166,7 +172,7 @@ internal sealed record Scenario
     public required bool ErasesAtOnce { get; init; }
 
     /// <summary>True if all slots but one contain a prepare quorum. Then the rows of one slot may be damaged.</summary>
-    public bool MayDamage => PrepareQuorum < Slots && Faults.ReconfigureEvery == 0;
+    public bool MayDamage => PrepareQuorum <= VotesWithoutOne && Faults.ReconfigureEvery == 0;
 
     /// <summary>
     /// How long a tombstone must stay so that nearly every retry is answered: twice the retry window. A try on a paused
@@ -178,7 +184,8 @@ internal sealed record Scenario
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"slots {Slots} (prepare {PrepareQuorum}, accept {AcceptQuorum}), registers {string.Join(' ', Registers)}, " +
+        $"slots {Slots} ({(Weights is null ? "" : $"weights {string.Join(' ', Weights)}, ")}" +
+        $"prepare {PrepareQuorum}, accept {AcceptQuorum}), registers {string.Join(' ', Registers)}, " +
         $"nodes {Nodes}, clients {Clients}, operations {Operations}, think {ThinkMax / Millisecond} ms, " +
         $"timeout {ClientTimeout / Millisecond} ms, retry window {RetryWindow / Millisecond} ms, " +
         $"combine {Settings.CombineMax}, room {RoomMax}, erase every {EraseEvery / Millisecond} ms, {Faults}" +

@@ -18,6 +18,7 @@ internal static class ScenarioDrawing
             _ when Reconfigures(seed) => Controller.Draw(General(random), random),
             _ => Draw(random) with { DistanceMax = DistanceOf(seed) },
         };
+        scenario = WeightDrawing.Weighs(seed) ? WeightDrawing.Weigh(scenario, random) : scenario;
         return scenario with
         {
             RoomMax = RoomOf(seed),
@@ -51,7 +52,7 @@ internal static class ScenarioDrawing
 
     /// <summary>A slot may lie only if the other slots contain a quorum of each kind.</summary>
     private static int? LyingSlotOf(long seed, Scenario scenario) =>
-        seed % 32 == 21 && scenario.MayDamage && scenario.AcceptQuorum < scenario.Slots
+        seed % 32 == 21 && scenario.MayDamage && scenario.AcceptQuorum <= scenario.VotesWithoutOne
             ? (int)(seed / 32 % scenario.Slots)
             : null;
 

@@ -101,6 +101,7 @@ internal sealed class TeamChanges(World world)
             >= 15 and < 25 => Replace(now, DrawSlot(now)),
             >= 25 and < 30 => now.MarkLeaving(_random.Chance(0.5) ? [some] : []),
             >= 30 and < 42 => Drain(now, some),
+            >= 42 and < 55 when world.Weighs => WeightDrawing.Reweigh(now.TeamOf(DrawSlot(now)), _random),
             _ => HandOver(now),
         };
     }

@@ -44,7 +44,9 @@ internal sealed class World
         Configuration = Teams is not null && Scenario.Slots > Team.Size
             ? MapChanges.Plan(
                 Random.NextGuid(), [.. incarnations.Select(static one => new Member(one))], Scenario.Slots / Team.Size)
-            : new Configuration(Random.NextGuid(), 1, incarnations, Scenario.PrepareQuorum, Scenario.AcceptQuorum);
+            : WeightDrawing.Apply(Scenario, Random.NextGuid(), incarnations);
+        Weighs = WeightDrawing.Weighs(seed);
+        Configuration = Weighs && Teams is not null ? WeightDrawing.Weigh(Configuration, Random) : Configuration;
         Invariants = new Invariants(this);
         Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
         CatchesUp = seed >= CatchUpPass.FirstSeed && !Scenario.PutsBack;
@@ -72,6 +74,9 @@ internal sealed class World
     public EventQueue Events { get; } = new();
 
     public SimulationRandom Random { get; }
+
+    /// <summary>True if slots have weights, and changes give them others.</summary>
+    public bool Weighs { get; }
 
     public Scenario Scenario { get; }
 

@@ -58,11 +58,11 @@ internal sealed class ExhaustiveModel
 
     private ModelState Begin()
     {
-        var stores = ModelStore.After(_scenario.Before, _scenario.Behind);
+        var stores = ModelStore.After(_scenario.First, _scenario.Before, _scenario.Behind);
         var state = new ModelState
         {
             History = _histories.Of(new ModelHistory(stores[1].Sight with { Version = _scenario.Before.Length }, [])),
-            Configuration = _inputs.Of(ModelScenario.First),
+            Configuration = _inputs.Of(_scenario.First),
         };
         var memory = _scenario.Clock is { } clock ? new ModelMemory(clock) : null;
         Array.ConvertAll(stores, store => Number(store with { Memory = memory })).CopyTo(state.Stores);
@@ -233,7 +233,7 @@ internal sealed class ExhaustiveModel
 
     private int Rebuild(int index, ImmutableArray<object> inputs)
     {
-        var process = _scenario.Processes[index](_moreRounds);
+        var process = _scenario.Processes[index](_scenario, _moreRounds);
         foreach (var input in inputs)
         {
             process.Take(input);

@@ -118,10 +118,10 @@ internal sealed class ModelProposer : ModelProcess
     private string _left;
     private bool _waits;
 
-    public ModelProposer(string operations, int roundsMax, long counter = 10)
+    public ModelProposer(Configuration first, string operations, int roundsMax, long counter = 10)
         : base(roundsMax, timeoutsMax: 1)
     {
-        var (id, first) = (new ProposerId(ModelScenario.Id(operations[0])), ModelScenario.First);
+        var id = new ProposerId(ModelScenario.Id(operations[0]));
         _proposer = new Proposer(ModelScenario.Key, id, counter, first, Catalog, ProposerSettings.Default, Jitter);
         (_left, Epoch) = (operations, first.Epoch);
     }
@@ -187,10 +187,10 @@ internal abstract class ModelTask(int roundsMax) : ModelProcess(roundsMax, timeo
 /// <summary>Erases the register, under the configuration that it knows when it begins.</summary>
 internal sealed class ModelEraser : ModelTask
 {
-    private Configuration _configuration = ModelScenario.First;
+    private Configuration _configuration;
 
-    public ModelEraser(int roundsMax)
-        : base(roundsMax) => Epoch = _configuration.Epoch;
+    public ModelEraser(Configuration first, int roundsMax)
+        : base(roundsMax) => (_configuration, Epoch) = (first, first.Epoch);
 
     /// <summary>A timeout only ends an erasure, as lost replies do.</summary>
     public override bool Can(Move move) => move == Move.Begins && Task is null;
@@ -214,8 +214,10 @@ internal sealed class ModelEraser : ModelTask
     }
 }
 
-/// <summary>Replaces slot 2, or aborts that. Each change of the configuration register is one atomic step.</summary>
-internal sealed class ModelController(int roundsMax) : ModelTask(roundsMax)
+/// <summary>
+/// Replaces slot 2 or sets weights, or aborts that. Each change of the configuration register is one atomic step.
+/// </summary>
+internal sealed class ModelController(Configuration first, int[]? weights, int roundsMax) : ModelTask(roundsMax)
 {
     /// <summary>The attempt of an accept that stands for an install.</summary>
     public const long Install = -1;
@@ -235,8 +237,11 @@ internal sealed class ModelController(int roundsMax) : ModelTask(roundsMax)
         switch (cause)
         {
             case Move.Begins:
-                var record = new ConfigurationRecord(ModelScenario.First)
-                    .Begin(new ChangeProgress(Guid.Empty, "the model"), new Member(ModelScenario.Id(4)), removed: 2);
+                var record = new ConfigurationRecord(
+                    weights is null
+                        ? first.BeginChange(new Member(ModelScenario.Id(4)), removed: 2)
+                        : first.BeginWeighing(weights),
+                    new ChangeProgress(Guid.Empty, "the model"));
                 _step = new ChangeStep(record.Advance(through: null, 1, default), default, long.MaxValue);
                 (Decided, Lists) = (record.Configuration, _step.Lists);
                 return [];

@@ -5,11 +5,10 @@ namespace CasPaxos.Simulation;
 /// <param name="Depth">The most steps of an execution.</param>
 /// <param name="DepthMax">The same in the deep campaign.</param>
 /// <param name="Processes">Makes each process, with a number of additional rounds.</param>
-internal sealed record ModelScenario(string Name, int Depth, int DepthMax, params Func<int, ModelProcess>[] Processes)
+internal sealed record ModelScenario(
+    string Name, int Depth, int DepthMax, params Func<ModelScenario, int, ModelProcess>[] Processes)
 {
     public static readonly RegisterKey Key = new("r");
-
-    public static readonly Configuration First = Configuration.Majority(Id(9), 1, [Id(1), Id(2), Id(3)]);
 
     public static readonly ModelScenario[] All =
     [
@@ -67,7 +66,27 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
         {
             Clock = 100, Catches = ["ceiling-not-listed"],
         },
+        new("two writers with weights", 12, 15, Proposer("ab", 3), Proposer("c", 3))
+        {
+            First = Weigh([1, 2, 1], prepare: 2, accept: 3), Catches = ["accept-counts-slots"],
+        },
+        new("a reader with weights", 12, 16, Proposer("ab", 3), Proposer("R", 3, counter: 30))
+        {
+            First = Weigh([1, 3, 1]), Before = "x", Catches = ["read-counts-slots"],
+        },
+        new("a change of the weights", 11, 14, Proposer("a", 2), Proposer("b", 2, counter: 30), Controller)
+        {
+            First = Weigh([1, 3, 1]),
+            NextWeights = [3, 1, 1],
+            Before = "x",
+            Catches = ["weights-without-joint", "listing-counts-slots"],
+        },
     ];
+
+    public Configuration First { get; init; } = Weigh([1, 1, 1]);
+
+    /// <summary>The weights that a controller sets; null if it replaces a slot.</summary>
+    public int[]? NextWeights { get; init; }
 
     /// <summary>Operations that are done before the first step.</summary>
     public string Before { get; init; } = "";
@@ -101,10 +120,14 @@ internal sealed record ModelScenario(string Name, int Depth, int DepthMax, param
 
     public static Guid Id(int number) => new(number, 0, 0, new byte[8]);
 
-    private static Func<int, ModelProcess> Proposer(string operations, int rounds, long counter = 10) =>
-        more => new ModelProposer(operations, rounds + more, counter);
+    private static Configuration Weigh(int[] weights, int? prepare = null, int? accept = null) => new(
+        Id(9), 1, [new(Id(1)), new(Id(2)), new(Id(3))], [Half.Of(SlotSet.First(3), weights, prepare, accept)], default);
 
-    private static ModelEraser Eraser(int more) => new(3 + more);
+    private static Func<ModelScenario, int, ModelProcess> Proposer(string operations, int rounds, long counter = 10) =>
+        (scenario, more) => new ModelProposer(scenario.First, operations, rounds + more, counter);
 
-    private static ModelController Controller(int more) => new(2 + more);
+    private static ModelEraser Eraser(ModelScenario scenario, int more) => new(scenario.First, 3 + more);
+
+    private static ModelController Controller(ModelScenario scenario, int more) =>
+        new(scenario.First, scenario.NextWeights, 2 + more);
 }

@@ -25,13 +25,13 @@ internal sealed record ModelStore(StoreState State, AcceptorRow? Row = null)
     public Sight Sight => Sight.Of(Accepted.IsZero ? Snapshot.Absent : RecordCodec.Decode(Row!.Value).View);
 
     /// <summary>Makes the stores of all slots; see <see cref="ModelScenario.Before"/>.</summary>
-    public static ModelStore[] After(string operations, int behind)
+    public static ModelStore[] After(Configuration first, string operations, int behind)
     {
         ModelStore[] stores = [.. Enumerable.Range(1, 4).Select(
-            number => new ModelStore(new StoreState(ModelScenario.Id(number)).Adopt(ModelScenario.First)))];
+            number => new ModelStore(new StoreState(ModelScenario.Id(number)).Adopt(first)))];
         for (var i = 0; i < operations.Length; i++)
         {
-            var proposer = new ModelProposer($"{operations[i]}", roundsMax: 2, counter: 3 * i);
+            var proposer = new ModelProposer(first, $"{operations[i]}", roundsMax: 2, counter: 3 * i);
             proposer.Take(Move.Begins);
             for (var request = 0; request < proposer.Sent.Count; request++)
             {

@@ -11,8 +11,7 @@ internal static class ConfigurationMutants
     private const string Controlling = "engine/Controller.cs";
     private const string Databases = "engine/Database.cs";
 
-    private const string MeetsOldPrepares =
-        "&& (Halves.Length == 1 || slots.Intersect(Halves[0].Slots).Count >= Halves[0].ReadQuorum)";
+    private const string MeetsOldPrepares = "&& (Halves.Length == 1 || Halves[0].IsReadQuorum(slots))";
 
     public static readonly Mutant[] All =
     [
@@ -128,11 +127,11 @@ internal static class ConfigurationMutants
         New(
             "listed-by-one-slot",
             "The registers of one slot count as all registers.",
-            new Patch(Halves, "Slots.Count - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "1")) with { From = 2_200 },
+            new Patch(Halves, "Votes - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "1")) with { From = 2_200 },
         New(
             "listed-by-a-prepare-quorum",
             "As many slots as a prepare quorum are enough to list the registers.",
-            new Patch(Halves, "Slots.Count - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "PrepareQuorum"),
+            new Patch(Halves, "Votes - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "PrepareQuorum"),
 
             // This patch breaks nothing. It selects the valid quorums for which the first one makes a difference.
             new Patch(

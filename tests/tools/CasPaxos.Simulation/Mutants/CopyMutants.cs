@@ -15,5 +15,12 @@ internal static class CopyMutants
             "copy-leaves-member-untold",
             "A copy serves although a member has failed between its answer and the copy's first mark.",
             new Patch(Marks, "members, told.Keys)", "members, answers.Keys)")),
+        new(
+            "witnesses-count-slots",
+            "A store waits for as many witnesses as a quorum has votes, whatever their weights are.",
+            new Patch(
+                Marks,
+                "Openings.CountMissingVotes(members, incarnation, witnesses)",
+                "Openings.AnswersNeeded(members) - witnesses.Count()")),
     ];
 }
