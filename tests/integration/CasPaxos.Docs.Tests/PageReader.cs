@@ -42,7 +42,8 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
-        "docs/growing.md" => OfGrowingAsync(),
+        "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
+        "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
     };
@@ -148,11 +149,11 @@ internal sealed class PageReader : IAsyncDisposable
             drill);
     }
 
-    private static async Task<PageReader> OfGrowingAsync()
+    private static async Task<PageReader> OfNodesAsync(int members, int spares)
     {
-        var nodes = new GrowingNodes(6);
-        await nodes.CreateAsync(3);
-        await nodes.StartAsync(6);
+        var nodes = new GrowingNodes(members + spares);
+        await nodes.CreateAsync(members);
+        await nodes.StartAsync(members + spares);
         return new PageReader(
             new PageShell(),
             [

@@ -40,6 +40,30 @@ public sealed class MayStopTests
         Assert.False((status with { IsChanging = true }).MayStop);
     }
 
+    [Theory]
+    [InlineData("2111", "ssss", true, true)]
+    [InlineData("2111", "ssdd", true, false)]
+    [InlineData("2111", "ddss", false, false)]
+    [InlineData("3111", "ssss", true, false)]
+    [InlineData("22221", "ssssd", true, true)]
+    [InlineData("111311", "ssssss", true, false)]
+    [InlineData("311111", "sddsss", true, false)]
+    public async Task With_weights_the_votes_decide(string weights, string slots, bool hasQuorum, bool may)
+    {
+        List<Guid> stores = [.. slots.Select(static _ => Guid.NewGuid())];
+        var configuration = Weighing.FirstWeights.Apply(
+            slots.Length == 6
+                ? Partitions.MapChanges.Plan(Guid.NewGuid(), stores.ConvertAll(static one => new Member(one)), teams: 2)
+                : Configuration.Majority(Guid.NewGuid(), 1, stores),
+            [.. weights.Select(static weight => weight - '0')]);
+
+        var status = await SlotLooks.AskAsync(
+            configuration, slot => Task.FromResult(SlotStatusInfo.Of(slot, new(slots[slot] == 'd' ? "away" : null))));
+
+        Assert.Equal((hasQuorum, may), (status.HasQuorum, status.MayStop));
+        Assert.Equal(status.StopObstacle, StopRule.FindObstacle(status.Slots.Select(SlotHealth.Of), configuration));
+    }
+
     [Fact]
     public async Task A_slot_that_never_answers_does_not_hide_the_quorum_of_the_others()
     {

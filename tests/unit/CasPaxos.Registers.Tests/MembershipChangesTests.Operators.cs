@@ -28,6 +28,33 @@ public sealed partial class MembershipChangesTests
             after.History.Select(one => $"{one.Epoch} {one.By} {one.What.Split(':')[0]} {one.Reason}"));
     }
 
+    [Fact]
+    public async Task Weights_need_consent_and_known_silos_and_then_keep_every_register()
+    {
+        var (registers, silos) = (await FillAsync(), (bool?)null);
+        var changes = new MembershipChanges(registers, new() { DoSilosKnowWeightsAsync = _ => Task.FromResult(silos) });
+        var heavy = new MemberChange { Weights = [1, 1, 3], AcceptRisk = true };
+
+        Assert.Contains("--check-silos", await RefusalAsync(heavy));
+        silos = false;
+        Assert.Contains("Upgrade all silos", await RefusalAsync(heavy));
+        silos = true;
+        Assert.Contains("--accept-risk", await RefusalAsync(heavy with { AcceptRisk = false }));
+        var begun = await changes.Commands.BeginAsync(heavy, null, onlyCheck: false, default);
+        var repeated = await changes.Commands.BeginAsync(heavy, null, onlyCheck: false, default);
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => changes.Commands.BeginAsync(heavy with { Weights = [1, 3, 1] }, null, onlyCheck: false, default));
+        var after = await changes.FinishAsync(progress: null, default);
+        _lost.UnionWith(_first.Incarnations[..2]);
+
+        Assert.Equal((2, begun.Change!.Id), (begun.Configuration.Epoch, repeated.Change!.Id));
+        Assert.Equal([1, 1, 3], ClusterMembers.Of(after).Members.Select(member => member.Weight));
+        Assert.Equal(Registers, (await NewClient(from: after.Configuration).ListAsync(new ListQuery(""))).Registers.Count);
+
+        async Task<string> RefusalAsync(MemberChange change) => (await Assert.ThrowsAsync<MemberRefusedException>(
+            () => changes.Commands.BeginAsync(change, null, onlyCheck: false, default))).Message;
+    }
+
     [Theory]
     [InlineData('a', 64, 64)]
     [InlineData('\u0001', 8, 20)] // Six bytes in JSON.

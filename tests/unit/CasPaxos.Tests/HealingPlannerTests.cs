@@ -75,6 +75,16 @@ public sealed class HealingPlannerTests
         Assert.Equal((1, "c1"), (step.Slot, step.Address));
     }
 
+    [Fact]
+    public void A_team_with_weights_keeps_its_zones_and_its_heavy_member_alone_can_heal_it()
+    {
+        _record = new(Weighing.FirstWeights.Apply(Of("a0", "a1", "b0").Configuration, [3, 1, 1]));
+
+        Assert.Null(LookFor(seconds: 3_600, down: [], Spare("c1")));
+        Assert.Null(LookFor(seconds: 3_600, down: ["a0"], Spare("c1")));
+        Assert.IsType<HealingStep.Replace>(LookFor(seconds: 610, down: ["a1", "b0"], Spare("c1")));
+    }
+
     [Theory]
     [InlineData(HealingPlanner.Name, true)]
     [InlineData("an operator", false)]
