@@ -59,6 +59,22 @@ public sealed class VerifierTests
         Assert.Equal(before, await AcceptedAsync());
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public async Task A_lone_copy_is_an_orphan_unless_its_slot_has_the_votes_of_a_quorum(int heavy, bool isChosen)
+    {
+        await StoreAsync("1a - -");
+        var (_, found) = await new CopyReader(_cluster.Client()).ReadOneAsync(Key, default);
+        var half = Half.Of(SlotSet.First(3), heavy == 0 ? [3, 1, 1] : [1, 3, 1]);
+
+        var copies = new RegisterCopies(Key, half, [.. found.Rows], counterLimit: long.MaxValue);
+
+        Assert.Equal(
+            (isChosen, isChosen, isChosen ? CopyState.Current : CopyState.Orphan),
+            (copies.IsAgreed, copies.MayRepair, copies.States[0]));
+    }
+
     [Fact]
     public async Task A_repair_that_cannot_reach_the_newest_copy_writes_no_older_one()
     {
