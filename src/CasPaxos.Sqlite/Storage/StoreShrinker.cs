@@ -7,7 +7,7 @@ namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
 /// Gives the unused room of a store's file back to the disk, while the store serves. Each step is a short job of the
-/// writer, and changes no row. So a crash at any step loses nothing.
+/// writer, and changes the content of no row. So a crash at any step loses nothing.
 /// </summary>
 internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
 {
@@ -43,8 +43,8 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
     public void Dispose() => _end.Cancel();
 
     /// <summary>
-    /// Shrinks the file if a quarter of it is unused, and was so at the previous look too. A store that soon needs its
-    /// room again would otherwise shrink and grow all the time.
+    /// Shrinks the file if a quarter of it is unused or its pages have many gaps, and this was so at the previous look
+    /// too. A store that soon needs its room again would otherwise shrink and grow all the time.
     /// </summary>
     /// <exception cref="StoreException">The store cannot be used.</exception>
     public async Task LookAsync()
@@ -58,13 +58,17 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         var recent = store.Recent.View([]);
         (var isQuiet, _generation) = (recent.Generation == _generation, recent.Generation);
         recent = isQuiet ? store.Recent.View(new ScanRequest(Epoch: 0, Prefix: "", After: null, Limit: 1)) : recent;
-        var (used, outdated) = await store.ReadAsync(
-            session => (UsedBytes(session.Connection), EstimateOutdated(session.Connection, recent)));
-        var isWasteful = size - used + outdated >= Math.Max(GainMin, size / 4);
+        var (used, outdated, gapShare) = await store.ReadAsync(session => (
+            UsedBytes(session.Connection),
+            EstimateOutdated(session.Connection, recent),
+            LargeTablePacker.EstimateGapShare(session.Connection)));
+        var hasGaps = gapShare >= LargeTablePacker.GapShareMin && used * gapShare >= GainMin / 2;
+        var isWasteful = hasGaps || size - used + outdated >= Math.Max(GainMin, size / 4);
         (var shrinks, _wasWasteful) = (isWasteful && _wasWasteful, isWasteful);
         if (shrinks)
         {
             await MoveRecentAsync(recent, outdated);
+            await (hasGaps ? PackAsync() : Task.CompletedTask);
             await FreeAsync();
         }
     }
@@ -142,6 +146,15 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         while (store.Recent.View([]).Generation < recent.Generation + 2)
         {
             await StepAsync(transaction => transaction.HurriedRows = rows);
+        }
+    }
+
+    private async Task PackAsync()
+    {
+        var through = await store.ReadAsync(static session => LargeTablePacker.FindLastId(session.Connection));
+        for (var after = 0L; after < through;)
+        {
+            after = await StepAsync(step => LargeTablePacker.Step(step.Connection, after, through));
         }
     }
 

@@ -51,6 +51,24 @@ public sealed class ShrinkTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task A_file_shrinks_by_half_when_every_second_row_of_each_page_is_erased()
+    {
+        const int ValueBytes = 1_000;
+        await using var stores = await FillAsync(ValueBytes);
+        var full = SizeOf(stores);
+        await WriteAsync(
+            stores, DataBytes / ValueBytes, i => i % 2 == 0 ? null : AcceptCall($"key/{i}", B(2), Tombstone));
+        await WriteAsync(stores, DataBytes / ValueBytes, i => i % 2 == 0 ? null : EraseCall($"key/{i}", B(2)));
+        var before = await RowsAsync(stores);
+
+        await ShrinkAsync(stores, bytesMax: full * 6 / 10);
+
+        await stores.ReopenAsync();
+        Assert.Equal(before, await RowsAsync(stores));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_quiet_store_shrinks_by_itself()
     {
         await using var stores = await FillAsync(valueBytes: 20_000);
@@ -96,13 +114,13 @@ public sealed class ShrinkTests
 
     private static long SizeOf(TestStores stores) => new FileInfo(stores.Options[0].Path).Length;
 
-    private static Task<long> ShrinkAsync(TestStores stores) => Eventually.ReachedAsync(
+    private static Task<long> ShrinkAsync(TestStores stores, long bytesMax = ShrunkBytesMax) => Eventually.ReachedAsync(
         () => SharedStore.UseAsync(stores.Options[0], async store =>
         {
             await store.Shrinker.LookAsync();
             return SizeOf(stores);
         }),
-        static size => size < ShrunkBytesMax);
+        size => size < bytesMax);
 
     private static async Task<TestStores> FillAsync(int valueBytes, bool isMigrated = false, FaultyFiles? files = null)
     {

@@ -1,0 +1,77 @@
+using System.Globalization;
+using CasPaxos.Sqlite.Files;
+
+namespace CasPaxos.Sqlite.Storage;
+
+/// <summary>
+/// Closes the gaps that deleted rows leave in the pages of <see cref="LargeTable"/>. SQLite joins pages only when they
+/// are two thirds empty, and new rows go to the end of the table. So these gaps would never be used again.
+/// </summary>
+/// <remarks>
+/// A row moves to the end by getting a new id, in one transaction with the row that points to it. Its other columns
+/// are not touched, so a damaged row stays damaged.
+/// </remarks>
+internal static class LargeTablePacker
+{
+    /// <summary>
+    /// Rows move only where this share of them follows a gap, so a deletion causes six moves at most.
+    /// </summary>
+    public const double GapShareMin = 1 / 6.0;
+
+    private const int WindowRows = 96;
+    private const int Windows = 4;
+
+    /// <summary>Estimates the share of rows that follow a gap, from a few places of the table.</summary>
+    public static double EstimateGapShare(Connection connection) =>
+        FindLastId(connection) is > 0 and var last && Number(connection.Ask("SELECT min(id) FROM large")) is var first
+            ? Enumerable.Range(0, Windows)
+                .Average(_ => GapShareOf(ReadWindow(connection, Random.Shared.NextInt64(first - 1, last), last)))
+            : 0;
+
+    /// <summary>Returns the greatest id; 0 if the table is empty.</summary>
+    public static long FindLastId(Connection connection) => Number(connection.Ask("SELECT max(id) FROM large"));
+
+    /// <summary>Moves the next rows to the end, if they have many gaps.</summary>
+    /// <param name="connection">The writer's connection, in a transaction.</param>
+    /// <param name="after">The id at which the last step has ended; 0 at first.</param>
+    /// <param name="through">The last id when the packing began. Later rows have no gaps yet.</param>
+    /// <returns>The id at which this step has ended.</returns>
+    public static long Step(Connection connection, long after, long through)
+    {
+        var rows = ReadWindow(connection, after, through);
+        if (GapShareOf(rows) >= GapShareMin)
+        {
+            rows.Where(static row => row.SharesPage).ToList().ForEach(row => Move(connection, row.Id));
+        }
+
+        return rows.Count < WindowRows ? through : rows[^1].Id;
+    }
+
+    private static void Move(Connection connection, long id)
+    {
+        var target = FindLastId(connection) + 1;
+        connection.Execute($"""
+            UPDATE register SET value = {target} WHERE value = {id} AND key = (SELECT key FROM large WHERE id = {id})
+            """);
+        if (connection.Changes == 1) // Otherwise a key is damaged, and the row must stay where its register points.
+        {
+            connection.Execute($"UPDATE large SET id = {target} WHERE id = {id}");
+        }
+    }
+
+    /// <summary>A value of more than a page leaves whole pages free, which SQLite uses again.</summary>
+    private static List<(long Id, bool SharesPage)> ReadWindow(Connection connection, long after, long through) =>
+    [
+        .. (connection.Ask($"""
+            SELECT group_concat(iif(length < {LogFormat.PageBytes}, id, -id))
+            FROM (SELECT id, length(value) AS length FROM large
+                WHERE id > {after} AND id <= {through} ORDER BY id LIMIT {WindowRows})
+            """)?.Split(',') ?? []).Select(Number).Select(static id => (Math.Abs(id), id > 0)).Order(),
+    ];
+
+    private static double GapShareOf(List<(long Id, bool SharesPage)> rows) =>
+        rows.Skip(1).Where((row, before) => row.SharesPage && row.Id != rows[before].Id + 1).Count()
+        / (double)WindowRows;
+
+    private static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
+}
