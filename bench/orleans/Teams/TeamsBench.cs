@@ -14,7 +14,7 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     private const int Grains = 4000;
     private const int Orders = 5;
     private const int ValueBytes = 1024;
-    private const int RowsPerSecond = 400;
+    private const int RowsPerSecond = 200;
     private const int Writers = 128;
 
     private readonly Dictionary<string, double> _atThree = [];
@@ -169,7 +169,13 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
 
     private async Task MeasureCpuAsync(IGrainFactory grains)
     {
-        var idle = await MeasureCoresAsync(() => Task.Delay(duration));
+        // Work that follows a growth, such as a verification, is no idle time. So wait until it has ended.
+        var idle = await MeasureCoresAsync(() => Task.Delay(duration / 2));
+        for (var before = double.MaxValue; idle.Sum() < 0.9 * before;)
+        {
+            (before, idle) = (idle.Sum(), await MeasureCoresAsync(() => Task.Delay(duration / 2)));
+        }
+
         Print("% of a core, idle", 100 * idle.Max());
         foreach (var rate in rates)
         {

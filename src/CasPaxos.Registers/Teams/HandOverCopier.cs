@@ -16,6 +16,11 @@ namespace CasPaxos.Registers.Teams;
 /// <param name="time">The clock.</param>
 internal sealed class HandOverCopier(ChangeStep step, Func<int, IJournaledStore?> findNode, TimeProvider time)
 {
+    /// <summary>
+    /// Givers list side by side. With more than so many, their pages shrink, which bounds the memory.
+    /// </summary>
+    private const int PagesMax = 4;
+
     private static readonly TimeSpan TicketPatience = TimeSpan.FromSeconds(5);
 
     private Configuration Configuration => step.Configuration;
@@ -28,7 +33,8 @@ internal sealed class HandOverCopier(ChangeStep step, Func<int, IJournaledStore?
         var takers = SlotSet.UnionOf(Configuration.Joint.Select(static view => view.Halves[^1].Slots)).ToList();
         var tickets = takers.Zip(await Task.WhenAll(takers.Select(slot => BeginAsync(slot, stop)))).ToDictionary();
         var givers = Configuration.Joint.DistinctBy(static view => view.Holder.Team).Count();
-        var pages = await listing.ListAsync(step, Math.Max(1, limit / givers), step.Lists, withValues: default, stop);
+        var pageRows = Math.Clamp(limit * PagesMax / givers, 1, limit);
+        var pages = await listing.ListAsync(step, pageRows, step.Lists, withValues: default, stop);
         var (copied, counterMax) = (0, BulkCopy.FindCounterMax(pages, time));
         foreach (var keys in step.Left.GroupBy(Configuration.OwnerOf).ToList())
         {
