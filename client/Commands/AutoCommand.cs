@@ -69,7 +69,7 @@ internal static class AutoCommand
         nodes.ForEach(node => table.Add(node.Address, node.Role, node.State, node.Zone ?? "-"));
         return context.Finish(
             ExitCodes.Applied,
-            new { on = healing.On == true, grows = healing.Grows, pausedUntil, nodes },
+            new { on = healing.On == true, pausedUntil, nodes, grows = healing.Grows },
             [healing.Describe(now), .. table.Lines(), .. Advise(view, healing)]);
     }
 

@@ -19,6 +19,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Locks_and_watches_go_on_while_the_cluster_grows_and_shrinks()
     {
         await using var nodes = new GrowingNodes(6);
