@@ -154,11 +154,12 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     {
         // Files give their room back in small steps.
         using var opened = await TestNodes.OpenAsync(cluster.Home);
+        await Task.Delay(duration);
         IReadOnlyList<SlotStatus> stores = await opened.StatusAsync();
         for (var bytes = long.MaxValue; stores.Sum(static store => store.Store!.FileBytes) < bytes;)
         {
             bytes = stores.Sum(static store => store.Store!.FileBytes);
-            await Task.Delay(TimeSpan.FromSeconds(12));
+            await Task.Delay(TimeSpan.FromSeconds(20));
             stores = await opened.StatusAsync();
         }
 

@@ -14,9 +14,9 @@ namespace CasPaxos.Sqlite.Storage;
 internal static class LargeTablePacker
 {
     /// <summary>
-    /// Rows move only where this share of them follows a gap, so a deletion causes six moves at most.
+    /// Rows move only where this share of them follows a gap, so a deletion causes eight moves at most.
     /// </summary>
-    public const double GapShareMin = 1 / 6.0;
+    public const double GapShareMin = 1 / 8.0;
 
     private const int WindowRows = 96;
     private const int Windows = 4;

@@ -62,7 +62,8 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
             UsedBytes(session.Connection),
             EstimateOutdated(session.Connection, recent),
             LargeTablePacker.EstimateGapShare(session.Connection)));
-        var hasGaps = gapShare >= LargeTablePacker.GapShareMin && used * gapShare >= GainMin / 2;
+        var gaps = (used * gapShare) + outdated; // Recent deletions leave their gaps when they move.
+        var hasGaps = gaps >= Math.Max(GainMin / 2, used * LargeTablePacker.GapShareMin);
         var isWasteful = hasGaps || size - used + outdated >= Math.Max(GainMin, size / 4);
         (var shrinks, _wasWasteful) = (isWasteful && _wasWasteful, isWasteful);
         if (shrinks)

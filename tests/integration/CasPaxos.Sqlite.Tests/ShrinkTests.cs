@@ -51,17 +51,16 @@ public sealed class ShrinkTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_file_shrinks_by_half_when_every_second_row_of_each_page_is_erased()
+    public async Task A_file_shrinks_when_a_fifth_of_the_rows_is_erased_although_no_page_becomes_empty()
     {
-        const int ValueBytes = 1_000;
-        await using var stores = await FillAsync(ValueBytes);
+        const int Rows = DataBytes / 1_000;
+        await using var stores = await FillAsync(valueBytes: 1_000);
         var full = SizeOf(stores);
-        await WriteAsync(
-            stores, DataBytes / ValueBytes, i => i % 2 == 0 ? null : AcceptCall($"key/{i}", B(2), Tombstone));
-        await WriteAsync(stores, DataBytes / ValueBytes, i => i % 2 == 0 ? null : EraseCall($"key/{i}", B(2)));
+        await WriteAsync(stores, Rows, i => i % 9 is 0 or 4 ? AcceptCall($"key/{i}", B(2), Tombstone) : null);
+        await WriteAsync(stores, Rows, i => i % 9 is 0 or 4 ? EraseCall($"key/{i}", B(2)) : null);
         var before = await RowsAsync(stores);
 
-        await ShrinkAsync(stores, bytesMax: full * 6 / 10);
+        await ShrinkAsync(stores, bytesMax: full * 85 / 100);
 
         await stores.ReopenAsync();
         Assert.Equal(before, await RowsAsync(stores));
