@@ -51,6 +51,23 @@ public sealed class ShrinkTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task A_file_shrinks_when_a_fifth_of_the_rows_is_erased_although_no_page_becomes_empty()
+    {
+        const int Rows = DataBytes / 1_000;
+        await using var stores = await FillAsync(valueBytes: 1_000);
+        var full = SizeOf(stores);
+        await WriteAsync(stores, Rows, i => i % 9 is 0 or 4 ? AcceptCall($"key/{i}", B(2), Tombstone) : null);
+        await WriteAsync(stores, Rows, i => i % 9 is 0 or 4 ? EraseCall($"key/{i}", B(2)) : null);
+        var before = await RowsAsync(stores);
+
+        await ShrinkAsync(stores, bytesMax: full * 85 / 100);
+
+        await stores.ReopenAsync();
+        Assert.Equal(before, await RowsAsync(stores));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_quiet_store_shrinks_by_itself()
     {
         await using var stores = await FillAsync(valueBytes: 20_000);
@@ -96,13 +113,13 @@ public sealed class ShrinkTests
 
     private static long SizeOf(TestStores stores) => new FileInfo(stores.Options[0].Path).Length;
 
-    private static Task<long> ShrinkAsync(TestStores stores) => Eventually.ReachedAsync(
+    private static Task<long> ShrinkAsync(TestStores stores, long bytesMax = ShrunkBytesMax) => Eventually.ReachedAsync(
         () => SharedStore.UseAsync(stores.Options[0], async store =>
         {
             await store.Shrinker.LookAsync();
             return SizeOf(stores);
         }),
-        static size => size < ShrunkBytesMax);
+        size => size < bytesMax);
 
     private static async Task<TestStores> FillAsync(int valueBytes, bool isMigrated = false, FaultyFiles? files = null)
     {
