@@ -99,12 +99,12 @@ internal static class ClusterCommand
                 "replace",
                 "Replaces a slot by an empty store. The old store may be lost. Clients continue to work.",
                 context => ChangeAsync(context, Required(context, Slot), RequiredText(context, With)),
-                [Slot, With, CheckSilos, .. ofChanges]),
+                [Slot, With, CheckSilos, AcceptRisk, .. ofChanges]),
             Of(
                 "move-to",
                 "Replaces a slot by an empty store of another kind. All silos must be able to reach this kind.",
                 MoveAsync,
-                [Kind, Slot, With, CheckSilos, .. ofChanges]),
+                [Kind, Slot, With, CheckSilos, AcceptRisk, .. ofChanges]),
             Of(
                 "add",
                 "Adds a slot.",

@@ -35,7 +35,7 @@ public sealed record ServiceStatus
 
     /// <summary>True if enough slots serve for every operation.</summary>
     /// <remarks>With several teams, this is the quorum of team 0, which every silo needs.</remarks>
-    public bool HasQuorum => Quorums.IsReadQuorum(SlotSet.Of(Serving));
+    public bool HasQuorum => !LacksOtherQuorum && Quorums.IsReadQuorum(SlotSet.Of(Serving));
 
     /// <summary>
     /// The votes of the <see cref="Slots"/>, in their order; null if each has one. The quorums then count votes.
@@ -46,6 +46,10 @@ public sealed record ServiceStatus
     /// <summary>True if the silo that answered sees only silos that know weights.</summary>
     [Id(10)]
     internal bool SilosKnowWeights { get; init; }
+
+    /// <summary>True if a change of team 0 is under way, and the slots that serve are no quorum of each half.</summary>
+    [Id(11)]
+    internal bool LacksOtherQuorum { get; init; }
 
     /// <summary>The teams and their shares; null unless the cluster has grown.</summary>
     [Id(7)]

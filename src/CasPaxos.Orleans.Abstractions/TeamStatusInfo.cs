@@ -35,6 +35,10 @@ public sealed record TeamStatusInfo(
     [Id(8)]
     public IReadOnlyList<int>? Weights { get; init; }
 
+    /// <summary>True if a change of it is under way, and the slots that serve are no quorum of each half.</summary>
+    [Id(9)]
+    internal bool LacksOtherQuorum { get; init; }
+
     internal Half Quorums => Half.Of(SlotSet.Of(Slots), Weights, Quorum, Quorum);
 
     /// <summary>Its part of all registers, for people.</summary>
@@ -66,5 +70,5 @@ public sealed record TeamStatusInfo(
             IsLeaving = team.IsLeaving,
         };
 
-    internal bool HasQuorum(IEnumerable<int> serving) => Quorums.IsReadQuorum(SlotSet.Of(serving));
+    internal bool HasQuorum(IEnumerable<int> serving) => !LacksOtherQuorum && Quorums.IsReadQuorum(SlotSet.Of(serving));
 }

@@ -41,6 +41,16 @@ internal static class SlotLooks
             Slots = await Task.WhenAll(
                 Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains).Select(askAsync)),
         };
+        if (configuration.Changing is { IsJoint: true } changing && !changing.IsReadQuorum(SlotSet.Of(status.Serving)))
+        {
+            var number = changing.Holder.Team;
+            status = status with
+            {
+                LacksOtherQuorum = number == 0,
+                Teams = status.Teams?.Select(team => team with { LacksOtherQuorum = team.Number == number }).ToArray(),
+            };
+        }
+
         return status.Teams is null ? status : status with { ForbidsStop = !status.MayStop };
     }
 

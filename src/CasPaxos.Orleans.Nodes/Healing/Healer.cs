@@ -83,7 +83,12 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
             var view =
                 await survey.TakeAsync(await Changes.ReadAsync(stop), healing.Spares.Union(healing.Draining), stop);
             _due = view.Members.All(static member => member.Serves) ? _due : TimeSpan.Zero;
-            await TakeAsync(_planner.Plan(view, healing.ToWishes(), _clock.Elapsed), view, stop);
+            if (healing.WithZones(view) != healing)
+            {
+                await HealingRecord.ChangeAsync(_registers.Client, record => record.WithZones(view), stop);
+            }
+
+            await TakeAsync(_planner.Plan(healing.Recall(view), healing.ToWishes(), _clock.Elapsed), view, stop);
             await PruneAsync(healing, view, stop);
         }
         catch (Exception failure) when (failure is RegisterException || stop.IsCancellationRequested)

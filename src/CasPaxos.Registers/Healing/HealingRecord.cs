@@ -34,6 +34,9 @@ internal sealed record HealingRecord
     /// <summary>The nodes that are to be removed. They are no spares, until they have been away.</summary>
     public IReadOnlyList<string> Draining { get; init; } = [];
 
+    /// <summary>In a cluster with weights, the zone that each member has last told, by its address.</summary>
+    public IReadOnlyDictionary<string, string> Zones { get; init; } = new Dictionary<string, string>();
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     /// <exception cref="InvalidOperationException">A newer version has written the register.</exception>
     public static async Task<HealingRecord> ReadAsync(RegisterClient registers, CancellationToken cancellationToken) =>
@@ -89,6 +92,25 @@ internal sealed record HealingRecord
         : "Self-healing is on.";
 
     public Wishes ToWishes() => new(Grows, Draining, SparesKept);
+
+    /// <summary>Gives silent members their last known zones.</summary>
+    public HealingView Recall(HealingView view) => view with
+    {
+        Members = [.. view.Members.Select(one => one with { Zone = one.Zone ?? ZoneOf(view.Record.Configuration, one.Slot) })],
+    };
+
+    public string? ZoneOf(Configuration configuration, int slot) =>
+        configuration.IsWeighted ? Zones.GetValueOrDefault(configuration.Members[slot].Address ?? "") : null;
+
+    /// <summary>Remembers the zones of the members. Returns this very record if they are known already.</summary>
+    public HealingRecord WithZones(HealingView view)
+    {
+        var configuration = view.Record.Configuration;
+        var zones = Recall(view).Members.Where(one => one is { IsNode: true, Zone: not null } && configuration.IsWeighted)
+            .DistinctBy(one => configuration.Members[one.Slot].Address)
+            .ToDictionary(one => configuration.Members[one.Slot].Address!, static one => one.Zone!);
+        return zones.Count == Zones.Count && zones.All(Zones.Contains) ? this : this with { Zones = zones };
+    }
 
     /// <summary>Adds a spare. If the list is full, the oldest entry makes room.</summary>
     public HealingRecord WithSpare(string address) =>

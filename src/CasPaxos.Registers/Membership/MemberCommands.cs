@@ -65,7 +65,8 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
 
             CheckStaysChangeable(planned.Configuration.Changing);
             await CheckMembersAsync(planned.Configuration.Changing, change.AllowDegraded, cancellationToken);
-            await WeightChange.CheckAsync(now.Configuration, planned.Configuration, change, options, cancellationToken);
+            await new WeightChange(registers, options)
+                .CheckAsync(now.Configuration, planned.Configuration, change, joining?.Facts, cancellationToken);
             await CheckSilosAsync(joining, cancellationToken);
             var lister = await CheckListingAsync(planned.Configuration.Changing.Halves[0], cancellationToken);
             planned = planned with { Change = progress with { Total = await CountAsync(lister, cancellationToken) } };

@@ -7,11 +7,13 @@ namespace CasPaxos.Registers.Membership;
 /// <param name="servers">The servers of the other slots.</param>
 internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDisposable
 {
-    private string? _server;
     private bool _isPrepared;
 
     /// <summary>See <see cref="Member.Address"/>.</summary>
     public string Address => store.Address;
+
+    /// <summary>What <see cref="CheckAsync"/> has found; null before it.</summary>
+    public SlotFacts? Facts { get; private set; }
 
     /// <inheritdoc cref="ISlotStore.ProbeAsync"/>
     public Task<SlotFacts> ProbeAsync(CancellationToken cancellationToken) => store.ProbeAsync(cancellationToken);
@@ -33,7 +35,7 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
             throw new ClusterException(problem, facts.ProblemMayPass);
         }
 
-        (_server, var incarnation) = (facts.Server, store.Incarnation ?? Guid.NewGuid());
+        (Facts, var incarnation) = (facts, store.Incarnation ?? Guid.NewGuid());
         switch (facts.Identity)
         {
             case null:
@@ -80,8 +82,8 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     public async Task CheckServerAsync(Configuration planned, Member member, CancellationToken cancellationToken)
     {
         var slot = planned.FindSlot(member.Incarnation)!.Value;
-        await servers.RefreshTwinsAsync(planned, slot, _server, cancellationToken);
-        if (servers.FindTwin(planned, slot, _server) is { } twin)
+        await servers.RefreshTwinsAsync(planned, slot, Facts?.Server, cancellationToken);
+        if (servers.FindTwin(planned, slot, Facts?.Server) is { } twin)
         {
             throw new ClusterException($"{store.Address} cannot join: {twin}");
         }

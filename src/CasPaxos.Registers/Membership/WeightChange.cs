@@ -1,9 +1,11 @@
 using CasPaxos.Partitions;
+using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
 
 /// <summary>What a change of the members must consider about weights.</summary>
-internal static class WeightChange
+internal sealed class WeightChange(RegisterClient registers, MembershipOptions options)
 {
     /// <summary>Returns the joint configuration of a change of the weights.</summary>
     /// <exception cref="ArgumentException">The change is not possible.</exception>
@@ -25,26 +27,45 @@ internal static class WeightChange
             $"The cluster has no team {number}. It has {string.Join(", ", now.Teams.Select(one => one.Holder.Team))}.");
 
     /// <summary>Checks any change that gives or leaves a team with weights.</summary>
-    /// <exception cref="Slots.ClusterException">It needs the operator's consent, or an upgrade.</exception>
-    public static async Task CheckAsync(
-        Configuration now, Configuration planned, MemberChange change, MembershipOptions options, CancellationToken stop)
+    /// <param name="now">The configuration before the change.</param>
+    /// <param name="planned">Its joint configuration.</param>
+    /// <param name="change">The change.</param>
+    /// <param name="joining">The new member; null for none.</param>
+    /// <param name="stop">Stops waiting.</param>
+    /// <exception cref="ClusterException">It needs the operator's consent, or an upgrade.</exception>
+    public async Task CheckAsync(
+        Configuration now, Configuration planned, MemberChange change, SlotFacts? joining, CancellationToken stop)
     {
-        // A replacement keeps the weights, and self-healing has nobody to ask.
-        var (before, after) = (planned.Changing.Halves[0], planned.Changing.Halves[^1]);
-        var isReplacement = change is { Removed: not null, Added: not null } && after.AcceptQuorum >= before.AcceptQuorum;
-        if (isReplacement || (!after.IsWeighted && change.Weights is null))
+        if (planned.IsWeighted && joining is not null)
+        {
+            WeightCheck.CheckRelease(joining);
+        }
+
+        var (team, isFirst) = (planned.Changing, planned.IsWeighted && !now.IsWeighted);
+        var (before, after) = (team.Halves[0], team.Halves[^1]);
+        if (!after.IsWeighted && change.Weights is null)
         {
             return;
         }
 
-        var isFirst = after.IsWeighted && !now.IsWeighted;
-        var slots = await WeightCheck.AskAsync(isFirst ? planned : planned.Changing, options.FindNode, stop);
+        var slots = await WeightCheck.AskAsync(isFirst ? planned : team, options.FindNode, stop);
         var losses = WeightCheck.LossesOf(after, slots);
         options.ShowLosses?.Invoke(losses);
         if (isFirst)
         {
             WeightCheck.CheckMembers(planned, slots);
             WeightCheck.CheckSilos(slots, options.DoSilosKnowWeightsAsync is { } ask ? await ask(stop) : null);
+        }
+
+        // The consent that was given holds for a replacement, unless that brings votes into a zone with a quorum.
+        if (change is { Removed: { } removed, Added: not null } && after.AcceptQuorum >= before.AcceptQuorum)
+        {
+            var from = losses.ZoneOf(removed) ?? (await HealingRecord.ReadAsync(registers, stop)).ZoneOf(now, removed);
+            var to = losses.ZoneOf(after.Slots.Except(before.Slots).ToList()[0]);
+            if (from is null || from == to || !losses.OfZones.Any(loss => loss.Zone == to && loss.MayTakeWrites))
+            {
+                return;
+            }
         }
 
         WeightCheck.CheckConsent(losses, change.AcceptRisk);

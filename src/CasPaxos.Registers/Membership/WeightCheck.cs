@@ -54,14 +54,19 @@ internal static class WeightCheck
         }
     }
 
+    /// <exception cref="ClusterException">The store could not read a configuration with weights.</exception>
+    public static void CheckRelease(SlotFacts store)
+    {
+        if (!store.KnowsWeights)
+        {
+            throw new ClusterException($"{store.Place} is of a release that knows no weights. Upgrade it first.");
+        }
+    }
+
     /// <exception cref="ClusterException">A member could not read the configuration, or has not answered.</exception>
     public static void CheckMembers(Configuration planned, IReadOnlyList<SlotFacts> slots)
     {
-        if (slots.FirstOrDefault(static slot => !slot.KnowsWeights) is { } old)
-        {
-            throw new ClusterException($"{old.Place} is of a release that knows no weights. Upgrade it first.");
-        }
-
+        slots.ToList().ForEach(CheckRelease);
         if (planned.All.Except(SlotSet.Of(slots.Select(static slot => slot.Slot))).ToList() is [var silent, ..])
         {
             throw new ClusterException(

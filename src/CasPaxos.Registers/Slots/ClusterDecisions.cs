@@ -203,15 +203,16 @@ internal static class ClusterDecisions
         }
 
         // The other teams are needed only for their own registers.
-        var (home, half) = (configuration.Teams[0], configuration.Halves[^1]);
+        var home = configuration.Teams[0];
         if (!home.IsPrepareQuorum(usable))
         {
+            var half = home.IsWeighted ? home.Halves.MinBy(one => one.VotesOf(usable) - one.PrepareQuorum)! : home.Halves[^1];
             var found = half.IsWeighted
                 ? $"{half.VotesOf(usable)} of {half.Votes} votes"
                 : $"{usable.Intersect(home.All).Count} of {home.Slots} slots";
             throw new ClusterException(
                 $"Only {found} of {(configuration.Map is null ? "" : "team 0 of ")}cluster {configuration.ClusterId} " +
-                $"can be used; {configuration.PrepareQuorum} are needed. {Reasons(members.Values)}",
+                $"can be used; {half.PrepareQuorum} are needed. {Reasons(members.Values)}",
                 mayPass: true)
             {
                 LacksVotes = home.IsWeighted && home.IsPrepareQuorum(

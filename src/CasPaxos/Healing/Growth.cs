@@ -92,9 +92,12 @@ internal static class Growth
             && (mayShareMachine || node.Machine is null || others.TrueForAll(one => one.Machine != node.Machine)));
         return !others.TrueForAll(static one => one.Serves)
             ? new HealingStep.Warn($"Slot {member.Slot} is drained when the other members of its team serve.")
-            : fit.MinBy(node => others.Count(one => one.Zone == node.Zone)) is { } spare
+            : WeightedZones.Filter(view, member, fit).MinBy(node => others.Count(one => one.Zone == node.Zone))
+                is { } spare
                 ? new HealingStep.Replace(member.Slot, spare.Address, $"Slot {member.Slot} is drained.")
-                : new HealingStep.Warn($"Slot {member.Slot} is drained when a spare on another machine has room.");
+                : new HealingStep.Warn(
+                    $"Slot {member.Slot} is drained when a spare " +
+                    $"{(team.Halves[0].IsWeighted ? "in its zone" : "on another machine")} has room.");
     }
 
     /// <summary>Moves only from teams above their share to teams below it, so no partition moves twice.</summary>

@@ -98,7 +98,7 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
             .FirstOrDefault(node => node.Address == view.Record.Configuration.Members[slot].Address);
 
     /// <summary>Returns a spare in the zone with the fewest members.</summary>
-    private EmptyNode? FindSpare(HealingView view, TimeSpan time) => FindFit(view, time)
+    private static EmptyNode? FindSpare(HealingView view, IEnumerable<EmptyNode> fit) => fit
         .Where(node => node.IsSpare && view.Record.Configuration.Members.All(one => one.Address != node.Address))
         .OrderBy(node => CountIn(view, node.Zone))
         .ThenBy(static node => node.Address, StringComparer.Ordinal)
@@ -136,10 +136,12 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         }
 
         var silence = DescribeSilence(view, dead.Slot);
-        return FindSpare(view, _settle) is { } spare
+        var spares = Growth.FindSpares(view with { Empty = [.. FindFit(view, _settle)] }, draining: []);
+        var where = view.Record.Configuration.Halves[0].IsWeighted ? "in its zone" : "on another machine";
+        return FindSpare(view, WeightedZones.Filter(view, dead, spares)) is { } spare
             ? new HealingStep.Replace(dead.Slot, spare.Address, $"{silence}.")
             : new HealingStep.Warn(Text(
-                $"{silence}, and no spare on another machine has room for {BytesOf(view) / 1048576.0:0.#} MiB.")
+                $"{silence}, and no spare {where} has room for {BytesOf(view) / 1048576.0:0.#} MiB.")
                 + " Start that node again, or start a spare.");
     }
 
@@ -158,7 +160,8 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         }
 
         // Each such step lowers the sum of the squares of the zones' members. So the steps come to an end.
-        return FindSpare(view, replaceAfter) is { } spare && CountIn(view, spare.Zone) + 1 < crowded.Count()
+        return FindSpare(view, FindFit(view, replaceAfter)) is { } spare
+            && CountIn(view, spare.Zone) + 1 < crowded.Count()
             ? new(
                 crowded.MaxBy(member => (configuration.Members[member.Slot].Since, member.Slot))!.Slot,
                 spare.Address,

@@ -18,7 +18,7 @@ internal sealed record MemberReport(int Slot, bool IsNode, bool Serves)
     /// <summary>True if it serves, and has no warning.</summary>
     public bool IsWell { get; init; }
 
-    /// <summary>Its zone; null if it has not told.</summary>
+    /// <summary>Its zone; null if it has not told. With weights, a silent member has its last known zone.</summary>
     public string? Zone { get; init; }
 
     /// <summary>Its machine; null if it has not told.</summary>

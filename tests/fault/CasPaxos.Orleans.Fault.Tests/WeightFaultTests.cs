@@ -99,13 +99,34 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
         await nodes.RunAsync("cluster weights 3,1,1,1 --accept-risk");
         var status = await nodes.RunAsync("status");
         await nodes.StartAsync(5);
+        var abroad = await nodes.RunAsync($"cluster replace --slot 2 --with {nodes.Addresses[4]}", exitCode: 2);
         await nodes.RunAsync($"cluster replace --slot 0 --with {nodes.Addresses[4]}");
         var removal = await nodes.RunAsync("cluster remove --slot 1", exitCode: 2);
 
         Assert.Contains("Slot 3 does not answer, so its release is not known", blind);
         Assert.Matches(@"accept 4 votes, and they have 6\)\s+No node may stop", status);
         Assert.Contains("With the weights 1 1 1 3, operations need 4 of 6 votes.", await nodes.RunAsync("cluster weights"));
+        Assert.Contains("--accept-risk", abroad);
         Assert.Contains("Slot 4 can acknowledge a write alone", removal);
+    }
+
+    [Fact]
+    public async Task A_dead_node_is_replaced_only_by_a_spare_of_its_own_zone()
+    {
+        var settings = new Dictionary<string, string>(Settings) { ["CasPaxos:Cluster:ReplaceAfter"] = "00:00:20" };
+        await using var nodes = new GrowingNodes(6, settings) { ZoneOf = node => node is 0 or 1 or 5 ? "east" : "west" };
+        await nodes.CreateAsync(4, "init --weights 2,1,1,1 --accept-risk");
+        await nodes.StartAsync(5);
+        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster auto")).Contains(nodes.Addresses[4]));
+        await Task.Delay(TimeSpan.FromSeconds(15)); // The planner looks every ten seconds, and then knows the zones.
+
+        await nodes.Silos[0].KillAsync();
+        await Eventually.HoldsAsync(() => Task.FromResult(
+            nodes.Silos.Any(silo => silo.ReadLog().Contains("no spare in its zone", StringComparison.Ordinal))));
+        await nodes.StartAsync(6);
+        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster history")).Contains("finished: "));
+
+        Assert.Matches($@"{nodes.Addresses[5]} +member +2", await nodes.RunAsync("cluster show"));
     }
 
     private static string ZoneOf(int node) => node is 2 or 3 ? "west" : "east";

@@ -65,6 +65,17 @@ public sealed class MayStopTests
     }
 
     [Fact]
+    public async Task During_a_change_of_the_weights_the_new_ones_alone_are_no_quorum()
+    {
+        var first = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
+
+        var status = await SlotLooks.AskAsync(
+            first.BeginWeighing([3, 1, 1]), slot => Task.FromResult(SlotStatusInfo.Of(slot, new(slot > 0 ? "away" : null))));
+
+        Assert.False(status.HasQuorum);
+    }
+
+    [Fact]
     public async Task A_slot_that_never_answers_does_not_hide_the_quorum_of_the_others()
     {
         var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);

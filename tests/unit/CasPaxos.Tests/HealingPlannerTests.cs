@@ -86,6 +86,24 @@ public sealed class HealingPlannerTests
     }
 
     [Theory]
+    [InlineData("b0 b1", "a2", null)]
+    [InlineData("a1", "b2", null)]
+    [InlineData("a1", "a2 b2 c0", "a2")]
+    [InlineData("b0", "a2 c0", "c0")]
+    public void With_weights_no_replacement_brings_votes_into_another_zone_with_a_quorum(
+        string down, string spares, string? chosen)
+    {
+        _record = new(Weighing.FirstWeights.Apply(
+            Of("a0", "a1", "b0").Configuration.BeginChange(new Member(Guid.NewGuid(), "b1")).Finish(default),
+            [2, 1, 1, 1]));
+
+        var step = LookFor(seconds: 610, down.Split(' '), [.. spares.Split(' ').Select(Spare)]);
+
+        Assert.NotNull(step);
+        Assert.Equal(chosen, (step as HealingStep.Replace)?.Address);
+    }
+
+    [Theory]
     [InlineData(HealingPlanner.Name, true)]
     [InlineData("an operator", false)]
     public void Only_its_own_change_is_taken_back_if_the_new_member_dies(string by, bool isTakenBack)
@@ -121,6 +139,9 @@ public sealed class HealingPlannerTests
     {
         var members = _record.Configuration.Members.Select((member, slot) => down.Contains(member.Address)
             ? new MemberReport(slot, IsNode: true, Serves: false)
+            {
+                Zone = _record.Configuration.IsWeighted ? member.Address![..1] : null,
+            }
             : new(slot, IsNode: true, Serves: true)
             {
                 IsWell = true, Zone = member.Address![..1], Machine = member.Address, Bytes = 2 << 20,
