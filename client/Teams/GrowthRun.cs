@@ -40,7 +40,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         var healing = await HealingRecord.ReadAsync(service.Client, context.Token);
         var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
             .TakeAsync(await _changes.ReadAsync(context.Token), healing.Spares, context.Token);
-        return (view, healing);
+        return (healing.Recall(view), healing);
     }
 
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>

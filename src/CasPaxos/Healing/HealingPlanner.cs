@@ -97,12 +97,11 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         : FindFit(view, _settle)
             .FirstOrDefault(node => node.Address == view.Record.Configuration.Members[slot].Address);
 
-    /// <summary>Returns a spare in the zone with the fewest members.</summary>
-    private static EmptyNode? FindSpare(HealingView view, IEnumerable<EmptyNode> fit) => fit
+    /// <summary>Returns the spares, and first those in the zones with the fewest members.</summary>
+    private IEnumerable<EmptyNode> FindSpares(HealingView view, TimeSpan time) => FindFit(view, time)
         .Where(node => node.IsSpare && view.Record.Configuration.Members.All(one => one.Address != node.Address))
         .OrderBy(node => CountIn(view, node.Zone))
-        .ThenBy(static node => node.Address, StringComparer.Ordinal)
-        .FirstOrDefault();
+        .ThenBy(static node => node.Address, StringComparer.Ordinal);
 
     private HealingStep.TakeBack? FindTakeBack(HealingView view)
     {
@@ -136,9 +135,8 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         }
 
         var silence = DescribeSilence(view, dead.Slot);
-        var spares = Growth.FindSpares(view with { Empty = [.. FindFit(view, _settle)] }, draining: []);
         var where = view.Record.Configuration.Halves[0].IsWeighted ? "in its zone" : "on another machine";
-        return FindSpare(view, WeightedZones.Filter(view, dead, spares)) is { } spare
+        return WeightedZones.Filter(view, dead, FindSpares(view, _settle)).FirstOrDefault() is { } spare
             ? new HealingStep.Replace(dead.Slot, spare.Address, $"{silence}.")
             : new HealingStep.Warn(Text(
                 $"{silence}, and no spare {where} has room for {BytesOf(view) / 1048576.0:0.#} MiB.")
@@ -160,7 +158,7 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
         }
 
         // Each such step lowers the sum of the squares of the zones' members. So the steps come to an end.
-        return FindSpare(view, FindFit(view, replaceAfter)) is { } spare
+        return FindSpares(view, replaceAfter).FirstOrDefault() is { } spare
             && CountIn(view, spare.Zone) + 1 < crowded.Count()
             ? new(
                 crowded.MaxBy(member => (configuration.Members[member.Slot].Since, member.Slot))!.Slot,

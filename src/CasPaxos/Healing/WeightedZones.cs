@@ -5,7 +5,7 @@ namespace CasPaxos.Healing;
 /// <summary>Keeps the planner from changing which zone of a team with weights can go on alone (rule W5).</summary>
 internal static class WeightedZones
 {
-    /// <summary>Returns the spares that may take the votes of a member, and first those of its own zone.</summary>
+    /// <summary>Returns the spares that may take the votes of a member: those of its own zone, if it has any.</summary>
     public static IEnumerable<EmptyNode> Filter(HealingView view, MemberReport member, IEnumerable<EmptyNode> spares)
     {
         var half = view.Record.Configuration.TeamOf(member.Slot).Halves[0];
