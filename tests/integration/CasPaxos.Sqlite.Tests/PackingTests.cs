@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Sqlite.Storage;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
