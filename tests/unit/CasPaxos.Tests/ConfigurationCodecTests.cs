@@ -53,11 +53,11 @@ public sealed class ConfigurationCodecTests
     [Fact]
     public void Another_format_is_refused_with_its_number()
     {
-        var newer = Encoding.UTF8.GetBytes("""{"format":3,"cluster":"a name"}""");
+        var newer = Encoding.UTF8.GetBytes("""{"format":4,"cluster":"a name"}""");
 
         var failure = Assert.Throws<RecordFormatException>(() => ConfigurationCodec.Decode(newer));
 
-        Assert.Contains("has format 3", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("has format 4", failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]
