@@ -116,7 +116,7 @@ public sealed class StrangerTests : IAsyncLifetime
             (new Request { Scan = new Scan { Incarnation = incarnation, Limit = 10_001 } }, "10001 rows", "1 to 10000"),
             (new Request { Create = new Create { Identity = new Identity() } }, "0 bytes", "16"),
             (new Request { Configure = Configure(new string('x', 524_289)) }, "524289 bytes", "0 to 524288"),
-            (new Request { Configure = Configure("{\"format\":9}") }, "format 9", "format 1"),
+            (new Request { Configure = Configure("{\"format\":9}") }, "format 9", "formats 1"),
             (new Request { Configure = Configure("") }, "configuration", "missing"),
         ];
 
