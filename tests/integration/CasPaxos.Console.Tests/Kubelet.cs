@@ -63,8 +63,16 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
         Eventually.ReachedAsync(() => ListAsync(label), pods => pods.Count == count);
 
     /// <summary>Acts until there are so many pods, and all of them are ready.</summary>
-    public Task UntilReadyAsync(int count) =>
-        Eventually.ReachedAsync(ActAsync, ready => ready == count && _pods.Count == count);
+    public async Task UntilReadyAsync(int count)
+    {
+        // Pods start one after the other, so each gets the full patience.
+        for (var least = _pods.Count + 1; least < count; least++)
+        {
+            await Eventually.ReachedAsync(ActAsync, ready => ready >= least);
+        }
+
+        await Eventually.ReachedAsync(ActAsync, ready => ready == count && _pods.Count == count);
+    }
 
     /// <summary>One round: stops the silos of deleted pods, starts those of new ones, and probes them.</summary>
     /// <returns>The number of ready pods.</returns>
