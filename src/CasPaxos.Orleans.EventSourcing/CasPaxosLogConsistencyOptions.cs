@@ -14,8 +14,27 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
     /// </summary>
     public int SnapshotEvents { get; set; } = 100;
 
-    /// <summary>Change it to discard all snapshots, when old events get another effect. Default 0.</summary>
+    /// <summary>
+    /// Change it to discard the snapshots, when old events get another effect. Trimmed journals keep theirs. Default 0.
+    /// </summary>
     public int SnapshotVersion { get; set; }
+
+    /// <summary>
+    /// Trims each journal to about this many of its newest events. Default none, which keeps all; 1 or more.
+    /// </summary>
+    public int? KeepEvents { get; set; }
+
+    /// <summary>
+    /// Trims the events that are older than this, unless <see cref="KeepEvents"/> keeps them. Default none; 1 minute to
+    /// 36,500 days.
+    /// </summary>
+    public TimeSpan? KeepEventsFor { get; set; }
+
+    /// <summary>
+    /// The full type names of earlier serializers whose snapshots of trimmed journals
+    /// <see cref="GrainStorageSerializer"/> reads without a loss. Default none.
+    /// </summary>
+    public IList<string> FormerSerializers { get; } = [];
 
     /// <summary>
     /// True if a grain without events takes over what a built-in provider has stored in its grain storage. Default
@@ -23,7 +42,9 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
     /// </summary>
     public bool TakeOver { get; set; } = true;
 
-    /// <summary>Serializes events. Default: the silo's serializer for grain states.</summary>
+    /// <summary>
+    /// Serializes events, and the snapshots of trimmed journals. Default: the silo's serializer for grain states.
+    /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>Reports every invalid setting, so that an operator sees all of them at once.</summary>
@@ -43,7 +64,35 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
             }
 
             errors.Within(options.SnapshotEvents, 0, int.MaxValue, nameof(SnapshotEvents));
+            CheckTrimming(options, errors);
             return errors.Build();
+        }
+
+        private static void CheckTrimming(CasPaxosLogConsistencyOptions options, ValidateOptionsResultBuilder errors)
+        {
+            if (options.KeepEvents < 1)
+            {
+                errors.AddError(
+                    $"{options.KeepEvents} is below 1. To keep all events, do not set it.", nameof(KeepEvents));
+            }
+
+            if (options.KeepEventsFor is { } age)
+            {
+                errors.Within(age, TimeSpan.FromMinutes(1), TimeSpan.FromDays(36_500), nameof(KeepEventsFor));
+            }
+
+            if (options is { SnapshotEvents: 0 } and not { KeepEvents: null, KeepEventsFor: null })
+            {
+                errors.AddError(
+                    "0 allows no snapshot, but a trim needs one. Set it to 1 or more, or remove " +
+                    $"{nameof(KeepEvents)} and {nameof(KeepEventsFor)}.",
+                    nameof(SnapshotEvents));
+            }
+
+            if (options.FormerSerializers.Any(string.IsNullOrWhiteSpace))
+            {
+                errors.AddError("a name is empty. Give the full name of each type.", nameof(FormerSerializers));
+            }
         }
     }
 }

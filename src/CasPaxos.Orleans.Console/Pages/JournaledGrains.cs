@@ -71,12 +71,13 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
             let parts = Array.ConvertAll(log.Name[kind.Prefix.Length..].Split('/', 2), kind.Unescape)
             select new object?[]
             {
-                parts[0], KeyLink(LogKeys.Of(log.Name), parts[1]), log.Next, log.Bytes, log.SnapshotIndex,
+                parts[0], KeyLink(LogKeys.Of(log.Name), parts[1]), log.Next, log.First, log.Bytes, log.SnapshotIndex,
                 log.LastAppend is { } time ? $"{time:u}" : null,
             };
         var next = found.Count > VisitorRegisters.PageSize ? found[VisitorRegisters.PageSize - 1].Name : null;
+        string[] columns = ["Type", "Id", "Entries", "Of them deleted", "Bytes", "Snapshot at", "Last write"];
         return found.Count == 0 && after is null ? null : H($"""
-            {Table($"Logs of {kind.Title}", ["Type", "Id", "Entries", "Bytes", "Snapshot at", "Last write"], rows)}
+            {Table($"Logs of {kind.Title}", columns, rows)}
             {Pager(visit, next, kind.Parameter)}
             """);
     }

@@ -20,7 +20,7 @@ internal sealed class EventLog<TView, TEvent>(
     BuiltInLog<TView, TEvent>? builtIn,
     Action<TView, TEvent> apply,
     EventReports reports,
-    CancellationToken stop)
+    CancellationToken stop) : ISnapshotSource<TView>
     where TView : class, new()
     where TEvent : class
 {
@@ -41,6 +41,8 @@ internal sealed class EventLog<TView, TEvent>(
 
     /// <summary>Changes when versions begin again, so that an equal version no longer means an equal state.</summary>
     public (int Replacements, long Start) History => (_replacements, _at.Start);
+
+    public (LogState? Log, EventPosition At, TView View) Confirmed => (_state, _at, View);
 
     /// <summary>The root whose entries have made the state; null if none has.</summary>
     private LogRoot? Seen => HasEntries ? _state?.Root : null;
@@ -65,6 +67,15 @@ internal sealed class EventLog<TView, TEvent>(
     }
 
     public LogBatch NewBatch(ReadOnlyMemory<byte>[] entries) => new(log.Register.Context.NewId(), entries);
+
+    /// <summary>Learns of a trim. A log with other entries than this state has seen is for the next read.</summary>
+    public void TakeSaved(LogState saved)
+    {
+        if (Seen is { } seen && saved.Next == _at.Next && WriterRules.Continues(seen, saved.Root, _at.Next))
+        {
+            _state = saved;
+        }
+    }
 
     /// <summary>Brings the state up to date.</summary>
     public async Task RefreshAsync()
@@ -105,7 +116,7 @@ internal sealed class EventLog<TView, TEvent>(
         }
 
         await DeleteClearedAsync();
-        SnapshotIfDue();
+        snapshots.SaveIfDue(this);
     }
 
     /// <summary>Appends events, and applies them. The same batch may be passed again: it is appended once.</summary>
@@ -130,7 +141,7 @@ internal sealed class EventLog<TView, TEvent>(
 
         _at = _at with { Next = _at.Next + batch.Count };
         snapshots.Count(batch.Count, batch.Bytes);
-        SnapshotIfDue();
+        snapshots.SaveIfDue(this);
         return true;
     }
 
@@ -166,6 +177,12 @@ internal sealed class EventLog<TView, TEvent>(
     public async Task<IReadOnlyList<TEvent>> RetrieveAsync(int from, int to)
     {
         var (state, at) = (_state, _at);
+        if (from < to && state is not null && TrimRules.IsTrimmed(state.First, at)
+            && from < TrimRules.FirstVersion(state.First, at))
+        {
+            throw Trimmed(state.First, at, from);
+        }
+
         if (from < at.StartVersion && from < to)
         {
             throw new NotSupportedException(
@@ -174,11 +191,21 @@ internal sealed class EventLog<TView, TEvent>(
         }
 
         var events = new List<TEvent>(to - from);
-        for (long next = at.IndexOf(from), end = at.IndexOf(to); next < end;)
+        try
         {
-            var page = await log.ReadPageAsync(state!, next, (int)Math.Min(end - next, 1000), cancellationToken: stop);
-            events.AddRange(page.Entries.Select(entry => Decode(entry, records.ReadEvent<TEvent>)));
-            next = page.Next;
+            for (long next = at.IndexOf(from), end = at.IndexOf(to); next < end;)
+            {
+                var count = (int)Math.Min(end - next, 1000);
+                var page = await log.ReadPageAsync(state!, next, count, cancellationToken: stop);
+                events.AddRange(page.Entries.Select(entry => Decode(entry, records.ReadEvent<TEvent>)));
+                next = page.Next;
+            }
+        }
+        catch (LogTrimmedException trimmed) when (_at.Start == at.Start
+            && (trimmed.First < _at.Next || trimmed.First == _state?.First))
+        {
+            // Otherwise the log may have been cleared, and this activation is outdated.
+            throw Trimmed(trimmed.First, at, from);
         }
 
         return events;
@@ -199,17 +226,27 @@ internal sealed class EventLog<TView, TEvent>(
         {
             (View, _at) = Step(View, _at, entry);
         }
+
+        _state = state;
     }
 
     private async Task LoadAsync(LogState state)
     {
-        var (view, at) = await snapshots.LoadAsync(state) ?? (new TView(), default);
+        var (view, at, refusal) = await snapshots.LoadAsync(state);
         await foreach (var entry in log.ReadAsync(state, Math.Max(at.Next, state.First), stop))
         {
-            (view, at) = Step(view, at, entry);
+            // After a gap, a clear may still follow whose deletion was interrupted.
+            if (TrimRules.Follows(at, entry.Index, EventRecords.IsOrigin(entry.Data)))
+            {
+                (view, at) = Step(view, at, entry);
+            }
         }
 
-        (View, _at) = at.Next == state.Next ? (view, at) : throw Missing(at.Next);
+        (View, _at, _state) = at.Next == state.Next ? (view, at, state) : throw snapshots.Explain(state, refusal);
+        if (refusal is not null)
+        {
+            reports.SnapshotDiscarded(typeof(TView), log.Name, refusal);
+        }
     }
 
     private (TView, EventPosition) Step(TView view, EventPosition at, LogEntry entry)
@@ -221,15 +258,16 @@ internal sealed class EventLog<TView, TEvent>(
             return (origin, new EventPosition(entry.Index + 1, entry.Index + 1, version));
         }
 
-        apply(view, entry.Index == at.Next ? Decode(entry, records.ReadEvent<TEvent>) : throw Missing(at.Next));
+        apply(view, Decode(entry, records.ReadEvent<TEvent>));
         snapshots.Count(1, entry.Data.Length);
-        return (view, at with { Next = at.Next + 1 });
+        return (view, at with { Next = entry.Index + 1 });
     }
 
     /// <summary>Deletes what a clear has made void. If that fails or is interrupted, the next read does it.</summary>
     private async Task DeleteClearedAsync()
     {
-        if (_state is not { } state || state.First >= _at.Start - 1)
+        // If all events were trimmed, only their snapshot is left to delete.
+        if (_state is not { } state || (state.First >= _at.Start - 1 && !(state.SnapshotIndex < _at.Start)))
         {
             return;
         }
@@ -251,14 +289,6 @@ internal sealed class EventLog<TView, TEvent>(
         }
     }
 
-    private void SnapshotIfDue()
-    {
-        if (_state is not null && _at.Next > 0)
-        {
-            snapshots.SaveIfDue(_state, _at, View);
-        }
-    }
-
     private T Decode<T>(LogEntry entry, Func<ReadOnlyMemory<byte>, T> read)
     {
         try
@@ -273,7 +303,12 @@ internal sealed class EventLog<TView, TEvent>(
         }
     }
 
-    private OrleansException Missing(long index) => new(
-        $"The log '{log.Name}' was trimmed by somebody else, and no usable snapshot stands for entry {index}. " +
-        "Restore it from a backup.");
+    private EventsTrimmedException Trimmed(long first, EventPosition at, int from)
+    {
+        var version = TrimRules.FirstVersion(first, at);
+        return new(
+            $"The events before version {version} were trimmed from the log '{log.Name}'. Ask from that version, " +
+            $"not from {from}.",
+            version);
+    }
 }

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -18,10 +19,14 @@ internal sealed class EventProvider(
     string serviceId, CasPaxosLogConsistencyOptions options, IRegisterClient registers, IServiceProvider services)
     : ILogViewAdaptorFactory, IDisposable
 {
+    private const int ClocksAsked = 2;
+
     private readonly ProviderLogs _logs =
         new(registers, services.GetRequiredService<ILogger<EventProvider>>(), options);
 
     private readonly EventReports _reports = new(services.GetRequiredService<ILogger<EventProvider>>());
+
+    private AgeClock? _clock;
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
     private readonly CancellationTokenSource _stop = new();
@@ -50,11 +55,15 @@ internal sealed class EventProvider(
         var log = _logs.Client.GetLog(NameOf(serviceId, grain));
         var records = new EventRecords(options.GrainStorageSerializer);
         var codec = new SnapshotCodec<TView>(services.GetRequiredService<Serializer>(), options.SnapshotVersion);
+        var lasting = new LastingCodec<TView>(
+            options.GrainStorageSerializer, options.FormerSerializers, options.SnapshotVersion);
+        var clock = _clock ??= new AgeClock(registers.Time, () => Task.Run(AskClocksAsync));
+        var trims = new Trims(log, new(options.KeepEvents, options.KeepEventsFor), clock, _reports, _stop.Token);
         var source = options.TakeOver ? grainStorage ?? FindStorage(hostGrain.GetType()) : null;
         var events = new EventLog<TView, TEvent>(
             log,
             records,
-            new Snapshots<TView>(log, codec, options.SnapshotEvents, _reports, _stop.Token),
+            new Snapshots<TView>(log, codec, lasting, trims, options.SnapshotEvents, _reports, _stop.Token),
             source is null ? null : new BuiltInLog<TView, TEvent>(source, grainTypeName, grain, records),
             Apply,
             _reports,
@@ -83,6 +92,11 @@ internal sealed class EventProvider(
 
     private static string Escape(ReadOnlySpan<byte> bytes) =>
         Encoding.ASCII.GetString(WebUtility.UrlEncodeToBytes(bytes.ToArray(), 0, bytes.Length));
+
+    /// <summary>Only silos with the register service tell their time.</summary>
+    private async Task<DateTimeOffset?[]> AskClocksAsync() => services.GetService<IPeerClocks>() is { } peers
+        ? await Task.WhenAll(peers.Silos.Shuffle().Take(ClocksAsked).Select(silo => peers.ReadAsync(silo, _stop.Token)))
+        : [];
 
     /// <summary>Returns the storage that a built-in provider would use; null if the silo has none.</summary>
     private IGrainStorage? FindStorage(Type grainClass) =>

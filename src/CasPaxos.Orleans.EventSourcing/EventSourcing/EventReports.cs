@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.EventSourcing;
@@ -7,20 +8,20 @@ namespace CasPaxos.Orleans.EventSourcing;
 internal sealed partial class EventReports(ILogger logger)
 {
     private const long OutagePeriodMilliseconds = 10_000;
+    private const long TrimPeriodMilliseconds = 600_000;
     private const int ChecksMax = 100;
 
     /// <summary>By type of event, how many were read back.</summary>
     private readonly ConcurrentDictionary<Type, int> _checks = [];
-    private readonly ConcurrentDictionary<(Type, bool IsSaving), bool> _reported = [];
+    private readonly ConcurrentDictionary<(Type, string Report), bool> _reported = [];
     private long _quietUntil;
+    private long _trimsQuietUntil;
 
-    public void Retrying(GrainId grain, Exception failure)
-    {
-        var (now, until) = (Environment.TickCount64, Interlocked.Read(ref _quietUntil));
-        var isFirst = now >= until
-            && Interlocked.CompareExchange(ref _quietUntil, now + OutagePeriodMilliseconds, until) == until;
-        LogRetrying(isFirst ? LogLevel.Warning : LogLevel.Debug, grain, failure.Message);
-    }
+    public void Retrying(GrainId grain, Exception failure) =>
+        LogRetrying(WarnOnceIn(OutagePeriodMilliseconds, ref _quietUntil), grain, failure.Message);
+
+    public void NotTrimmed(string log, string reason) =>
+        LogNotTrimmed(WarnOnceIn(TrimPeriodMilliseconds, ref _trimsQuietUntil), log, reason);
 
     public bool ShouldCheck(Type raised) => _checks.GetValueOrDefault(raised) < ChecksMax
         && _checks.AddOrUpdate(raised, 1, static (_, checks) => checks + 1) <= ChecksMax;
@@ -31,11 +32,27 @@ internal sealed partial class EventReports(ILogger logger)
         LogLossy(raised, loss.Message);
     }
 
-    public void NoSnapshot(Type state, string log, Exception failure) => LogNoSnapshot(
-        _reported.TryAdd((state, true), true) ? LogLevel.Warning : LogLevel.Debug, state, log, failure.Message);
+    public void NoSnapshot(Type state, string log, Exception failure) =>
+        LogNoSnapshot(Once(LogLevel.Warning, state), state, log, failure.Message);
 
-    public void SnapshotDiscarded(Type state, string log, Exception failure) => LogSnapshotDiscarded(
-        _reported.TryAdd((state, false), true) ? LogLevel.Information : LogLevel.Debug, log, failure.Message);
+    public void NoLastingSnapshot(Type state, string log, Exception failure) =>
+        LogNoLastingSnapshot(Once(LogLevel.Warning, state), state, log, failure.Message);
+
+    public void NotReplayed(Type state, string log) => LogNotReplayed(Once(LogLevel.Warning, state), log, state);
+
+    public void SnapshotDiscarded(Type state, string log, Exception failure) =>
+        LogSnapshotDiscarded(Once(LogLevel.Information, state), log, failure.Message);
+
+    private static LogLevel WarnOnceIn(long milliseconds, ref long quietUntil)
+    {
+        var (now, until) = (Environment.TickCount64, Interlocked.Read(ref quietUntil));
+        return now >= until && Interlocked.CompareExchange(ref quietUntil, now + milliseconds, until) == until
+            ? LogLevel.Warning
+            : LogLevel.Debug;
+    }
+
+    private LogLevel Once(LogLevel level, Type state, [CallerMemberName] string report = "") =>
+        _reported.TryAdd((state, report), true) ? level : LogLevel.Debug;
 
     [LoggerMessage(4860, LogLevel.Error,
         "Grain {Grain} cannot use its events, and is deactivated. {Unconfirmed} raised events stay unconfirmed.")]
@@ -74,4 +91,17 @@ internal sealed partial class EventReports(ILogger logger)
     [LoggerMessage(EventId = 4866, Message =
         "The snapshot of log {Log} is not used, so events are replayed. {Reason}")]
     private partial void LogSnapshotDiscarded(LogLevel level, string log, string reason);
+
+    [LoggerMessage(EventId = 4880, Message =
+        "Journals with the state {State}, such as log {Log}, are not trimmed, because GrainStorageSerializer would " +
+        "not keep the whole state. Make its fields public, with setters. {Reason}")]
+    private partial void LogNoLastingSnapshot(LogLevel level, Type state, string log, string reason);
+
+    [LoggerMessage(EventId = 4881, Message = "Journals such as log {Log} are not trimmed for now. {Reason}")]
+    private partial void LogNotTrimmed(LogLevel level, string log, string reason);
+
+    [LoggerMessage(EventId = 4882, Message =
+        "SnapshotVersion has changed, but trimmed journals such as log {Log} cannot be replayed. Their state {State} " +
+        "keeps the effect that the old events had. Raise an event that corrects it.")]
+    private partial void LogNotReplayed(LogLevel level, string log, Type state);
 }

@@ -34,7 +34,8 @@ public sealed class JournaledGrainTests
     }
 
     private static IEnumerable<string> IdsIn(string page) =>
-        Regex.Matches(page, "href=\"register\\?[^>]*>([^<]*)</a></td><td>1<").Select(static id => id.Groups[1].Value);
+        Regex.Matches(page, "href=\"register\\?[^>]*>([^<]*)</a></td><td>1</td><td>0<")
+            .Select(static id => id.Groups[1].Value);
 }
 
 public interface IDiaryGrain : IGrainWithStringKey

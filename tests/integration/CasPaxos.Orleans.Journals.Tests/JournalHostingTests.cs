@@ -44,6 +44,22 @@ public sealed class JournalHostingTests
             part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_silo_with_wrong_settings_for_trimming_does_not_start()
+    {
+        using var silo = JournalSilos.BuildSilo(silo => silo.AddCasPaxosLogConsistencyProviderAsDefault(options =>
+        {
+            (options.KeepEvents, options.KeepEventsFor, options.SnapshotEvents) = (0, TimeSpan.FromSeconds(30), 0);
+            options.FormerSerializers.Add(" ");
+        }));
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
+
+        Assert.All(
+            ["0 is below 1", "00:00:30 is outside 00:01:00", "a trim needs one", "FormerSerializers"],
+            part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
+    }
+
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task Events_collections_and_jobs_in_databases_survive_the_loss_of_a_server_and_of_the_silo()

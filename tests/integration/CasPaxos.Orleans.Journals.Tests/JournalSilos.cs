@@ -54,6 +54,10 @@ public sealed class JournalSilos : IAsyncLifetime
     public static Log LogOf(IRegisterClient registers, ITallyGrain grain) =>
         new LogClient(registers).GetLog(EventProvider.NameOf("s", grain.GetGrainId()));
 
+    /// <summary>Returns a log as a process with another clock sees it.</summary>
+    public Log LogOf(ITallyGrain grain, TimeProvider time) =>
+        LogOf(new RegisterClient(_configuration, [_store], time: time), grain);
+
     /// <summary>Waits for a snapshot, and returns it. No call and no deactivation waits for one.</summary>
     public static async Task<byte[]> SnapshotAsync(Log log, long index) => (await Eventually.ReachedAsync(
         async () => await log.GetStateAsync() is { } state ? await TryReadAsync(log, state) : null,
@@ -94,6 +98,16 @@ public sealed class JournalSilos : IAsyncLifetime
             .AddCasPaxosLogConsistencyProviderAsDefault()
             .AddCasPaxosLogConsistencyProvider("impatient", options => options.Timeout = shortly)
             .AddCasPaxosLogConsistencyProvider("next version", options => options.SnapshotVersion = 1)
+            .AddCasPaxosLogConsistencyProvider("keeps 10", options => options.KeepEvents = 10)
+            .AddCasPaxosLogConsistencyProvider("keeps a day", options => options.KeepEventsFor = TimeSpan.FromDays(1))
+            .AddCasPaxosLogConsistencyProvider("no snapshots", options => options.SnapshotEvents = 0)
+            .AddCasPaxosLogConsistencyProvider(
+                "other serializer", options => options.GrainStorageSerializer = new LenientSerializer())
+            .AddCasPaxosLogConsistencyProvider("knows former serializer", options =>
+            {
+                options.GrainStorageSerializer = new LenientSerializer();
+                options.FormerSerializers.Add(" Orleans.Storage.JsonGrainStorageSerializer ");
+            })
             .AddCasPaxosJournalStorage(options => options.CompactionBytes = 1000)
             .AddCasPaxosJournalStorage("impatient", options => options.Timeout = shortly);
         silo.Services.AddKeyedSingleton<ILogViewAdaptorFactory>(
@@ -145,7 +159,7 @@ public sealed class JournalSilos : IAsyncLifetime
             Exception? exception,
             Func<TState, Exception?, string> formatter)
         {
-            if (eventId.Id is >= 4860 and < 4880)
+            if (eventId.Id is >= 4860 and < 4890)
             {
                 lines.Enqueue($"{eventId.Id} {formatter(state, exception)}");
             }

@@ -1,34 +1,23 @@
 using System.Text;
 using CasPaxos.Orleans.EventSourcing;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.EventSourcing;
-using Orleans.Serialization;
-using Orleans.Storage;
 
 namespace CasPaxos.Journals.Tests.Simulated;
 
 /// <summary>What Orleans gives the shipped adaptor of a journaled grain. Its state is the list of its events.</summary>
-internal sealed class Activation
-    : ILogViewAdaptorHost<List<string>, string>, ILogConsistencyProtocolServices, IGrainStorageSerializer
+internal sealed class Activation : ILogViewAdaptorHost<List<string>, string>, ILogConsistencyProtocolServices
 {
     public const string LogName = "grain";
-
-    private static readonly Serializer Binary =
-        new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
 
     private readonly HistoryJudge _judge;
     private readonly Action<string> _fail;
 
-    public Activation(Process process, HistoryJudge judge, Action<string> fail, int snapshotEvents)
+    public Activation(Process process, HistoryJudge judge, Action<string> fail, Deployment deployment)
     {
         (_judge, _fail) = (judge, fail);
-        var (log, reports) = (process.OpenLog(LogName), new EventReports(NullLogger.Instance));
-        var snapshots = new Snapshots<List<string>>(log, new(Binary, version: 0), snapshotEvents, reports, default);
-        var events = new EventLog<List<string>, string>(
-            log, new EventRecords(this), snapshots, builtIn: null, UpdateView, reports, default);
-        Adaptor = new EventAdaptor<List<string>, string>(this, [], this, events, reports, default);
+        Adaptor = new EventAdaptor<List<string>, string>(
+            this, [], this, deployment.Open(process), Deployment.NewReports(), default);
     }
 
     public ILogViewAdaptor<List<string>, string> Adaptor { get; }
@@ -73,8 +62,4 @@ internal sealed class Activation
     public void Log(LogLevel level, string format, params object[] args)
     {
     }
-
-    public BinaryData Serialize<T>(T? input) => new($"{input}");
-
-    public T Deserialize<T>(BinaryData input) => (T)(object)input.ToString();
 }

@@ -11,6 +11,7 @@ internal sealed class GrainWorkload
 {
     private readonly Process _process;
     private readonly HistoryJudge _judge;
+    private readonly TrimJudge _trims;
     private readonly SimulationRandom _random;
     private readonly Action<string> _fail;
 
@@ -23,9 +24,10 @@ internal sealed class GrainWorkload
     private int _clears;
     private bool _isClearing;
 
-    public GrainWorkload(Process process, HistoryJudge judge, SimulationRandom random, Action<string> fail)
+    public GrainWorkload(
+        Process process, HistoryJudge judge, TrimJudge trims, SimulationRandom random, Action<string> fail)
     {
-        (_process, _judge, _random, _fail) = (process, judge, random, fail);
+        (_process, _judge, _trims, _random, _fail) = (process, judge, trims, random, fail);
         process.Sending += TakeRequest;
         judge.Cleared += (batch, removed) => Require(
             !_sentClears.TryGetValue(batch, out var clear)
@@ -49,7 +51,12 @@ internal sealed class GrainWorkload
                 < 8 => RaiseConditionallyAsync(grain),
                 _ => RefreshAsync(grain),
             });
-            if (_random.Chance(0.03))
+            if (_trims.Keep.Trims && _random.Chance(0.3))
+            {
+                await (_random.Chance(0.5) ? RetrieveAsync(grain) : LoadWithoutSnapshotAsync());
+            }
+
+            if (_random.Chance(_trims.Keep.Trims ? 0.15 : 0.03))
             {
                 await grain.Adaptor.PostOnDeactivate();
                 _activation = null;
@@ -66,18 +73,74 @@ internal sealed class GrainWorkload
     {
         var grain = await ActivateAsync();
         await RaiseAsync(grain);
-        var events = await grain.Adaptor.RetrieveLogSegment(0, grain.Adaptor.ConfirmedVersion);
+
+        // A trim in the background ends meanwhile.
+        await Task.Delay(TimeSpan.FromSeconds(_trims.Keep.Trims ? 10 : 0), _process.Time);
+        var events = await grain.Adaptor.RetrieveLogSegment(_trims.Trimmed, grain.Adaptor.ConfirmedVersion);
         Require(grain.Adaptor.ConfirmedView.SequenceEqual(_judge.Entries), "a new activation has a wrong state");
-        Require(events.SequenceEqual(_judge.Entries), "a grain has retrieved wrong events");
+        Require(events.SequenceEqual(_judge.Entries.Skip(_trims.Trimmed)), "a grain has retrieved wrong events");
     }
 
     private async Task<Activation> ActivateAsync()
     {
-        var grain = new Activation(_process, _judge, _fail, snapshotEvents: _random.Pick([0, 3, 20]));
+        var grain = new Activation(_process, _judge, _fail, NewDeployment());
         await grain.Adaptor.PreOnActivate();
         await grain.Adaptor.PostOnActivate();
         await RefreshAsync(grain);
         return grain;
+    }
+
+    /// <summary>Trimming is sometimes off again, and the caches of other activations often do not fit.</summary>
+    private Deployment NewDeployment() => !_trims.Keep.Trims ? new(_random.Pick([0, 3, 20])) : new(_random.Pick([1, 4]))
+    {
+        SnapshotVersion = _random.Next(3),
+        Keep = _random.Chance(0.6) ? _trims.Keep : default,
+        OtherClocks = () => [_random.Chance(0.8) ? _trims.Now : null],
+    };
+
+    /// <summary>A silo that cannot read a lasting snapshot gets the whole state or none.</summary>
+    private async Task LoadWithoutSnapshotAsync()
+    {
+        var deployment = _random.Chance(0.5)
+            ? new Deployment(SnapshotEvents: 0)
+            : new Deployment(SnapshotEvents: int.MaxValue) { Serializer = new ForgetfulSerializer() };
+        var (moment, events) = (_judge.Moment, deployment.Open(_process));
+        events.View = [];
+        try
+        {
+            await events.RefreshAsync();
+            Require(
+                events.View.Count == events.Version
+                    && _judge.WasState(events.View.Aggregate(0, HistoryJudge.Add), moment),
+                "a state was made from a part of the events");
+        }
+        catch (OrleansException refusal)
+        {
+            Require(_trims.Trims > 0, $"a journal with all events was refused: {refusal.Message}");
+        }
+        catch (LogException)
+        {
+            // An activation would try again.
+        }
+    }
+
+    private async Task RetrieveAsync(Activation grain)
+    {
+        var seen = grain.Adaptor.ConfirmedView.ToList();
+        var from = _random.Next(seen.Count + 1);
+        try
+        {
+            var events = await grain.Adaptor.RetrieveLogSegment(from, seen.Count);
+            Require(events.SequenceEqual(seen.Skip(from)), "a grain has retrieved wrong events");
+        }
+        catch (EventsTrimmedException trimmed)
+        {
+            Require(trimmed.FirstVersion > from && trimmed.FirstVersion <= seen.Count, "a wrong version is the first");
+        }
+        catch (OrleansException failure) when (failure is InconsistentStateException or GrainStateUnavailableException)
+        {
+            // The activation is outdated, or cut off.
+        }
     }
 
     private async Task RefreshAsync(Activation grain)
@@ -147,6 +210,7 @@ internal sealed class GrainWorkload
     {
         var raised = $"{_random.NextInt64():x}-{place}";
         _clearsBefore[raised] = _clears;
+        _trims.TakeRaised(raised);
         return raised;
     }
 

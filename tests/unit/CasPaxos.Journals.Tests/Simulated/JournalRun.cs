@@ -1,4 +1,5 @@
 using CasPaxos.Logs;
+using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Logs;
 
@@ -10,6 +11,9 @@ namespace CasPaxos.Journals.Tests.Simulated;
 /// </summary>
 internal sealed class JournalRun
 {
+    /// <summary>From this seed on, the grain's journal is trimmed, and some clocks are ahead.</summary>
+    public const long FirstTrimmingSeed = 1_000_000;
+
     private const long Second = TimeSpan.TicksPerSecond;
     private const long Calm = 10 * Second;
 
@@ -24,6 +28,7 @@ internal sealed class JournalRun
     private readonly RegisterStore _store;
     private readonly HistoryJudge _grain;
     private readonly HistoryJudge _machine;
+    private readonly TrimJudge _trims;
     private readonly (double Pause, double Clears) _mix;
     private string? _violation;
 
@@ -32,13 +37,17 @@ internal sealed class JournalRun
         _random = new SimulationRandom(seed);
         _store = new RegisterStore(_events, _random) { Faults = _random.Pick([0, 0.01, 0.05]) };
         (_grain, _machine) = (new(Activation.Read, Fail), new(MachineWorkload.Read, Fail));
+        _trims = new(_events, _grain, seed < FirstTrimmingSeed ? default : PickRetention(), Fail);
         _store.Changed += (key, state) =>
+        {
             (key == GrainKey ? _grain : key == MachineKey ? _machine : null)?.TakeRoot(state);
+            (key == GrainKey && state.Exists ? _trims : null)?.TakeRoot(state);
+        };
         _mix = (_random.Pick([0.1, 0.5, 1]), _random.Pick([0, 0, 0.1]));
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
-    public static (string? Violation, int Confirmed, int Overwritten, long Steps) Run(long seed)
+    public static (string? Violation, int Confirmed, int Overwritten, int Trims, long Steps) Run(long seed)
     {
         var (run, context) = (new JournalRun(seed), SynchronizationContext.Current);
         SynchronizationContext.SetSynchronizationContext(null);
@@ -49,6 +58,7 @@ internal sealed class JournalRun
             run._violation ?? failure?.ToString(),
             run._grains.Sum(static grain => grain.Confirmed),
             overwritten,
+            run._trims.Trims,
             run._events.Executed);
     }
 
@@ -70,7 +80,7 @@ internal sealed class JournalRun
         _started.Add((last, last.Threads.Start(async () =>
         {
             await CollectAsync(last);
-            await new GrainWorkload(last, _grain, _random, Fail).CheckAsync();
+            await new GrainWorkload(last, _grain, _trims, _random, Fail).CheckAsync();
             await new MachineWorkload(last, _machine, _random, Fail).ReadAsync();
         })));
         RunUntil(() => _events.Now > 100 * Calm);
@@ -80,6 +90,12 @@ internal sealed class JournalRun
         }
 
         return undo.Overwritten;
+    }
+
+    private Retention PickRetention()
+    {
+        var (events, age) = (_random.Pick([1, 5]), TimeSpan.FromSeconds(_random.Pick([0.01, 1, 2])));
+        return _random.Pick<Retention>([new(events, null), new(null, age), new(events, age)]);
     }
 
     private void Fail(string violation) => _violation ??= violation;
@@ -93,8 +109,9 @@ internal sealed class JournalRun
 
     private Process StartSilo()
     {
-        var silo = new Process(_events, _store, _random);
-        _grains.Add(new GrainWorkload(silo, _grain, _random, Fail) { Clears = _mix.Clears });
+        var clockAhead = _trims.Keep.Trims ? _random.Pick([0, 0, 0, 20 * Second]) : 0;
+        var silo = new Process(_events, _store, _random, clockAhead);
+        _grains.Add(new GrainWorkload(silo, _grain, _trims, _random, Fail) { Clears = _mix.Clears });
         Repeat(silo, _mix.Pause, _grains[^1].StepAsync);
         Repeat(silo, _mix.Pause, new MachineWorkload(silo, _machine, _random, Fail).StepAsync);
         Repeat(silo, 2, () => CollectAsync(silo));

@@ -15,10 +15,10 @@ internal sealed class Process : IRegisterClient, IHasParts
     private readonly SimulationRandom _random;
     private readonly LogOptions _options;
 
-    public Process(EventQueue events, RegisterStore store, SimulationRandom random)
+    public Process(EventQueue events, RegisterStore store, SimulationRandom random, long clockAhead = 0)
     {
         (_random, Threads) = (random, new SimulatedProcess(events, rate: 1));
-        Network = new StoreClient(store, new WallClock(Threads, offset: 0));
+        Network = new StoreClient(store, new WallClock(Threads, clockAhead));
         Parts = new PartStore(this, this);
         _options = new LogOptions
         {
