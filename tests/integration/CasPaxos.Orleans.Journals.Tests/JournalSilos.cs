@@ -54,10 +54,6 @@ public sealed class JournalSilos : IAsyncLifetime
     public static Log LogOf(IRegisterClient registers, ITallyGrain grain) =>
         new LogClient(registers).GetLog(EventProvider.NameOf("s", grain.GetGrainId()));
 
-    /// <summary>Returns a log as a process with another clock sees it.</summary>
-    public Log LogOf(ITallyGrain grain, TimeProvider time) =>
-        LogOf(new RegisterClient(_configuration, [_store], time: time), grain);
-
     /// <summary>Waits for a snapshot, and returns it. No call and no deactivation waits for one.</summary>
     public static async Task<byte[]> SnapshotAsync(Log log, long index) => (await Eventually.ReachedAsync(
         async () => await log.GetStateAsync() is { } state ? await TryReadAsync(log, state) : null,

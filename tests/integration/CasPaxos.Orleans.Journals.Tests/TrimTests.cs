@@ -1,5 +1,4 @@
 using System.Text;
-using CasPaxos.Logs.Storage;
 using CasPaxos.Logs.Tests.Backups;
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.EventSourcing;
@@ -268,20 +267,15 @@ public sealed class TrimTests(JournalSilos silos)
     public async Task Nothing_is_trimmed_while_an_old_silo_is_active()
     {
         var gate = new Gate();
-        var parts = new PartStore(silos.Registers, Log.Register.Context.Parts.Registers)
-        {
-            Formats = gate,
-        };
-        var context = new LogContext(silos.Registers, parts, new(), TaskScheduler.Default, Guid.NewGuid);
-        using var logs = new LogClient(context, coordinator: null);
+        var registers = new ShiftedRegisters(silos.Registers) { Formats = gate };
         await AppendAsync(TimeSpan.Zero, Range(0, 200));
 
-        await LoadAsync(logs.GetLog(Log.Name));
+        await LoadAsync(registers.Open(Log.Name));
         await JournalSilos.SnapshotAsync(Log, 200);
         Assert.Equal(0, (await Log.GetStateAsync())!.First);
 
         gate.IsOpen = true;
-        await LoadAsync(logs.GetLog(Log.Name));
+        await LoadAsync(registers.Open(Log.Name));
         await FirstIsAsync(190);
     }
 
@@ -302,8 +296,8 @@ public sealed class TrimTests(JournalSilos silos)
 
     /// <summary>Stores events as a silo would have some time ago.</summary>
     private async Task AppendAsync(TimeSpan ago, params int[] numbers) =>
-        await silos.LogOf(First, new EarlierClock(ago)).AppendAsync(new LogBatch(
-            [.. numbers.Select(static number => Encoding.UTF8.GetBytes($"\u0001{{\"Number\":{number}}}").AsMemory())]));
+        await new ShiftedRegisters(silos.Registers) { Shift = -ago }.Open(Log.Name)
+            .AppendAsync(ShiftedRegisters.Events(numbers));
 
     /// <summary>Does what an activation does, on a log with a gate of the test.</summary>
     private Task LoadAsync(Log log)
@@ -331,11 +325,6 @@ public sealed class TrimTests(JournalSilos silos)
         public bool MayPack => false;
 
         public ValueTask<bool> IsOpenAsync(CancellationToken cancellationToken) => new(IsOpen);
-    }
-
-    private sealed class EarlierClock(TimeSpan by) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() - by;
     }
 }
 
