@@ -17,11 +17,17 @@ internal sealed partial class EventReports(ILogger logger)
     private long _quietUntil;
     private long _trimsQuietUntil;
 
-    public void Retrying(GrainId grain, Exception failure) =>
-        LogRetrying(WarnOnceIn(OutagePeriodMilliseconds, ref _quietUntil), grain, failure.Message);
+    public void Retrying(GrainId grain, Exception failure)
+    {
+        var level = WarnOnceIn(OutagePeriodMilliseconds, ref _quietUntil);
+        LogRetrying(level, grain, failure.Message);
+    }
 
-    public void NotTrimmed(string log, string reason) =>
-        LogNotTrimmed(WarnOnceIn(TrimPeriodMilliseconds, ref _trimsQuietUntil), log, reason);
+    public void NotTrimmed(string log, string reason)
+    {
+        var level = WarnOnceIn(TrimPeriodMilliseconds, ref _trimsQuietUntil);
+        LogNotTrimmed(level, log, reason);
+    }
 
     public bool ShouldCheck(Type raised) => _checks.GetValueOrDefault(raised) < ChecksMax
         && _checks.AddOrUpdate(raised, 1, static (_, checks) => checks + 1) <= ChecksMax;
@@ -32,16 +38,29 @@ internal sealed partial class EventReports(ILogger logger)
         LogLossy(raised, loss.Message);
     }
 
-    public void NoSnapshot(Type state, string log, Exception failure) =>
-        LogNoSnapshot(Once(LogLevel.Warning, state), state, log, failure.Message);
+    public void NoSnapshot(Type state, string log, Exception failure)
+    {
+        var level = Once(LogLevel.Warning, state);
+        LogNoSnapshot(level, state, log, failure.Message);
+    }
 
-    public void NoLastingSnapshot(Type state, string log, Exception failure) =>
-        LogNoLastingSnapshot(Once(LogLevel.Warning, state), state, log, failure.Message);
+    public void NoLastingSnapshot(Type state, string log, Exception failure)
+    {
+        var level = Once(LogLevel.Warning, state);
+        LogNoLastingSnapshot(level, state, log, failure.Message);
+    }
 
-    public void NotReplayed(Type state, string log) => LogNotReplayed(Once(LogLevel.Warning, state), log, state);
+    public void NotReplayed(Type state, string log)
+    {
+        var level = Once(LogLevel.Warning, state);
+        LogNotReplayed(level, log, state);
+    }
 
-    public void SnapshotDiscarded(Type state, string log, Exception failure) =>
-        LogSnapshotDiscarded(Once(LogLevel.Information, state), log, failure.Message);
+    public void SnapshotDiscarded(Type state, string log, Exception failure)
+    {
+        var level = Once(LogLevel.Information, state);
+        LogSnapshotDiscarded(level, log, failure.Message);
+    }
 
     private static LogLevel WarnOnceIn(long milliseconds, ref long quietUntil)
     {

@@ -18,7 +18,7 @@ internal sealed class LastingCodec<TView>(
     private const byte Format = 2;
 
     /// <summary>False for a cache. A later format counts as lasting, and is refused when it is read.</summary>
-    public bool IsLasting(ReadOnlyMemory<byte> data) => data.Span is [>= Format, ..];
+    public static bool IsLasting(ReadOnlyMemory<byte> data) => data.Span is [>= Format, ..];
 
     /// <exception cref="Exception">The state cannot be serialized, or would not come back as it is.</exception>
     public ReadOnlyMemory<byte> Encode(EventPosition at, TView state)

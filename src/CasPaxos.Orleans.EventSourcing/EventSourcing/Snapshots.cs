@@ -58,7 +58,7 @@ internal sealed class Snapshots<TView>(
 
             var (view, at) = Decode(snapshot);
             _bytesMin = snapshot.Data.Length / 2;
-            _lacksLasting = !lasting.IsLasting(snapshot.Data) && TrimRules.IsTrimmed(state.First, at);
+            _lacksLasting = !LastingCodec<TView>.IsLasting(snapshot.Data) && TrimRules.IsTrimmed(state.First, at);
             return (view, at, null);
         }
         catch (Exception failure)
@@ -90,7 +90,7 @@ internal sealed class Snapshots<TView>(
 
     private (TView State, EventPosition At) Decode(LogSnapshot snapshot)
     {
-        if (!lasting.IsLasting(snapshot.Data))
+        if (!LastingCodec<TView>.IsLasting(snapshot.Data))
         {
             return codec.Decode(snapshot.Index, snapshot.Data);
         }

@@ -291,7 +291,7 @@ public sealed class TrimTests(JournalSilos silos)
         await FirstIsAsync(events - 10);
     }
 
-    private Task FirstIsAsync(long index) =>
+    private Task<LogState?> FirstIsAsync(long index) =>
         Eventually.ReachedAsync(() => Log.GetStateAsync(), state => state?.First == index);
 
     /// <summary>Stores events as a silo would have some time ago.</summary>
