@@ -14,7 +14,7 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     private const int Grains = 4000;
     private const int Orders = 5;
     private const int ValueBytes = 1024;
-    private const int RowsPerSecond = 400;
+    private const int RowsPerSecond = 200;
     private const int Writers = 128;
 
     private readonly Dictionary<string, double> _atThree = [];
@@ -154,11 +154,12 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     {
         // Files give their room back in small steps.
         using var opened = await TestNodes.OpenAsync(cluster.Home);
+        await Task.Delay(duration);
         IReadOnlyList<SlotStatus> stores = await opened.StatusAsync();
         for (var bytes = long.MaxValue; stores.Sum(static store => store.Store!.FileBytes) < bytes;)
         {
             bytes = stores.Sum(static store => store.Store!.FileBytes);
-            await Task.Delay(TimeSpan.FromSeconds(12));
+            await Task.Delay(TimeSpan.FromSeconds(20));
             stores = await opened.StatusAsync();
         }
 
@@ -169,7 +170,13 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
 
     private async Task MeasureCpuAsync(IGrainFactory grains)
     {
-        var idle = await MeasureCoresAsync(() => Task.Delay(duration));
+        // Work that follows a growth, such as a verification, is no idle time. So wait until it has ended.
+        var idle = await MeasureCoresAsync(() => Task.Delay(duration / 2));
+        for (var before = double.MaxValue; idle.Sum() < 0.9 * before;)
+        {
+            (before, idle) = (idle.Sum(), await MeasureCoresAsync(() => Task.Delay(duration / 2)));
+        }
+
         Print("% of a core, idle", 100 * idle.Max());
         foreach (var rate in rates)
         {
