@@ -39,9 +39,11 @@ internal sealed class LastingCodec<TView>(
         return stream.GetBuffer().AsMemory(0, (int)stream.Length);
     }
 
-    /// <returns>With the state: whether it was saved under today's version of snapshots.</returns>
+    /// <returns>
+    /// With the state: 0 if it was saved under today's version of snapshots, and more if under a later one.
+    /// </returns>
     /// <exception cref="Exception">It cannot be read. The message says why.</exception>
-    public (TView State, EventPosition At, bool IsSameVersion) Decode(long index, ReadOnlyMemory<byte> data)
+    public (TView State, EventPosition At, int VersionOrder) Decode(long index, ReadOnlyMemory<byte> data)
     {
         var bytes = MemoryMarshal.TryGetArray(data, out var array) ? array : data.ToArray();
         using var reader = new BinaryReader(new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count));
@@ -50,7 +52,7 @@ internal sealed class LastingCodec<TView>(
             throw new InvalidDataException($"It has format {format}, and this silo reads {Format}. Upgrade the silo.");
         }
 
-        var isSameVersion = reader.ReadInt32() == version;
+        var order = reader.ReadInt32().CompareTo(version);
         var at = new EventPosition(index, reader.ReadInt64(), reader.ReadInt32());
         if (at.Start < 0 || at.Start > index || at.StartVersion < 0
             || index - at.Start > int.MaxValue - at.StartVersion)
@@ -59,7 +61,7 @@ internal sealed class LastingCodec<TView>(
         }
 
         RequireSerializer(reader.ReadString());
-        return (Deserialize(data[(int)reader.BaseStream.Position..]), at, isSameVersion);
+        return (Deserialize(data[(int)reader.BaseStream.Position..]), at, order);
     }
 
     /// <summary>Another serializer may skip what it does not know, and return a state without it.</summary>

@@ -37,13 +37,16 @@ internal sealed class Snapshots<TView>(
     /// <summary>True if a cache is all that stands for trimmed events, as after a trim by the command line.</summary>
     private bool _lacksLasting;
 
+    /// <summary>True if newer code has saved the lasting snapshot. This code may have dropped fields of it.</summary>
+    private bool _isOutdated;
+
     /// <summary>The snapshot in flight. It never fails, and may outlast its activation.</summary>
     private Task _saving = Task.CompletedTask;
 
     /// <summary>Counts events that an activation would have to replay.</summary>
     public void Count(int events, long bytes) => (_events, _bytes) = (_events + events, _bytes + bytes);
 
-    public void Forget() => (_events, _bytes, _bytesMin, _lacksLasting) = (0, 0, 0, false);
+    public void Forget() => (_events, _bytes, _bytesMin, _lacksLasting, _isOutdated) = (0, 0, 0, false, false);
 
     /// <returns>Without a usable snapshot: the state before the first entry, and why one was refused.</returns>
     public async Task<(TView State, EventPosition At, Exception? Refusal)> LoadAsync(LogState state)
@@ -82,7 +85,7 @@ internal sealed class Snapshots<TView>(
     public void SaveIfDue(ISnapshotSource<TView> source)
     {
         var isDue = _lacksLasting || (_bytes >= _bytesMin && (_events >= eventsMin || _bytes >= BytesEnough));
-        if (eventsMin > 0 && _saving.IsCompleted && (isDue || trims.IsLookDue))
+        if (eventsMin > 0 && !_isOutdated && _saving.IsCompleted && (isDue || trims.IsLookDue))
         {
             _saving = SaveAsync(source, isDue);
         }
@@ -95,8 +98,9 @@ internal sealed class Snapshots<TView>(
             return codec.Decode(snapshot.Index, snapshot.Data);
         }
 
-        var (view, at, isSameVersion) = lasting.Decode(snapshot.Index, snapshot.Data);
-        if (!isSameVersion)
+        var (view, at, order) = lasting.Decode(snapshot.Index, snapshot.Data);
+        _isOutdated = order > 0;
+        if (order != 0)
         {
             reports.NotReplayed(typeof(TView), log.Name);
         }

@@ -95,6 +95,8 @@ public sealed class JournalSilos : IAsyncLifetime
             .AddCasPaxosLogConsistencyProvider("impatient", options => options.Timeout = shortly)
             .AddCasPaxosLogConsistencyProvider("next version", options => options.SnapshotVersion = 1)
             .AddCasPaxosLogConsistencyProvider("keeps 10", options => options.KeepEvents = 10)
+            .AddCasPaxosLogConsistencyProvider(
+                "next version keeps 10", options => (options.SnapshotVersion, options.KeepEvents) = (1, 10))
             .AddCasPaxosLogConsistencyProvider("keeps a day", options => options.KeepEventsFor = TimeSpan.FromDays(1))
             .AddCasPaxosLogConsistencyProvider("no snapshots", options => options.SnapshotEvents = 0)
             .AddCasPaxosLogConsistencyProvider(

@@ -117,6 +117,23 @@ public sealed class TrimTests(JournalSilos silos)
         Assert.Contains(silos.Logged, line => line.StartsWith("4882 ", StringComparison.Ordinal) && Names(line));
     }
 
+    [Fact]
+    public async Task Older_code_does_not_replace_the_snapshot_of_newer_code()
+    {
+        silos.Providers[_key] = "next version keeps 10";
+        await First.AddAsync(Range(0, 200));
+        await FirstIsAsync(190);
+        silos.Providers[_key] = "keeps 10";
+        await First.ReactivateAsync();
+
+        await First.AddAsync(Range(200, 200));
+        await First.ReactivateAsync();
+        var seen = await First.ReactivateAsync();
+
+        Assert.Equal((400, 200), (seen.Version, seen.Applied));
+        Assert.Equal(200, (await Log.GetStateAsync())!.SnapshotIndex);
+    }
+
     /// <summary>The sample lacks the field <c>Text</c>, and has one that the state no longer has.</summary>
     [Fact]
     public async Task The_sample_of_format_2_opens_although_fields_were_added_and_removed()

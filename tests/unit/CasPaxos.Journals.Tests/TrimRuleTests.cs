@@ -64,7 +64,7 @@ public sealed class TrimRuleTests
             var data = Codec.Encode(at, state).ToArray();
 
             var read = Codec.Decode(at.Next, data);
-            Assert.Equal((at, true), (read.At, read.IsSameVersion));
+            Assert.Equal((at, 0), (read.At, read.VersionOrder));
             Assert.Equal(state, read.State);
 
             data[random.Next(20)] ^= (byte)random.Next(1, 256);
