@@ -94,6 +94,18 @@ public sealed class JournalSilos : IAsyncLifetime
             .AddCasPaxosLogConsistencyProviderAsDefault()
             .AddCasPaxosLogConsistencyProvider("impatient", options => options.Timeout = shortly)
             .AddCasPaxosLogConsistencyProvider("next version", options => options.SnapshotVersion = 1)
+            .AddCasPaxosLogConsistencyProvider("keeps 10", options => options.KeepEvents = 10)
+            .AddCasPaxosLogConsistencyProvider(
+                "next version keeps 10", options => (options.SnapshotVersion, options.KeepEvents) = (1, 10))
+            .AddCasPaxosLogConsistencyProvider("keeps a day", options => options.KeepEventsFor = TimeSpan.FromDays(1))
+            .AddCasPaxosLogConsistencyProvider("no snapshots", options => options.SnapshotEvents = 0)
+            .AddCasPaxosLogConsistencyProvider(
+                "other serializer", options => options.GrainStorageSerializer = new LenientSerializer())
+            .AddCasPaxosLogConsistencyProvider("knows former serializer", options =>
+            {
+                options.GrainStorageSerializer = new LenientSerializer();
+                options.FormerSerializers.Add(" Orleans.Storage.JsonGrainStorageSerializer ");
+            })
             .AddCasPaxosJournalStorage(options => options.CompactionBytes = 1000)
             .AddCasPaxosJournalStorage("impatient", options => options.Timeout = shortly);
         silo.Services.AddKeyedSingleton<ILogViewAdaptorFactory>(
@@ -145,7 +157,7 @@ public sealed class JournalSilos : IAsyncLifetime
             Exception? exception,
             Func<TState, Exception?, string> formatter)
         {
-            if (eventId.Id is >= 4860 and < 4880)
+            if (eventId.Id is >= 4860 and < 4890)
             {
                 lines.Enqueue($"{eventId.Id} {formatter(state, exception)}");
             }
