@@ -157,7 +157,8 @@ internal static class ClusterCommand
         async Task<Losses> FindLossesAsync()
         {
             var team = WeightChange.FindTeam(record.Configuration, context.Get(WeightOptions.Team) ?? 0);
-            return WeightCheck.LossesOf(team.Halves[^1], await WeightCheck.AskAsync(team, service.FindNode, context.Token));
+            return WeightCheck.LossesOf(
+                team.Halves[^1], await WeightCheck.AskAsync(team, service.FindNode, context.Token));
         }
     }
 

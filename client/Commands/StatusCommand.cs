@@ -74,7 +74,8 @@ internal static class StatusCommand
             CultureInfo.InvariantCulture,
             $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(lacksQuorum ? "NO" : "yes")} " +
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
-            $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}{(status.Teams is null ? "" : " in team 0")})"));
+            $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}" +
+            $"{(status.Teams is null ? "" : " in team 0")})"));
         printer.Line(StopRule.Describe(status.StopObstacle));
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)

@@ -28,7 +28,8 @@ internal static class WeightOptions
 
     public static Option<bool> NoSilos { get; } = new("--no-silos")
     {
-        Description = "Confirms that no silo uses a cluster whose members are no silos, and that its users are upgraded.",
+        Description = "Confirms that no silo uses a cluster whose members are no silos, and that its users are " +
+            "upgraded.",
     };
 
     /// <returns>Null if there are no words.</returns>

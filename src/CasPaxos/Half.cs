@@ -122,7 +122,9 @@ public sealed record Half(SlotSet Slots, int PrepareQuorum, int AcceptQuorum)
     {
         var spare = VotesOf(serving) - ReadQuorum;
         var heaviestFirst = serving.Intersect(Slots).ToList().Select(WeightOf).OrderDescending().ToList();
-        return spare < 0 ? spare : heaviestFirst.Where((_, last) => heaviestFirst.Take(last + 1).Sum() <= spare).Count();
+        return spare < 0
+            ? spare
+            : heaviestFirst.Where((_, last) => heaviestFirst.Take(last + 1).Sum() <= spare).Count();
     }
 
     /// <summary>Names a size for people, such as "2 of the 3 slots".</summary>

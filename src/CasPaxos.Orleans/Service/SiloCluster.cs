@@ -39,7 +39,8 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         {
             AskSilosAsync = probes.FindProblemAsync,
             FindNode = stores.FindNewMember,
-            DoSilosKnowWeightsAsync = _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
+            DoSilosKnowWeightsAsync =
+                _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
             FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
         };
         _sweeps = new PeriodicSweep(

@@ -96,7 +96,8 @@ internal sealed record HealingRecord
     /// <summary>Gives silent members their last known zones.</summary>
     public HealingView Recall(HealingView view) => view with
     {
-        Members = [.. view.Members.Select(one => one with { Zone = one.Zone ?? ZoneOf(view.Record.Configuration, one.Slot) })],
+        Members = [.. view.Members.Select(
+            one => one with { Zone = one.Zone ?? ZoneOf(view.Record.Configuration, one.Slot) })],
     };
 
     public string? ZoneOf(Configuration configuration, int slot) =>
@@ -106,7 +107,8 @@ internal sealed record HealingRecord
     public HealingRecord WithZones(HealingView view)
     {
         var configuration = view.Record.Configuration;
-        var zones = Recall(view).Members.Where(one => one is { IsNode: true, Zone: not null } && configuration.IsWeighted)
+        var zones = Recall(view).Members
+            .Where(one => one is { IsNode: true, Zone: not null } && configuration.IsWeighted)
             .DistinctBy(one => configuration.Members[one.Slot].Address)
             .ToDictionary(one => configuration.Members[one.Slot].Address!, static one => one.Zone!);
         return zones.Count == Zones.Count && zones.All(Zones.Contains) ? this : this with { Zones = zones };

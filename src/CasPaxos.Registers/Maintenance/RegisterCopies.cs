@@ -26,8 +26,8 @@ internal enum CopyState
     Contradictory,
 
     /// <summary>
-    /// Slots with most of the votes have nothing, so this value cannot be chosen. A creation was not finished, somebody has put an
-    /// erased row back, or somebody has deleted the other rows.
+    /// Slots with most of the votes have nothing, so this value cannot be chosen. A creation was not finished, somebody
+    /// has put an erased row back, or somebody has deleted the other rows.
     /// </summary>
     Orphan,
 

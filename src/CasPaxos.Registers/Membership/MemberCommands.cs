@@ -158,7 +158,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         var (cluster, team) = (ClusterMembers.Of(record), record.Configuration.Changing);
         return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
             .Select(member => $"slot {member.Slot} ({member.Address}) {member.State.ToString().ToLowerInvariant()}")
-            .Concat(team.Halves.Any(static half => half.IsWeighted) ? [$"weights {WeightText.Of(team.Halves[^1])}"] : [])
+            .Concat(team.ListWeights() is not null ? [$"weights {WeightText.Of(team.Halves[^1])}"] : [])
             .Append($"prepare needs {team.PrepareQuorum}, accept {team.AcceptQuorum}"));
 
         static string ListOf(IEnumerable<int> teams) => string.Join(", ", teams.Distinct().Order());

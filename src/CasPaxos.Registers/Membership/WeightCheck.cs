@@ -4,7 +4,7 @@ using CasPaxos.Weighing;
 
 namespace CasPaxos.Registers.Membership;
 
-/// <summary>The checks before a cluster gets weights: the operator's consent, and the releases (rules W3 and W4).</summary>
+/// <summary>Checks the operator's consent and the releases before a cluster gets weights (rules W3 and W4).</summary>
 internal static class WeightCheck
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);

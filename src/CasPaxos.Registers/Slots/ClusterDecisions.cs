@@ -206,7 +206,9 @@ internal static class ClusterDecisions
         var home = configuration.Teams[0];
         if (!home.IsPrepareQuorum(usable))
         {
-            var half = home.IsWeighted ? home.Halves.MinBy(one => one.VotesOf(usable) - one.PrepareQuorum)! : home.Halves[^1];
+            var half = home.IsWeighted
+                ? home.Halves.MinBy(one => one.VotesOf(usable) - one.PrepareQuorum)!
+                : home.Halves[^1];
             var found = half.IsWeighted
                 ? $"{half.VotesOf(usable)} of {half.Votes} votes"
                 : $"{usable.Intersect(home.All).Count} of {home.Slots} slots";

@@ -52,7 +52,7 @@ internal sealed record SlotFacts(int Slot, string Place)
     /// <summary>False for a node of a release that knows no weights.</summary>
     public bool KnowsWeights { get; init; } = true;
 
-    /// <summary>True if the node's silo is active, and sees only silos that know weights; null if it has none.</summary>
+    /// <summary>True if the node's silo is active, and all silos know weights; null if it has no silo.</summary>
     public bool? SilosKnowWeights { get; init; }
 
     /// <summary>True for the store of this process if it is in the options although it may be no member.</summary>

@@ -96,8 +96,9 @@ internal static class Routing
             configuration.Map is not null && !configuration.For(key).All.Contains(slot);
 
         /// <summary>Returns the votes of a slot of a view: after a change, unless the slot leaves.</summary>
-        public int WeightOf(int slot) =>
-            configuration.Halves[^1].WeightOf(slot) is > 0 and var after ? after : configuration.Halves[0].WeightOf(slot);
+        public int WeightOf(int slot) => configuration.Halves[^1].WeightOf(slot) is > 0 and var after
+            ? after
+            : configuration.Halves[0].WeightOf(slot);
 
         /// <summary>Returns the weights of all slots of a view, in their order; null if none has a weight.</summary>
         public int[]? ListWeights() => configuration.Halves.Any(static half => half.IsWeighted)

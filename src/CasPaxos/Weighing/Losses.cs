@@ -28,7 +28,7 @@ internal sealed class Losses(Half half, IReadOnlyDictionary<int, string> zones)
     /// <summary>Says how the weights can leave an acknowledged write in one place; null if they cannot.</summary>
     public string? FindRisk() => !half.IsWeighted ? null
         : OfSlots.FirstOrDefault(static loss => loss.MayTakeWrites) is { } slot
-            ? $"Slot {slot.Slots[0]} can acknowledge a write alone, so the loss of its disk can lose acknowledged writes."
+            ? $"Slot {slot.Slots[0]} can acknowledge a write alone, so its loss can lose acknowledged writes."
         : OfZones.FirstOrDefault(static loss => loss.MayTakeWrites) is { } zone
             ? $"The zone '{zone.Zone}' can acknowledge a write alone, so its loss can lose acknowledged writes."
         : Unplaced is [var unplaced, ..] && OfZones.Select(static loss => loss.Slots).Append([])

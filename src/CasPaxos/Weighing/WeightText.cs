@@ -22,5 +22,6 @@ internal static class WeightText
         int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var weight)
         && weight is >= 1 and <= Half.WeightMax
             ? weight
-            : throw new FormatException($"A weight is '{word}', but must be a whole number from 1 to {Half.WeightMax}.");
+            : throw new FormatException(
+                $"A weight is '{word}', but must be a whole number from 1 to {Half.WeightMax}.");
 }

@@ -80,7 +80,7 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
         await nodes.CreateAsync(4);
         (string Arguments, int ExitCode, string Message)[] wrong =
         [
-            ("2 1 1 1", 2, @"the zone +east +3 +NO +MAY BE LOST\s+the zone +west +2 +yes +are kept[\s\S]*--accept-risk"),
+            ("2 1 1 1", 2, @"the zone +east +3 +NO +MAY BE LOST\s+the zone +west +2 +yes[\s\S]*--accept-risk"),
             ("9 1 1 1", 2, "Slot 0 can acknowledge a write alone"),
             ("2 1 1", 2, "3 weights for 4 slots"),
             ("2 1 1 0", 1, "'0', but must be a whole number from 1 to 9"),
@@ -105,7 +105,8 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
 
         Assert.Contains("Slot 3 does not answer, so its release is not known", blind);
         Assert.Matches(@"accept 4 votes, and they have 6\)\s+No node may stop", status);
-        Assert.Contains("With the weights 1 1 1 3, operations need 4 of 6 votes.", await nodes.RunAsync("cluster weights"));
+        Assert.Contains(
+            "With the weights 1 1 1 3, operations need 4 of 6 votes.", await nodes.RunAsync("cluster weights"));
         Assert.Contains("--accept-risk", abroad);
         Assert.Contains("Slot 4 can acknowledge a write alone", removal);
     }
@@ -114,7 +115,7 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
     public async Task A_dead_node_is_replaced_only_by_a_spare_of_its_own_zone()
     {
         var settings = new Dictionary<string, string>(Settings) { ["CasPaxos:Cluster:ReplaceAfter"] = "00:00:20" };
-        await using var nodes = new GrowingNodes(6, settings) { ZoneOf = node => node is 0 or 1 or 5 ? "east" : "west" };
+        await using var nodes = new GrowingNodes(6, settings) { ZoneOf = node => node == 4 ? "west" : ZoneOf(node) };
         await nodes.CreateAsync(4, "init --weights 2,1,1,1 --accept-risk");
         await nodes.StartAsync(5);
         await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster auto")).Contains(nodes.Addresses[4]));

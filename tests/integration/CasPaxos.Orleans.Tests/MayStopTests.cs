@@ -70,7 +70,8 @@ public sealed class MayStopTests
         var first = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
 
         var status = await SlotLooks.AskAsync(
-            first.BeginWeighing([3, 1, 1]), slot => Task.FromResult(SlotStatusInfo.Of(slot, new(slot > 0 ? "away" : null))));
+            first.BeginWeighing([3, 1, 1]),
+            slot => Task.FromResult(SlotStatusInfo.Of(slot, new(slot > 0 ? "away" : null))));
 
         Assert.False(status.HasQuorum);
     }

@@ -49,7 +49,8 @@ public sealed partial class MembershipChangesTests
 
         Assert.Equal((2, begun.Change!.Id), (begun.Configuration.Epoch, repeated.Change!.Id));
         Assert.Equal([1, 1, 3], ClusterMembers.Of(after).Members.Select(member => member.Weight));
-        Assert.Equal(Registers, (await NewClient(from: after.Configuration).ListAsync(new ListQuery(""))).Registers.Count);
+        Assert.Equal(
+            Registers, (await NewClient(from: after.Configuration).ListAsync(new ListQuery(""))).Registers.Count);
 
         async Task<string> RefusalAsync(MemberChange change) => (await Assert.ThrowsAsync<MemberRefusedException>(
             () => changes.Commands.BeginAsync(change, null, onlyCheck: false, default))).Message;

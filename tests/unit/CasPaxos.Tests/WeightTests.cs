@@ -38,7 +38,8 @@ public sealed class WeightTests
                     Math.Max(-1, half.MarginOf(slots)));
 
                 bool Meets(int size) =>
-                    sets.Where(quorum => quorum.Sum(slot => weights[slot]) >= size).All(one => one.Intersect(set).Any());
+                    sets.Where(quorum => quorum.Sum(slot => weights[slot]) >= size)
+                        .All(one => one.Intersect(set).Any());
             }
         }
     }
@@ -105,7 +106,8 @@ public sealed class WeightTests
 
         Assert.Equal(
             missing,
-            Openings.CountMissingVotes(cluster, cluster.Incarnations[own], heard.Select(one => cluster.Incarnations[one])));
+            Openings.CountMissingVotes(
+                cluster, cluster.Incarnations[own], heard.Select(one => cluster.Incarnations[one])));
     }
 
     [Theory]
@@ -118,7 +120,8 @@ public sealed class WeightTests
         var losses = new Losses(Cluster(WeightText.Parse([weights])).Halves[0], TwoZones);
 
         Assert.Equal(
-            survived, string.Join(' ', losses.OfSlots.Concat(losses.OfZones).Select(one => one.IsSurvived ? "yes" : "NO")));
+            survived,
+            string.Join(' ', losses.OfSlots.Concat(losses.OfZones).Select(one => one.IsSurvived ? "yes" : "NO")));
         Assert.Equal(risk, losses.FindRisk()?[..(risk?.Length ?? 0)]);
     }
 

@@ -85,7 +85,8 @@ internal sealed class CopyRun
         folder.Open(_random.NextGuid());
 
         // The questions run on other threads, so all failures are drawn before them.
-        var answers = Enumerable.Range(1, _heard.Length - 1).ToDictionary(slot => slot, _ => _random.Pick([0, 1, 2, 2, 2]));
+        var answers = Enumerable.Range(1, _heard.Length - 1)
+            .ToDictionary(slot => slot, _ => _random.Pick([0, 1, 2, 2, 2]));
         var others = answers.ToDictionary(
             one => _members.Incarnations[one.Key], ISlotWitness (one) => new Member(_heard, one.Key, one.Value));
         using var marks = new SlotMarks(

@@ -274,7 +274,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         var removed = lost ?? (slots.Count == SlotsMax || _random.Chance(0.6) ? some : null);
         var adds = slots.Count == 1 || (slots.Count < SlotsMax && _random.Chance(0.6));
         var after = slots.Count + (adds ? 1 : 0) - (removed is null ? 0 : 1);
-        after = world.Weighs ? before.BeginChange(adds ? new Member(Guid.AllBitsSet) : null, removed).Halves[1].Votes : after;
+        after = world.Weighs
+            ? before.BeginChange(adds ? new Member(Guid.AllBitsSet) : null, removed).Halves[1].Votes
+            : after;
         var (prepare, accept) = ScenarioDrawing.Quorums(_random, after);
         return new ConfigurationRecord(before).Begin(
             new ChangeProgress(_random.NextGuid(), $"{this}"),

@@ -2,7 +2,7 @@ using CasPaxos.Weighing;
 
 namespace CasPaxos.Simulation;
 
-/// <summary>Draws weights. The upper half of each billion seeds has them, beside whatever else that billion has.</summary>
+/// <summary>Draws weights. The upper half of each billion seeds has them, beside the rest of its scenario.</summary>
 internal static class WeightDrawing
 {
     public const long FirstSeed = 500_000_000;
