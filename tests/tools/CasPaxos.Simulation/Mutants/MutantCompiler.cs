@@ -46,9 +46,11 @@ internal static class MutantCompiler
             MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
             MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
 
-    /// <summary>The code that lets a store serve, with the simulation of copies.</summary>
+    /// <summary>The code that lets a store serve, with the simulation of copies. It uses internals too.</summary>
     private static readonly Lazy<CSharpCompilation> Copies = new(() =>
-        Compile("slots/", "engine/SimulationRandom.cs").AddReferences(
+        Compile("slots/", "engine/SimulationRandom.cs")
+        .WithAssemblyName(typeof(MutantCompiler).Assembly.GetName().Name)
+        .AddReferences(
             MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
             MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
 
