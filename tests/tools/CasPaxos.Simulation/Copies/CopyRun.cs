@@ -34,7 +34,10 @@ internal sealed class CopyRun
         _random = new SimulationRandom(seed);
         _heard = [.. Enumerable.Repeat<IReadOnlyList<OpeningMark>>([], _random.Pick([3, 4, 5]))];
         _members = Configuration.Majority(_random.NextGuid(), 1, [.. _heard.Select(_ => _random.NextGuid())]);
-        _members = seed % 3 == 0 ? WeightDrawing.Weigh(_members, _random) : _members;
+        if (seed % 3 == 0)
+        {
+            _members = Weighing.FirstWeights.Apply(_members, [.. _heard.Select(_ => _random.Pick([1, 1, 2, 3]))]);
+        }
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>

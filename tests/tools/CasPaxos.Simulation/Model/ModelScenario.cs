@@ -78,7 +78,6 @@ internal sealed record ModelScenario(
         {
             First = Weigh([1, 3, 1]),
             NextWeights = [3, 1, 1],
-            Before = "x",
             Catches = ["weights-without-joint", "listing-counts-slots"],
         },
     ];

@@ -24,7 +24,8 @@ internal static class WeightMutants
         Of(
             "listing-counts-slots",
             "A change takes the registers of most slots for all, whatever their votes are.",
-            CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this")) with { Reconfigures = true },
+            CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this"))
+            with { Reconfigures = true, From = WeightDrawing.FirstSeed + 2_000 },
         Of(
             "cut-counts-slots",
             "A cut reads the snapshots of most slots, whatever their votes are.",
