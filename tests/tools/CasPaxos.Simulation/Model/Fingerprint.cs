@@ -26,7 +26,9 @@ internal static class Fingerprint
         IConvertible number => Mix(1, unchecked((ulong)number.ToInt64(null))),
         Guid id => Mix(2, Unsafe.BitCast<Guid, UInt128>(id)),
         ReadOnlyMemory<byte> bytes => OfBytes(bytes.Span),
-        Configuration one => Mix(Mix(Of(one.Epoch), Of(one.All.Bits)), one.Floors == default ? 0 : Of(one.Floors)),
+        Configuration one => Mix(
+            Mix(Mix(Of(one.Epoch), Of(one.All.Bits)), Of(one.Halves[^1].Weights)),
+            one.Floors == default ? 0 : Of(one.Floors)),
         IEnumerable items => items.Cast<object>().Aggregate((UInt128)3, static (hash, item) => Mix(hash, Of(item))),
         _ => OfFields(thing),
     };

@@ -25,7 +25,7 @@ internal static class WeightMutants
             "listing-counts-slots",
             "A change takes the registers of most slots for all, whatever their votes are.",
             CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this"))
-            with { Reconfigures = true, From = WeightDrawing.FirstSeed + 2_000 },
+            with { Reconfigures = true, IsRare = true },
         Of(
             "cut-counts-slots",
             "A cut reads the snapshots of most slots, whatever their votes are.",
