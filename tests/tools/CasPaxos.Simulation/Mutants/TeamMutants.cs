@@ -52,7 +52,7 @@ internal static class TeamMutants
         Of(
             "listed-by-one-giver",
             "A step of a hand-over ends when one of several givers has listed its registers.",
-            new Patch(Steps, ".All(half => listed", ".Any(half => listed")),
+            new Patch(Steps, ".All(half => half.IsScan", ".Any(half => half.IsScan")),
         Of(
             "step-beyond-a-page",
             "A step ends with the longest page, and not with the shortest.",
