@@ -26,7 +26,7 @@ internal static class LossTable
 
     public static object ToDocument(Losses losses) => new
     {
-        Weights = losses.Half.Slots.ToList().Select(losses.Half.WeightOf),
+        losses.Half.Weights,
         losses.Half.PrepareQuorum,
         losses.Half.AcceptQuorum,
         Losses = losses.OfSlots.Concat(losses.OfZones),

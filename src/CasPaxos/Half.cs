@@ -34,8 +34,8 @@ public sealed record Half(SlotSet Slots, int PrepareQuorum, int AcceptQuorum)
     /// <summary>True if a slot has more than one vote.</summary>
     internal bool IsWeighted => ExtraVotes != 0;
 
-    /// <summary>The weights in the order of the slots; null if all are 1.</summary>
-    internal int[]? Weights => IsWeighted ? [.. Slots.ToList().Select(WeightOf)] : null;
+    /// <summary>The weights in the order of the slots.</summary>
+    internal int[] Weights => [.. Slots.ToList().Select(WeightOf)];
 
     /// <summary>What the sizes count, for people.</summary>
     internal string Unit => IsWeighted ? "votes" : "slots";

@@ -95,13 +95,10 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
         while (query.After is not null);
     }
 
-    /// <summary>Slots in grain storage cannot list their rows.</summary>
-    private static SlotSet ListingOf(Configuration members) => SlotSet.Of(members.All.ToList().Where(
-        slot => members.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
+    private static int CountListing(Configuration members) => ClusterDecisions.FindListing(members).Count;
 
-    private static int CountListing(Configuration members) => ListingOf(members).Count;
-
-    private static bool CanList(Configuration members) => members.Halves[^1].IsReadQuorum(ListingOf(members));
+    private static bool CanList(Configuration members) =>
+        members.Halves[^1].IsReadQuorum(ClusterDecisions.FindListing(members));
 
     /// <summary>Each row has left at least a promise at a quorum, unless that was erased.</summary>
     private static string? FindRefusal(Configuration members, FoundPage page) =>

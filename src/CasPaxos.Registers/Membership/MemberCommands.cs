@@ -225,8 +225,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     private static void CheckStaysChangeable(Configuration planned)
     {
         var after = planned.Halves[^1];
-        var listing = SlotSet.Of(after.Slots.ToList().Where(slot =>
-            planned.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
+        var listing = ClusterDecisions.FindListing(planned);
         if (!after.IsScanQuorum(listing))
         {
             throw new ClusterException(

@@ -223,6 +223,10 @@ internal static class ClusterDecisions
         }
     }
 
+    /// <summary>Finds the slots that can list their rows. Those in grain storage cannot.</summary>
+    public static SlotSet FindListing(Configuration members) => SlotSet.Of(members.All.ToList().Where(
+        slot => members.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
+
     /// <summary>Finds slots of one team that share a server.</summary>
     /// <inheritdoc cref="FindSharedServers(IEnumerable{SlotFacts}, bool)"/>
     public static IReadOnlyList<string> FindSharedServers(

@@ -103,7 +103,8 @@ public static class ConfigurationCodec
     }
 
     internal static HalfDocument[] ToDocument(IEnumerable<Half> halves) => [.. halves.Select(
-        static half => new HalfDocument([.. half.Slots], half.PrepareQuorum, half.AcceptQuorum, half.Weights))];
+        static half => new HalfDocument(
+            [.. half.Slots], half.PrepareQuorum, half.AcceptQuorum, half.IsWeighted ? half.Weights : null))];
 
     internal static ImmutableArray<Half> ToHalves(HalfDocument[] halves) =>
         [.. halves.Select(static half => Half.Of(ToSet(half.Slots), half.Weights, half.Prepare, half.Accept))];

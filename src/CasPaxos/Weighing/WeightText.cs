@@ -16,7 +16,7 @@ internal static class WeightText
             : throw new FormatException("No weight is given. Write one for each slot, such as 2,1,1,1.");
 
     /// <summary>Writes the weights of a half in the order of its slots.</summary>
-    public static string Of(Half half) => string.Join(' ', half.Slots.ToList().Select(half.WeightOf));
+    public static string Of(Half half) => string.Join(' ', half.Weights);
 
     private static int ParseOne(string word) =>
         int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var weight)
