@@ -140,6 +140,8 @@ internal static partial class CommandLineProgram
             BackupsCommand.Create(),
             RestoreCommand.Restore(),
             UndoCommand.Create(),
+            ForgetCommand.Create(),
+            PurgeCommand.Create(),
             ExportCommand.Salvage(),
             MigrateCommand.Create(),
             CheckCommand.Create(),

@@ -47,6 +47,15 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos undo /backups/shop --at 14:05 --grain-type ledger --apply      carries them out
               caspaxos undo /backups/shop --at "yesterday 9:00" --grain ledger/1 --show
             """,
+        ["forget"] =
+            """
+              caspaxos forget --grain customer/ada                     lists what it has stored
+              caspaxos forget --grain customer/ada --apply --purge     deletes that, and overwrites the bytes
+            """,
+        ["purge"] =
+            """
+              caspaxos purge                            once after many deletions
+            """,
         ["move-in"] =
             """
               caspaxos move-in status --count           also counts the states in the registers

@@ -178,9 +178,14 @@ internal static class UndoCommand
                         "lacks the writes of up to one backup interval.",
                 .. conflicts.Select(static key =>
                     $"NOT RESTORED, because it changes all the time or its lock is held: {ShellText.Escape(key)}"),
-                .. applied?.Silos is { } silos ? [silos.ToString()] : Array.Empty<string>(),
+                .. applied?.Silos is { } silos ? [Describe(silos)] : Array.Empty<string>(),
             ]);
     }
+
+    private static string Describe(DeactivatedSilos silos) => silos.IsComplete()
+        ? $"Silos that have deactivated the grains: {silos.Confirmed}. The next calls find the restored data."
+        : $"Warning: {silos.NameSilent()} confirmed the undo. A grain that is active there shows its former data " +
+            "until its next write fails.";
 
     private static string NameOf(string key, GrainOwner? owner) =>
         ShellText.Escape(owner is null ? key : $"{owner.Grain}, {owner.What}");

@@ -90,6 +90,22 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
         await RespectMovesAsync(stop);
     }
 
+    /// <summary>Returns the services that have silos or data, except in a storage with a prefix of its own.</summary>
+    public static async Task<HashSet<string>> ListServicesAsync(IRegisterClient registers, CancellationToken stop)
+    {
+        var services = new HashSet<string>();
+        string[] tops = [ReservedKeys.Grains, ReservedKeys.Reminders, GrainOwner.Events, GrainOwner.Journals];
+        foreach (var top in tops.Append(ReservedKeys.Membership))
+        {
+            // Only the names of events have a plus sign for a space.
+            services.UnionWith((await ListFoldersAsync(registers, top, stop)).Select(one => top == GrainOwner.Events
+                ? System.Net.WebUtility.UrlDecode(one[top.Length..^1])
+                : Uri.UnescapeDataString(one[top.Length..^1])));
+        }
+
+        return services;
+    }
+
     private static (string?, string?) Excerpt(string? now, string? then, int chars)
     {
         var start = Math.Max(0, (now ?? "").AsSpan().CommonPrefixLength(then) - (chars / 4));
@@ -161,16 +177,11 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
         }
 
         // The backup may be older than the first grain of a service.
-        foreach (var top
-            in new[] { ReservedKeys.Grains, ReservedKeys.Reminders, GrainOwner.Events, GrainOwner.Journals })
-        {
-            _services.UnionWith(
-                (await ListFoldersAsync(top, stop)).Select(one => Uri.UnescapeDataString(one[top.Length..^1])));
-        }
-
+        _services.UnionWith(await ListServicesAsync(registers, stop));
         foreach (var service in target.Service is null ? _services : [target.Service])
         {
-            var journals = await ListFoldersAsync($"{GrainOwner.Journals}{Uri.EscapeDataString(service)}/", stop);
+            var journals =
+                await ListFoldersAsync(registers, $"{GrainOwner.Journals}{Uri.EscapeDataString(service)}/", stop);
             prefixes.AddRange(grains.ListPrefixes(service, _statePrefixes, journals));
         }
 
@@ -180,7 +191,8 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
     /// <summary>
     /// Returns the keys below a prefix up to their next slash. It skips the rest of each such folder.
     /// </summary>
-    private async Task<List<string>> ListFoldersAsync(string prefix, CancellationToken stop)
+    private static async Task<List<string>> ListFoldersAsync(
+        IRegisterClient registers, string prefix, CancellationToken stop)
     {
         var folders = new List<string>();
         for (var query = new ListQuery(prefix) { Limit = 100 }; ;)

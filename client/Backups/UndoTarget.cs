@@ -37,8 +37,7 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
 
     public static UndoTarget Read(CommandContext context)
     {
-        var service = context.Get(GlobalOptions.ServiceId) ?? Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID");
-        service = service is "" ? null : service;
+        var service = ReadService(context);
         return (context.Get(Grain)?.Split('/', 2), context.Get(GrainType)?.Trim(), context.Get(OneKey)) switch
         {
             ([[_, ..] type, [_, ..] key], null, null) => new(new(Types(type.Trim()), Keys(key)), null, service),
@@ -59,6 +58,11 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
 
         string[] Keys(string key) => context.Get(Exact) ? [key] : GrainScope.SpellId(key);
     }
+
+    /// <summary>Returns null if no service is named.</summary>
+    public static string? ReadService(CommandContext context) =>
+        (context.Get(GlobalOptions.ServiceId) ?? Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID"))
+            is [_, ..] service ? service : null;
 
     public bool Contains(string key, ReadOnlyMemory<byte> value) =>
         Grains is null ? key == Key : Contains(GrainOwner.Of(key, value));

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
@@ -125,11 +126,34 @@ internal sealed class StateImport(
         var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain.Value, row.State);
         var record = new GrainStateRecord(Cleared: false, key.FullName, row.Payload);
         var bytes = record.Encode();
+        var forgotten = new MoveSubject(row.ServiceId, "", settings.KeyPrefix).ForgottenKeyOf(grain.Value).Register;
+        if (await IsForgottenAsync(forgotten, cancellationToken))
+        {
+            return (RowResult.Cleared, key.Register.Text, null);
+        }
+
         var (result, reason) = bytes.Length > settings.ValueBytesMax
             ? (RowResult.Refused, $"it has {bytes.Length} bytes as stored, over the limit of {settings.ValueBytesMax}")
             : await WriteAsync(key, record, bytes, cancellationToken);
+        if (result == RowResult.Created && !settings.DryRun && await IsForgottenAsync(forgotten, cancellationToken))
+        {
+            // The grain was forgotten between the first look and the copy.
+            var marker = new GrainStateRecord(Cleared: true, key.FullName, default).Encode();
+            var outcome = await registers.PutAsync(key.Register, marker, cancellationToken);
+            result = outcome is Outcome.Applied
+                ? RowResult.Cleared
+                : throw registers.ToException(key.Register, outcome);
+        }
+
         return (result, key.Register.Text, reason);
     }
+
+    private async Task<bool> IsForgottenAsync(RegisterKey marker, CancellationToken cancellationToken) =>
+        settings.IsMoving && await registers.GetAsync(marker, cancellationToken) switch
+        {
+            Outcome.Applied read => read.Current.Exists,
+            var failed => throw Failure(new(marker, FullName: null), failed),
+        };
 
     private async Task<(RowResult Result, string? Reason)> WriteAsync(
         GrainStateKey key, GrainStateRecord record, byte[] bytes, CancellationToken cancellationToken)

@@ -76,6 +76,19 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
         return installed;
     }
 
+    public Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken)
+    {
+        var request = new Purge { Incarnation = incarnation.ToWire(), Pass = earlier?.Pass ?? 0 };
+        request.Opening = earlier?.Opening.ToWire() ?? request.Opening;
+        return AskAsync(
+            new Request { Purge = request },
+            static replies => replies[^1].Purged is { } state
+                ? new PurgeState(
+                    state.Opening.ToGuid("The opening"), state.Pass, state.Done, state.Progress, state.SetAside)
+                : throw new MalformedException("The node did not return the state of its purge."),
+            cancellationToken);
+    }
+
     private static JournalPage ToPage(IReadOnlyList<Reply> replies)
     {
         var last = replies[^1].Changes ?? throw new MalformedException("The node did not return its changes.");

@@ -18,6 +18,9 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
     private readonly Lock _gate = new();
     private bool _isActive;
 
+    /// <summary>The hosts so far.</summary>
+    public IEnumerable<RegisterHost> Hosts => _hosts;
+
     public static void AddTo(IServiceCollection services)
     {
         OrleansCheck.AddTo(services);

@@ -68,6 +68,20 @@ internal static class JournalRequests
         await reply.EndAsync(new Reply { Digest = (await store.DigestAsync(request, cancellationToken)).ToWire() });
     }
 
+    /// <exception cref="MalformedException">The request is invalid.</exception>
+    public static async Task AnswerAsync(
+        HostedSlot slot, Purge request, ReplyStream reply, CancellationToken cancellationToken)
+    {
+        var earlier = request.Opening.IsEmpty
+            ? null
+            : new PurgeState(request.Opening.ToGuid("The opening of a purge"), request.Pass, IsDone: false, "", []);
+        var store = await FindAsync(slot, request.Incarnation, cancellationToken);
+        var (opening, pass, isDone, progress, setAside) = await store.PurgeAsync(earlier, cancellationToken);
+        var purged = new Purged { Opening = opening.ToWire(), Pass = pass, Done = isDone, Progress = progress };
+        purged.SetAside.AddRange(setAside);
+        await reply.EndAsync(new Reply { Purged = purged });
+    }
+
     /// <summary>The record has passed through another process, whose memory may have damaged it.</summary>
     private static CopiedRow ToCopy(Row row) =>
         new CopiedRow(row.Key.ToKey(), row.Accepted.ToBallot(), row.Value.Memory) is var copy

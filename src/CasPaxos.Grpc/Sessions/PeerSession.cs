@@ -190,7 +190,7 @@ internal sealed class PeerSession : IDisposable
         }
 
         if (kind is Request.KindOneofCase.ReadJournal or Request.KindOneofCase.ReadRows
-                or Request.KindOneofCase.Install or Request.KindOneofCase.Digest
+                or Request.KindOneofCase.Install or Request.KindOneofCase.Digest or Request.KindOneofCase.Purge
             && _protocol < Versions.ProtocolWithJournals)
         {
             var why = Explain("journals", Versions.ProtocolWithJournals);

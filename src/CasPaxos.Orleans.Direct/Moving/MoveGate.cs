@@ -85,6 +85,10 @@ internal sealed class MoveGate(
         return record is { Stage: MoveStage.Ended } ? throw ToException(MoveRules.Ended) : record;
     }
 
+    /// <summary>True if a grain was forgotten, so that the source's states of it no longer count.</summary>
+    public async Task<bool> IsForgottenAsync(GrainId grain, CancellationToken cancellationToken) => HasMoved
+        && (await registers.ReadAsync(subject.ForgottenKeyOf(grain).Register, timeout, cancellationToken)).Exists;
+
     /// <summary>Lets the registers take over, if all silos are prepared for it.</summary>
     /// <returns>Null if they have taken over, now or before.</returns>
     public async Task<MoveRefusal?> TrySwitchAsync(CancellationToken cancellationToken)

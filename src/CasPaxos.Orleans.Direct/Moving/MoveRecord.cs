@@ -34,6 +34,9 @@ internal sealed record MoveSubject(string Service, string? Storage, string? KeyP
     /// <summary>The prefix of all records. Their keys have three slashes, which no key of a state has.</summary>
     public const string Prefix = ReservedKeys.Grains + "#move/";
 
+    /// <summary>The name of a cleared state that says that its whole grain was forgotten during the move.</summary>
+    public const string ForgottenState = "\0forgotten";
+
     private const int PartMax = 400;
 
     [JsonIgnore]
@@ -55,6 +58,9 @@ internal sealed record MoveSubject(string Service, string? Storage, string? KeyP
             return $"{prefix}/";
         }
     }
+
+    /// <summary>While this register exists, nothing of the grain is copied from the source (rule 51).</summary>
+    public GrainStateKey ForgottenKeyOf(GrainId grain) => GrainStateKey.Of(KeyPrefix!, Service, grain, ForgottenState);
 
     public override string ToString() => Storage is null ? "the reminders" : $"grain storage '{Storage}'";
 

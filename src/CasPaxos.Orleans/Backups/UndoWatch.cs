@@ -10,12 +10,12 @@ using Orleans.Configuration;
 namespace CasPaxos.Orleans.Backups;
 
 /// <summary>
-/// Deactivates the grains of this silo after an undo, so that their next calls find the restored data.
+/// Deactivates the grains of this silo that are undone or forgotten, so that their next calls read what is stored.
 /// </summary>
 internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly DeactivationReason Reason =
-        new(DeactivationReasonCode.ApplicationRequested, "An operator restores the grain's data from a backup.");
+        new(DeactivationReasonCode.ApplicationRequested, "The grain's data is restored from a backup, or deleted.");
 
     /// <summary>Longer than the command waits, so that it warns of a grain that hangs.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -78,10 +78,11 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>,
     /// <summary>Waits for the end, because a grain may still write while it deactivates.</summary>
     private async Task DeactivateAsync(UndoNotice notice, CancellationToken stop)
     {
-        var (type, key) = (GrainType.Create(notice.Type), notice.Key is null ? default : IdSpan.Create(notice.Key));
+        // A key need not be UTF-8, so it is compared as the text that the notice has.
+        var type = GrainType.Create(notice.Type);
         var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
         var grains = ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)_services.GetRequiredService(directory))
-            .Where(one => one.Key.Type == type && (notice.Key is null || one.Key.Key == key)).ToList();
+            .Where(one => one.Key.Type == type && (notice.Key is null || $"{one.Key.Key}" == notice.Key)).ToList();
         grains.ForEach(static one => one.Value.Deactivate(Reason));
         if (grains.Count > 0)
         {
@@ -92,6 +93,7 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>,
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    [LoggerMessage(2789, LogLevel.Information, "For an undo, {Count} grains of the type {Type} are deactivated.")]
+    [LoggerMessage(
+        2789, LogLevel.Information, "For an undo or a deletion, {Count} grains of the type {Type} are deactivated.")]
     private partial void LogDeactivated(int count, string type);
 }

@@ -93,8 +93,10 @@ internal sealed class MovingGrainStorage(
             return null;
         }
 
-        if (await TryCopyAsync(call, seen, isOfJob: true) is not null)
+        if (await TryCopyAsync(call, seen, isOfJob: true) is { } copy)
         {
+            // Forgetting a grain waits for its activation, but not for a job. Its last look may have missed this copy.
+            await (await IsForgottenAsync(call) ? ApplyAsync(target, call, copy, clear: true) : Task.CompletedTask);
             return true;
         }
 
@@ -229,9 +231,25 @@ internal sealed class MovingGrainStorage(
         }
     }
 
-    private Task<GrainState<T>> ReadSourceAsync<T>(Call call) =>
-        new SourceState<T>(activators.GetActivator<T>().Create, serializer)
+    private async Task<bool> IsForgottenAsync(Call call)
+    {
+        try
+        {
+            return await gate.IsForgottenAsync(call.Grain, call.Token);
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        {
+            throw Unavailable(call, failure);
+        }
+    }
+
+    private async Task<GrainState<T>> ReadSourceAsync<T>(Call call)
+    {
+        var create = activators.GetActivator<T>().Create;
+        var seen = await new SourceState<T>(create, serializer)
             .ReadAsync(state => source.Value.ReadStateAsync(call.StateName, call.Grain, state, call.Token));
+        return seen.RecordExists && await IsForgottenAsync(call) ? new GrainState<T>(create()) : seen;
+    }
 
     private async Task<GrainState<T>> ReadTargetAsync<T>(Call call)
     {

@@ -44,7 +44,22 @@ internal interface IJournaledStore
     /// <returns>How many they were.</returns>
     Task<int> InstallAsync(
         long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Makes the store overwrite what is left of the rows that it has replaced or deleted so far. It answers at once.
+    /// Repeat the call with each answer until it is done; the first call has null.
+    /// </summary>
+    Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken);
 }
+
+/// <summary>How far a store has come with a purge.</summary>
+/// <param name="Opening">The opening of the store. After a restart, the purge begins again.</param>
+/// <param name="Pass">The number of the pass over the files for which the caller waits.</param>
+/// <param name="IsDone">True if this pass, or a later one, is complete.</param>
+/// <param name="Progress">What the store does, to follow its name in a sentence.</param>
+/// <param name="SetAside">If it is done: the folders of the node's former stores, which a purge leaves alone.</param>
+internal sealed record PurgeState(
+    Guid Opening, long Pass, bool IsDone, string Progress, IReadOnlyList<string> SetAside);
 
 /// <summary>The store of this process, which remembers how far it has followed its peers.</summary>
 internal interface IFollowingStore : IJournaledStore

@@ -15,9 +15,8 @@ internal sealed class LeftoverCleaner(RegisterClient registers, Cleaning cleanin
     private readonly Lock _gate = new();
 
     /// <returns>Why a slot could not be cleaned; null if all were.</returns>
-    public async Task<string?> RunAsync(CancellationToken stop) =>
-        (await Task.WhenAll(
-            registers.Configurations.QueuesOf(cleaning.Slots).Select(queue => TryCleanAsync(queue, stop))))
+    public async Task<string?> RunAsync(SlotSet slots, CancellationToken stop) =>
+        (await Task.WhenAll(registers.Configurations.QueuesOf(slots).Select(queue => TryCleanAsync(queue, stop))))
         .OfType<string>().FirstOrDefault();
 
     private async Task<string?> TryCleanAsync(AcceptorQueue queue, CancellationToken stop)

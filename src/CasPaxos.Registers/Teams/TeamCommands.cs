@@ -101,7 +101,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
     {
         var cleaning = new Cleaning(now);
         await registers.Configurations.ExchangeAsync(stop); // A store lists only in its own epoch.
-        var problem = await new LeftoverCleaner(registers, cleaning).RunAsync(stop);
+        var problem = await new LeftoverCleaner(registers, cleaning).RunAsync(cleaning.Slots, stop);
         return cleaning.Clean is [_, ..] clean
             ? await _changes.Commands.RecordAsync(
                 record => new(cleaning.Finish(record.Configuration)),

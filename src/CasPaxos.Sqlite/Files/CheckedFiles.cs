@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.IO.Hashing;
 using CasPaxos.Sqlite.Storage;
@@ -20,6 +21,9 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     private const int SmallestPage = 512;
 
     private readonly FrameBuffer _frames = new();
+    private readonly Lock _overwriting = new();
+    private volatile ConcurrentQueue<uint>? _written;
+    private volatile bool _hasOverwritten;
     private ulong[] _logged = []; // The checksum of the page in each frame of the log; 0 if unknown.
     private ulong _salts;
     private long _logEnd;
@@ -58,6 +62,33 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     public static bool HasChecksum(ReadOnlySpan<byte> page, long offset) =>
         BinaryPrimitives.ReadUInt64LittleEndian(page[^ReservedBytes..]) == ChecksumOf(page, offset);
 
+    /// <summary>Begins or ends to note the pages that SQLite writes to the database.</summary>
+    public void WatchPages(bool watches) => _written = watches ? new() : null;
+
+    /// <summary>Returns the numbers of these pages since the last call.</summary>
+    public HashSet<uint> TakeWrittenPages()
+    {
+        var numbers = new HashSet<uint>();
+        while (_written?.TryDequeue(out var number) == true)
+        {
+            numbers.Add(number);
+        }
+
+        return numbers;
+    }
+
+    /// <summary>Gives a page its checksum, and writes it to the database, where others may be reading it.</summary>
+    /// <returns>SQLite's result code.</returns>
+    public int Overwrite(FileBelow file, Span<byte> page, long offset)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(page[^ReservedBytes..], ChecksumOf(page, offset));
+        lock (_overwriting)
+        {
+            _hasOverwritten = true;
+            return file.Write(page, offset);
+        }
+    }
+
     /// <inheritdoc/>
     protected override int Read(FileBelow file, Span<byte> buffer, long offset)
     {
@@ -72,7 +103,8 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
 
         var intact = file.Kind switch
         {
-            FileKind.Main => buffer.Length == LogFormat.PageBytes && IsIntact(buffer, offset),
+            FileKind.Main => buffer.Length == LogFormat.PageBytes
+                && (IsIntact(buffer, offset) || (_hasOverwritten && IsIntactAgain(file, buffer, offset))),
             FileKind.Log => buffer.Length != LogFormat.PageBytes || IsAsLogged(buffer, offset),
             _ => true,
         };
@@ -94,6 +126,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             // SQLite declares the buffer as constant. But the last bytes are reserved for this layer, and SQLite never
             // reads them.
             BinaryPrimitives.WriteUInt64LittleEndian(bytes[^ReservedBytes..], ChecksumOf(bytes, offset));
+            _written?.Enqueue((uint)(offset / LogFormat.PageBytes) + 1);
         }
 
         var code = file.Kind == FileKind.Log ? _frames.Write(file, bytes, offset) : file.Write(bytes, offset);
@@ -179,6 +212,15 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         catch (IOException)
         {
             return IoError;
+        }
+    }
+
+    /// <summary>A read during an <see cref="Overwrite"/> may get a part of each version.</summary>
+    private bool IsIntactAgain(FileBelow file, Span<byte> page, long offset)
+    {
+        lock (_overwriting)
+        {
+            return file.Read(page, offset) == Ok && IsIntact(page, offset);
         }
     }
 

@@ -69,6 +69,9 @@ internal abstract unsafe class FileLayer : IDisposable
     /// <summary>The unique name under which a connection selects this layer.</summary>
     public string Name { get; }
 
+    /// <summary>Returns the file below one that SQLite has opened through a layer.</summary>
+    public static FileBelow FileOf(void* file) => new(Below(file), (FileKind)((LayeredFile*)file)->Kind);
+
     /// <summary>Unregisters the layer. Close all connections that use it first.</summary>
     public void Dispose()
     {
@@ -171,8 +174,6 @@ internal abstract unsafe class FileLayer : IDisposable
 
     private static FileLayer LayerOf(void* file) =>
         (FileLayer)GCHandle.FromIntPtr(((LayeredFile*)file)->Layer).Target!;
-
-    private static FileBelow FileOf(void* file) => new(Below(file), (FileKind)((LayeredFile*)file)->Kind);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Read(void* file, byte* buffer, int amount, long offset) =>

@@ -73,6 +73,9 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written) : 
             },
             cancellationToken);
 
+    public Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken) =>
+        RunAsync(store => Task.FromResult(store.Purger.Request(earlier)), cancellationToken);
+
     public Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken) =>
         RunAsync(store => store.ReadAsync(session => session.Journal.ReadPosition(peer)), cancellationToken);
 

@@ -62,18 +62,16 @@ internal sealed class SavedRows : IDisposable
     }
 
     /// <summary>Deletes the files that an earlier process has left. The caller has locked the store.</summary>
-    public static void DeleteAll(string store)
-    {
-        var start = $"{store}{Ending}";
-        foreach (var path in Directory.EnumerateFiles(Path.GetDirectoryName(store)!, "*", new EnumerationOptions()))
-        {
-            if (path.StartsWith(start, StringComparison.Ordinal)
-                && Guid.TryParseExact(path[start.Length..], "N", out _))
-            {
-                Delete(path);
-            }
-        }
-    }
+    public static void DeleteAll(string store) => ListFiles(store).ForEach(Delete);
+
+    /// <summary>Returns the paths of a store's files of saved rows.</summary>
+    public static List<string> ListFiles(string store) =>
+    [
+        .. from path in Directory.EnumerateFiles(Path.GetDirectoryName(store)!, "*", new EnumerationOptions())
+           where path.StartsWith($"{store}{Ending}", StringComparison.Ordinal)
+               && Guid.TryParseExact(path[(store.Length + Ending.Length)..], "N", out _)
+           select path,
+    ];
 
     public bool Contains(ReadOnlySpan<byte> key)
     {

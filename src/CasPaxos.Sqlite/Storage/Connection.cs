@@ -31,6 +31,8 @@ internal sealed class Connection : IDisposable
 
     private const int ReserveBytes = 38; // SQLITE_FCNTL_RESERVE_BYTES
     private const int HasMoved = 20; // SQLITE_FCNTL_HAS_MOVED
+    private const int MainFile = 7; // SQLITE_FCNTL_FILE_POINTER
+    private const int LogFile = 28; // SQLITE_FCNTL_JOURNAL_POINTER
     private const int NoCheckpointOnClose = 1006; // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE
     private const int BusyMilliseconds = 250;
 
@@ -47,6 +49,9 @@ internal sealed class Connection : IDisposable
 
     /// <summary>How many rows the last statement has changed.</summary>
     public int Changes => raw.sqlite3_changes(_handle);
+
+    /// <summary>How many frames the log had at the last <see cref="Checkpoint"/>.</summary>
+    public int LogFrames { get; private set; }
 
     /// <summary>Opens an existing file.</summary>
     /// <param name="path">The file.</param>
@@ -97,7 +102,20 @@ internal sealed class Connection : IDisposable
     public bool Checkpoint(Checkpoint kind)
     {
         Check(raw.sqlite3_wal_checkpoint_v2(_handle, "main", (int)kind, out var frames, out var moved));
+        LogFrames = frames;
         return moved == frames;
+    }
+
+    /// <summary>
+    /// Returns the database or the log, below the checks. To open and close the database a second time would release
+    /// SQLite's locks on it.
+    /// </summary>
+    public unsafe FileLayer.FileBelow FileOf(FileKind kind)
+    {
+        void* file = null;
+        var operation = kind == FileKind.Main ? MainFile : LogFile;
+        Check(NativeSqlite.FileControl(_handle.DangerousGetHandle(), "main", operation, (int*)&file));
+        return FileLayer.FileOf(file);
     }
 
     /// <summary>Returns the first value of a query as text; null if there is none.</summary>

@@ -29,6 +29,16 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     /// <summary>The ceiling of <see cref="PromiseMemory"/>. Only for the writer.</summary>
     public long Ceiling { get; private set; }
 
+    /// <summary>
+    /// True to move an old row even if it has a young one. Otherwise the table can keep a replaced value for as long as
+    /// its register keeps changing.
+    /// </summary>
+    public bool MovesAll
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The epoch and the floors: the state of a register that has no row.</summary>
     public AcceptorState State
     {

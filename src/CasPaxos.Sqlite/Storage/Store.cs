@@ -6,6 +6,7 @@ using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Journal;
+using CasPaxos.Sqlite.Purging;
 using CasPaxos.Sqlite.Snapshots;
 using SQLitePCL;
 
@@ -78,6 +79,7 @@ internal sealed class Store : IDisposable
             TimeProvider.System);
         Shrinker = new StoreShrinker(this, _log);
         Shrinker.Start();
+        Purger = new StorePurger(this, _files, _log);
     }
 
     /// <summary>The path of the file.</summary>
@@ -114,6 +116,9 @@ internal sealed class Store : IDisposable
 
     /// <summary>Gives unused room back to the disk.</summary>
     public StoreShrinker Shrinker { get; }
+
+    /// <summary>Overwrites what is left of deleted rows.</summary>
+    public StorePurger Purger { get; }
 
     /// <summary>Whether this process may use the store.</summary>
     public StoreHealth Health { get; }

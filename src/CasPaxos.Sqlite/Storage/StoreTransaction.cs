@@ -366,7 +366,7 @@ internal sealed class StoreTransaction : IDisposable
         for (; moved < _old.Length && most > 0; moved++)
         {
             var (key, row) = _old[moved];
-            if (Recent.FindGenerations(key) is (IsYoung: false, IsOld: true))
+            if (Recent.FindGenerations(key) is (var isYoung, IsOld: true) && (!isYoung || Recent.MovesAll))
             {
                 _session.Registers.Write(key, row);
                 most--;

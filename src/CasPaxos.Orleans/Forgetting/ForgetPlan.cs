@@ -1,0 +1,107 @@
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
+
+namespace CasPaxos.Orleans.Forgetting;
+
+/// <summary>Finds the registers of a grain in one cluster of registers. It changes nothing.</summary>
+internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
+{
+    private const int ReadsAtOnce = 8;
+
+    public IRegisterClient Registers => registers;
+
+    /// <summary>The size of the pages in which it looks for storages.</summary>
+    public int PageRows { get; init; } = 250;
+
+    /// <summary>Returns the rule for the moves as they are now.</summary>
+    public async Task<ForgetRule> ReadRuleAsync(CancellationToken stop) => new(
+        keys,
+        (await MoveRecord.ListAsync(registers, keys.Service, stop)).ConvertAll(static move => move.Record),
+        Guid.NewGuid(),
+        registers.Time.GetUtcNow());
+
+    public async Task<List<ForgetChange>> ListAsync(ForgetRule rule, CancellationToken stop)
+    {
+        var found = new SortedSet<RegisterKey> { keys.Events };
+        await AddAllAsync(keys.Reminders);
+        await WalkAsync(keys.Journals, folder =>
+        {
+            _ = keys.JournalIn(folder) is { } journal && found.Add(journal);
+            return Task.CompletedTask;
+        });
+        await WalkAsync("", async folder =>
+        {
+            foreach (var prefix in GrainKeys.StorageOf(folder) is { } storage ? keys.PrefixesIn(storage) : [])
+            {
+                await AddAllAsync(prefix);
+            }
+        });
+
+        var changes = new List<ForgetChange>();
+        foreach (var some in found.Chunk(ReadsAtOnce))
+        {
+            var decided = await Task.WhenAll(some.Select(key => DecideAsync(rule, key, stop)));
+            changes.AddRange(decided.OfType<ForgetChange>());
+        }
+
+        return [.. changes.UnionBy(rule.ListGrainMarkers(), static change => change.Key)];
+
+        async Task<RegisterKey?> AddPageAsync(ListQuery query)
+        {
+            var page = await registers.ListAsync(query, stop);
+            found.UnionWith(page.Registers.Select(static one => one.Key)
+                .Concat(page.Unreadable.Select(static one => one.Key)).Where(key => keys.KindOf(key.Text) is not null));
+            return page.Next;
+        }
+
+        async Task AddAllAsync(string prefix)
+        {
+            for (var query = new ListQuery(prefix); await AddPageAsync(query) is { } next;)
+            {
+                query = query with { After = next };
+            }
+        }
+
+        // Nothing lists the storages. So this lists small folders whole, and in large ones only the grain's places.
+        async Task WalkAsync(string parent, Func<string, Task> enter)
+        {
+            for (var query = new ListQuery(parent) { Limit = PageRows }; await AddPageAsync(query) is { } next;)
+            {
+                var slash = next.Text.IndexOf('/', parent.Length);
+                await (slash < 0 ? Task.CompletedTask : enter(next.Text[..(slash + 1)]));
+                query = query with { After = slash < 0 ? next : new($"{next.Text[..slash]}0") }; // 0 follows the slash.
+            }
+        }
+    }
+
+    private async Task<ForgetChange?> DecideAsync(ForgetRule rule, RegisterKey key, CancellationToken stop)
+    {
+        var outcome = await registers.GetAsync(key, stop);
+        if (outcome is Outcome.Unavailable { Unreadable: true })
+        {
+            return new ForgetChange(ForgetAction.Keep, key, "unreadable register");
+        }
+
+        var stored = (outcome as Outcome.Applied ?? throw registers.ToException(key, outcome)).Current;
+        return stored.Exists && rule.Decide(key, await ReadWholeAsync(key, stored, stop)) is { } change
+            ? change with { Stored = stored.Payload }
+            : null;
+    }
+
+    /// <summary>The root of a large value shows neither that it is a state, nor whose.</summary>
+    private async Task<ReadOnlyMemory<byte>> ReadWholeAsync(RegisterKey key, Snapshot stored, CancellationToken stop)
+    {
+        try
+        {
+            return Root.IsRoot(stored.Payload.Span)
+                ? (await LargeValues.ReadAsync(registers, key, stored, stop)).Payload
+                : stored.Payload;
+        }
+        catch (InvalidDataException)
+        {
+            return stored.Payload;
+        }
+    }
+}
