@@ -129,6 +129,26 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Equal(0, (await ImportAsync(own, [.. Notes, "--any-serializer"])).ExitCode);
     }
 
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task The_import_does_not_copy_a_grain_that_was_forgotten_during_the_move()
+    {
+        Need();
+        await using var own = await OwnRegistersAsync();
+        await StartAndStopAsync(own, MovePhase.Prepare);
+        Assert.Equal(2, (await RunAsync(own, "forget", "--grain", "guidnote/x", "--apply")).ExitCode);
+        await using var silo = await StartAsync(own, MovePhase.Move);
+        var notes = GuidNotesOf(silo);
+
+        var forgotten = await RunAsync(own, "forget", "--grain", $"{notes[0].GetGrainId()}", "--exact", "--apply");
+        Assert.Equal(0, (await ImportAsync(own, Notes)).ExitCode);
+
+        Assert.True(forgotten.ExitCode == 9, forgotten.ToString());
+        Assert.Contains("REMAINS: The source of the move", forgotten.Text);
+        Assert.Equal([("fresh", false), (AdoNetSource.TextOf(notes[1]), true)], await Task.WhenAll(
+            notes[..2].Select(note => note.GetAsync())));
+    }
+
     private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
 
     private static IGuidNoteGrain[] GuidNotesOf(InProcessTestCluster silo) =>

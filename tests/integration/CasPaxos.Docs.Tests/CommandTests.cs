@@ -57,6 +57,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["--overwrite --dry-run"] = ["--dry-run: 0 created, 1 overwritten", "Registers: 0 created, 1 overwritten"],
         ["restore /backups/monday"] = ["10,001 created", "apples"],
         ["undo s3://my-backups/shop --grain"] = ["shows 20"],
+        ["caspaxos forget --grain"] = ["delete\tcustomer/ada, state address", "Every node has overwritten"],
         ["check backup s3://"] = ["Its checksum is right"],
         ["restore /backups/salvaged"] = ["pears"],
     };

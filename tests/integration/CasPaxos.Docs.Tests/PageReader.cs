@@ -42,6 +42,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
+        "docs/forgetting.md" => OfForgettingAsync(),
         "docs/growing.md" => OfGrowingAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
@@ -146,6 +147,13 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
+    }
+
+    private static async Task<PageReader> OfForgettingAsync()
+    {
+        var drill = await Drill.StartAsync(withDatabases: false);
+        await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/customer/ada/address \u0001\u0001");
+        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
     private static async Task<PageReader> OfGrowingAsync()

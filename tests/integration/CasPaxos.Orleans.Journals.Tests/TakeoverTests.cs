@@ -1,5 +1,7 @@
+using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing.LogStorage;
@@ -72,6 +74,25 @@ public sealed class TakeoverTests(JournalSilos silos)
         Assert.Empty((await grain.ReactivateAsync()).Numbers);
         await grain.AddAsync(9);
         silos.Providers.TryRemove(_key, out _);
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+    }
+
+    // Rule 51
+    [Fact]
+    public async Task A_forgotten_grain_does_not_take_a_record_over_again_and_clears_one_that_is_left()
+    {
+        var grain = await StoredByAsync("LogStorage", "Json");
+        var forget = new Forget(
+            [new ForgetPlan(silos.Registers, new GrainKeys("s", grain.GetGrainId()))],
+            static refusal => new InvalidOperationException(refusal));
+
+        var report = await forget.ApplyAsync(static () => Task.FromResult(new DeactivatedSilos(1, [])), default);
+        await StoreAsync([new Counted { Number = 7 }]); // As if it were in a storage of another provider.
+        await grain.AddAsync(8); // The activation from before is still there.
+
+        Assert.Equal(["events", $"state {typeof(JsonTallyGrain)}"], report.Changes.Select(static one => one.What));
+        Assert.Equal([8], (await grain.ReactivateAsync()).Numbers);
+        silos.Providers[_key] = "LogStorage";
         Assert.Empty((await grain.ReactivateAsync()).Numbers);
     }
 

@@ -1,6 +1,7 @@
 using CasPaxos.Healing;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Teams;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
@@ -88,6 +89,27 @@ public sealed class TeamTests
 
         Assert.Equal(Keys.Except([gone]), await ListAsync());
         Assert.True(Assert.IsType<Outcome.Applied>(await NewClient().PutAsync(gone, Bytes("v"))).ETag.Version > last);
+    }
+
+    // Rule 52
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_purge_waits_for_a_hand_over_and_drops_its_leftovers(bool isLeaving)
+    {
+        await FillAsync();
+        await (isLeaving ? TakeAsync(new HealingStep.Mark([1], "A test.")) : Task.CompletedTask);
+        await TakeAsync(new HealingStep.HandOver(Enumerable.Range(0, 4096).ToDictionary(n => n, _ => 0), "A test."));
+        var waits = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        var purge = new ClusterPurge(NewClient(), new Pace(TimeProvider.System), text => waits.TrySetResult(text))
+            .RunAsync(default);
+        Assert.Contains("hand-over", await waits.Task, StringComparison.Ordinal);
+        await new MembershipChanges(_client, new MembershipOptions()).FinishAsync(null, default);
+        await purge;
+
+        Assert.All(_stores[3..], store => Assert.Equal(0, store.Inner.Count));
+        Assert.Equal(Keys, await ListAsync());
     }
 
     [Fact]

@@ -137,6 +137,8 @@ internal sealed class CutCluster : IAsyncDisposable
         return values;
     }
 
+    public string FolderOf(int slot) => _folder.PathOf($"{slot}");
+
     public IAcceptor AcceptorOf(int slot) => Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor;
 
     public ISnapshotStore SnapshotsOf(int slot) => ((ISnapshotSource)AcceptorOf(slot)).Snapshots!;

@@ -1,0 +1,243 @@
+using CasPaxos.Acceptors;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Cuts;
+using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Storage;
+using CasPaxos.Testing;
+using static CasPaxos.Testing.Acceptors.AcceptorCalls;
+
+namespace CasPaxos.Sqlite.Tests;
+
+/// <summary>A store overwrites what is left of its deleted rows, and keeps all others (rule 52).</summary>
+public sealed class PurgeTests
+{
+    private const string Secret = "SECRET";
+
+    private static readonly int[] Sizes = [6, 60, 400, 600, 3_000, 5_000, 9_000, 30_000];
+
+    private readonly SortedDictionary<string, string> _expected = new(StringComparer.Ordinal);
+    private long _ballot;
+
+    [Fact]
+    public Task No_file_has_a_deleted_value_after_a_purge_under_load() => PurgeUnderLoadAsync(seed: 0);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task So_it_is_with_many_seeds()
+    {
+        foreach (var seed in Enumerable.Range(1, 25))
+        {
+            _expected.Clear();
+            await PurgeUnderLoadAsync(seed);
+        }
+    }
+
+    [Fact]
+    public async Task A_register_that_changes_all_the_time_does_not_keep_its_old_value_in_the_table()
+    {
+        await using var stores = await TestStores.CreateAsync(
+            configure: options => options with { GenerationBytes = 1 << 20 }, inMemory: true);
+        await WriteAsync(stores, [("hot", Secret)]);
+        await stores.ReopenAsync();
+        await WriteAsync(stores, [("hot", "new")]);
+
+        for (var purge = PurgeAsync(stores); !purge.IsCompletedSuccessfully; Assert.Null(purge.Exception))
+        {
+            await WriteAsync(stores, [("hot", $"{_ballot}")]);
+        }
+
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+    }
+
+    [Fact]
+    public async Task A_pass_that_was_under_way_at_a_deletion_does_not_count_for_it_and_waits_for_a_backup()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        var (journal, snapshots) = (JournalOf(stores), ((ISnapshotSource)stores.Acceptor).Snapshots!);
+        await WriteAsync(stores, [("key", Secret)]);
+        var backup = await snapshots.OpenAsync(epoch: 1, default);
+        await Eventually.ReachedAsync(
+            () => journal.PurgeAsync(null, default), static state => state.Progress.Contains("backup"));
+
+        await WriteAsync(stores, [("key", Tombstone)]);
+        var waiting = await journal.PurgeAsync(null, default);
+        await snapshots.DropAsync(backup, default);
+        await Eventually.ReachedAsync(() => journal.PurgeAsync(waiting, default), static state => state.IsDone);
+
+        Assert.False(waiting.IsDone);
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    [InlineData(40)]
+    public async Task A_page_that_a_crash_tears_while_it_is_overwritten_comes_back_from_the_log(int write)
+    {
+        using var files = new FaultyFiles();
+        await using var stores = await FillAsync(new Random(write), stepPages: 64, files);
+        var writes = 0;
+        files.Fail = step => step is { Kind: StepKind.Write, File: FileKind.Main }
+            && Environment.StackTrace.Contains("Overwrite", StringComparison.Ordinal) && ++writes == write
+                ? FileFault.WriteError with { Part = 0.9 }
+                : null;
+
+        var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => PurgeAsync(stores));
+        await (await Image.TakeAsync(stores)).PutAsync();
+        StoreHealth.Forget(stores.Options[0].Path);
+        stores.Open();
+
+        Assert.Contains("restart", failure.Message, StringComparison.Ordinal);
+        await PurgeAsync(stores);
+        await AssertWholeAsync(stores);
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_crash_before_any_sync_of_a_purge_loses_nothing()
+    {
+        using var files = new FaultyFiles();
+        await using var stores = await FillAsync(new Random(1), stepPages: 128, files);
+        var images = new List<string>();
+        files.Fail = step =>
+        {
+            if (step.Kind == StepKind.Sync)
+            {
+                images.Add($"{stores.Folder}/image{images.Count}");
+                using var copy = System.Diagnostics.Process.Start("cp", ["-r", $"{stores.Folder}/slot0", images[^1]]);
+                copy.WaitForExit();
+            }
+
+            return null;
+        };
+
+        await PurgeAsync(stores);
+
+        files.Fail = static _ => null;
+        Assert.InRange(images.Count, 20, int.MaxValue);
+        foreach (var image in images.ToList())
+        {
+            await stores.CloseAsync();
+            Directory.Delete($"{stores.Folder}/slot0", recursive: true);
+            Directory.Move(image, $"{stores.Folder}/slot0");
+            stores.Open();
+            await AssertWholeAsync(stores);
+        }
+    }
+
+    [Fact]
+    public async Task A_damaged_page_gets_no_new_checksum()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        await WriteAsync(stores, [("key", "a value that rots".PadRight(1000))]);
+        await stores.CloseAsync();
+        var bytes = await File.ReadAllBytesAsync(stores.Options[0].Path);
+        bytes[bytes.AsSpan().IndexOf("a value that rots"u8)] ^= 1;
+        await File.WriteAllBytesAsync(stores.Options[0].Path, bytes);
+        stores.Open();
+
+        var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => PurgeAsync(stores));
+
+        Assert.Contains("damaged, so the file cannot be purged", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static IJournaledStore JournalOf(TestStores stores) => ((IJournalSource)stores.Acceptor).Journal;
+
+    private static async Task PurgeAsync(TestStores stores)
+    {
+        for (PurgeState? state = null; state is not { IsDone: true }; await Task.Delay(10))
+        {
+            state = await JournalOf(stores).PurgeAsync(state, default);
+        }
+    }
+
+    private static string ValueOf(Random random, string word) =>
+        string.Concat(Enumerable.Repeat(word, random.GetItems(Sizes, 1)[0] * random.Next(80, 120) / 100 / word.Length + 1));
+
+    private async Task PurgeUnderLoadAsync(int seed)
+    {
+        var random = new Random(seed);
+        await using var stores = await FillAsync(random, stepPages: 32);
+        Assert.Equal(2, (await FileSearch.FindAsync(stores.Folder, Secret)).Length);
+
+        for (var purge = PurgeAsync(stores); !purge.IsCompletedSuccessfully; Assert.Null(purge.Exception))
+        {
+            await ChangeSomeAsync();
+            await stores.Acceptor.ReadAsync($"key/{random.Next(600)}");
+        }
+
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+        for (var i = 0; i < 30; i++)
+        {
+            await ChangeSomeAsync(); // Nothing may come back from a cache.
+        }
+
+        await (await Image.TakeAsync(stores)).PutAsync();
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+        stores.Open();
+        await AssertWholeAsync(stores);
+
+        async Task ChangeSomeAsync()
+        {
+            await WriteAsync(
+                stores, Enumerable.Range(0, 4).Select(_ => ($"key/{random.Next(700)}", ValueOf(random, "later!"))));
+            await SharedStore.UseAsync(stores.Options[0], static store => store.WriteAsync(static step =>
+            {
+                step.Connection.Execute("PRAGMA incremental_vacuum(1)"); // Moves a page, as a shrinking file does.
+                return true;
+            }));
+        }
+    }
+
+    /// <summary>Writes secrets between other rows, and then replaces, deletes or erases each of them.</summary>
+    private async Task<TestStores> FillAsync(Random random, uint stepPages, FaultyFiles? files = null)
+    {
+        var stores = await TestStores.CreateAsync(
+            configure: options => options with { GenerationBytes = 64 << 10, Files = files }, inMemory: true);
+        var keys = Enumerable.Range(0, 600).Select(static i => $"key/{i}").ToArray();
+        random.Shuffle(keys);
+        await WriteAsync(stores, keys.Select((key, i) => (key, ValueOf(random, i % 2 == 0 ? Secret : "public"))));
+        await stores.ReopenAsync();
+        await WriteAsync(stores, keys[..100].Select(key => (key, ValueOf(random, Secret))));
+        var secrets = _expected.Where(static row => row.Value.Contains(Secret)).Select(static row => row.Key).ToList();
+        await WriteAsync(stores, secrets.Skip(50).Select(key => (key, random.Next(2) == 0 ? Tombstone : "short")));
+        foreach (var key in secrets.Take(50))
+        {
+            await WriteAsync(stores, [(key, Tombstone)]);
+            Assert.IsType<AcceptorReply.Erased>(await stores.Acceptor.EraseAsync(key, B(_ballot)));
+            _expected.Remove(key);
+        }
+
+        await SharedStore.UseAsync(stores.Options[0], store => Task.FromResult(store.Purger.StepPages = stepPages));
+        return stores;
+    }
+
+    private async Task WriteAsync(TestStores stores, IEnumerable<(string Key, string Value)> rows)
+    {
+        foreach (var batch in rows.Chunk(20))
+        {
+            var calls = Array.ConvertAll(batch, row => AcceptCall(row.Key, B(++_ballot), _expected[row.Key] = row.Value));
+            Assert.All(
+                await stores.Acceptor.AskAsync(calls, default), static reply => Assert.IsType<AcceptorReply.Accepted>(reply));
+        }
+    }
+
+    private async Task AssertWholeAsync(TestStores stores)
+    {
+        var (rows, request) = (new List<ScannedRow>(), new ScanRequest(1, "", null, 10_000) { WithValues = true });
+        for (var isComplete = false; !isComplete; request = request with { After = rows[^1].Key })
+        {
+            var page = await stores.Acceptor.ScanAsync(request, default);
+            rows.AddRange(page.Rows);
+            isComplete = page.Complete;
+        }
+
+        Assert.Equal(
+            _expected.Select(static row => (row.Key, row.Value)),
+            rows.Select(static row => (row.Key.Text, System.Text.Encoding.UTF8.GetString(row.Value.Span))));
+        Assert.Equal("ok", await SharedStore.UseAsync(
+            stores.Options[0], static store => store.ScanAsync(session => session.Connection.Ask("PRAGMA integrity_check"))));
+    }
+}
