@@ -106,7 +106,7 @@ internal static class ForgetCommand
         var previews = new Dictionary<GrainOwner, ForgetReport>();
         foreach (var owner in (from service in services
                                from type in target.Grains!.Types
-                               from key in target.Grains.Keys!
+                               from key in target.Grains!.Keys!
                                select new GrainOwner(service, type, key, What: "")).Distinct())
         {
             previews[owner] = await ForgetOf(registers, owner).PreviewAsync(stop);

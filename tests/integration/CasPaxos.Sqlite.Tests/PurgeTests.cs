@@ -153,8 +153,8 @@ public sealed class PurgeTests
         }
     }
 
-    private static string ValueOf(Random random, string word) =>
-        string.Concat(Enumerable.Repeat(word, random.GetItems(Sizes, 1)[0] * random.Next(80, 120) / 100 / word.Length + 1));
+    private static string ValueOf(Random random, string word) => string.Concat(
+        Enumerable.Repeat(word, 1 + (random.GetItems(Sizes, 1)[0] * random.Next(80, 120) / 100 / word.Length)));
 
     private async Task PurgeUnderLoadAsync(int seed)
     {
@@ -218,9 +218,9 @@ public sealed class PurgeTests
     {
         foreach (var batch in rows.Chunk(20))
         {
-            var calls = Array.ConvertAll(batch, row => AcceptCall(row.Key, B(++_ballot), _expected[row.Key] = row.Value));
-            Assert.All(
-                await stores.Acceptor.AskAsync(calls, default), static reply => Assert.IsType<AcceptorReply.Accepted>(reply));
+            var replies = await stores.Acceptor.AskAsync(
+                [.. batch.Select(row => AcceptCall(row.Key, B(++_ballot), _expected[row.Key] = row.Value))], default);
+            Assert.All(replies, static reply => Assert.IsType<AcceptorReply.Accepted>(reply));
         }
     }
 
@@ -238,6 +238,7 @@ public sealed class PurgeTests
             _expected.Select(static row => (row.Key, row.Value)),
             rows.Select(static row => (row.Key.Text, System.Text.Encoding.UTF8.GetString(row.Value.Span))));
         Assert.Equal("ok", await SharedStore.UseAsync(
-            stores.Options[0], static store => store.ScanAsync(session => session.Connection.Ask("PRAGMA integrity_check"))));
+            stores.Options[0],
+            static store => store.ScanAsync(session => session.Connection.Ask("PRAGMA integrity_check"))));
     }
 }

@@ -80,8 +80,8 @@ internal sealed class ForgetRun
         await Task.Delay(TimeSpan.FromSeconds(5), _client.Time); // Logs copy their segments in the background.
         var before = _store.Registers.ToDictionary();
         Activate();
-        if (_moves.Exists(static move =>
-            move.Stage == MoveStage.Prepared || move is { Stage: MoveStage.Moving, Subject.Storage: null, IsCopied: false }))
+        if (_moves.Exists(static move => move
+            is { Stage: MoveStage.Prepared } or { Stage: MoveStage.Moving, Subject.Storage: null, IsCopied: false }))
         {
             return await TryForgetAsync() is [_] && _store.Registers.SequenceEqual(before)
                 ? null
@@ -108,8 +108,8 @@ internal sealed class ForgetRun
         {
             var stage = _random.Pick([MoveStage.Prepared, MoveStage.Moving, MoveStage.Done, MoveStage.Ended]);
             var move = MoveRecord.Begin(new(_target.Service, prefix, prefix), DateTimeOffset.UnixEpoch);
-            var isCopied = stage > MoveStage.Moving || _random.Chance(0.7);
-            _moves.Add(move with { Stage = stage, Copies = move.Copies.Add("job", new(0, 0, 0, 0, isCopied, default)) });
+            var job = new CopyCounts(0, 0, 0, 0, Finished: stage > MoveStage.Moving || _random.Chance(0.7), default);
+            _moves.Add(move with { Stage = stage, Copies = move.Copies.Add("job", job) });
             _store.Execute(move.Subject.Key, new Change.Put(_moves[^1].Encode()));
         }
     }
@@ -189,7 +189,8 @@ internal sealed class ForgetRun
             }
         }
 
-        return moving.Exists(one => one.KeyPrefix is not null && !Read(one.ForgottenKeyOf(_target.Grain).Register).Exists)
+        return moving.Exists(
+            one => one.KeyPrefix is not null && !Read(one.ForgottenKeyOf(_target.Grain).Register).Exists)
             ? "a state that has no register would return from the source"
             : null;
     }

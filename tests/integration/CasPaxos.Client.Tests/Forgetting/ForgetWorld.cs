@@ -47,7 +47,7 @@ internal sealed class ForgetWorld(RegisterStore store, SimulationRandom random, 
 
         // Orleans names a journal by the grain as text, so grains whose keys are no text share their journals.
         var isJob = $"{grain}".StartsWith("jobs/shards/", StringComparison.Ordinal);
-        foreach (var storage in Utf8.IsValid(grain.Key.AsSpan()) && !$"{grain}".Contains('\uFFFD') ? Names.Storages : [])
+        foreach (var storage in Utf8.IsValid(grain.Key.AsSpan()) ? Names.Storages : [])
         {
             var name = $"orleans/journals/{Uri.EscapeDataString(service)}/{storage}/{grain}";
             yield return Log(name, isJob ? null : owner, GrainKeyKind.Journal);
@@ -76,7 +76,8 @@ internal sealed class ForgetWorld(RegisterStore store, SimulationRandom random, 
         if (spot.Kind == GrainKeyKind.State && random.Chance(0.2))
         {
             var manifest = Manifest.Of(random.NextGuid(), 0, value);
-            store.Execute(PartKeys.Of(spot.Key, manifest.Chunk(0).Part), new Change.Put(PartKeys.Wrap(spot.Key, value)));
+            var part = PartKeys.Of(spot.Key, manifest.Chunk(0).Part);
+            store.Execute(part, new Change.Put(PartKeys.Wrap(spot.Key, value)));
             value = LargeValue.Encode(manifest);
         }
 

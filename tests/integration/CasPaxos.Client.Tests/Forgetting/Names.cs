@@ -36,7 +36,7 @@ internal static class Names
             1 => other with { Grain = Create(random.Pick<string>(Types), key) },
             2 => other with { Grain = Create(type, $"{key}/{random.Pick<string>(States)}") },
             3 => other with { Grain = Create(type, key + NextPiece(random)) },
-            4 => other with { Grain = Create(type, key.Replace("\u00FF", "%FF").Replace("/", "%2F").Replace(' ', '+')) },
+            4 => other with { Grain = Create(type, key.Replace("\u00FF", "%FF").Replace("/", "%2F")) },
             _ => other with { Grain = Create(type, key[..^1] + NextPiece(random)) },
         };
     }
