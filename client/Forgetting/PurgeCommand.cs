@@ -12,7 +12,8 @@ internal static class PurgeCommand
         "purge",
         "Makes every node overwrite what its files keep of deleted and replaced values, while the cluster is in use. " +
         "Waits for nodes that are down. Exit code 9 if a store may still have such bytes. Needs --direct.",
-        RunAsync);
+        RunAsync,
+        Job.Rate);
 
     /// <returns>The places that may still have deleted bytes.</returns>
     public static async Task<List<string>> RunAsync(CommandContext context, RegisterClient registers)

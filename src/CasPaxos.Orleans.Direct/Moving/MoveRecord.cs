@@ -59,7 +59,7 @@ internal sealed record MoveSubject(string Service, string? Storage, string? KeyP
         }
     }
 
-    /// <summary>While this register exists, nothing of the grain is copied from the source (rule 51).</summary>
+    /// <summary>While this register exists, nothing of the grain is copied from the source (rule 52).</summary>
     public GrainStateKey ForgottenKeyOf(GrainId grain) => GrainStateKey.Of(KeyPrefix!, Service, grain, ForgottenState);
 
     public override string ToString() => Storage is null ? "the reminders" : $"grain storage '{Storage}'";

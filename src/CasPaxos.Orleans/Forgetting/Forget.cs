@@ -10,7 +10,7 @@ namespace CasPaxos.Orleans.Forgetting;
 /// <param name="Remains">A sentence for each reason why data of the grain may be left.</param>
 internal sealed record ForgetReport(List<ForgetChange> Changes, List<string> Remains);
 
-/// <summary>The steps of forgetting a grain (rule 51). After a failure, all of them can be repeated.</summary>
+/// <summary>The steps of forgetting a grain (rule 52). After a failure, all of them can be repeated.</summary>
 /// <param name="plans">One for each cluster of registers that the grain's providers use.</param>
 /// <param name="refuse">Makes the exception for a reason why the grain cannot be forgotten now.</param>
 internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Exception> refuse)

@@ -32,7 +32,7 @@ internal sealed record ForgetChange(ForgetAction Action, RegisterKey Key, string
     public bool IsDue => Action is ForgetAction.Delete or ForgetAction.Mark;
 }
 
-/// <summary>Decides which registers belong to a grain, and how each is forgotten (rule 51). Pure.</summary>
+/// <summary>Decides which registers belong to a grain, and how each is forgotten (rule 52). Pure.</summary>
 /// <param name="keys">The grain.</param>
 /// <param name="moves">The moves of its service.</param>
 /// <param name="id">Random, for a <see cref="ClearedLog"/>.</param>

@@ -20,7 +20,7 @@ internal enum GrainKeyKind
 }
 
 /// <summary>
-/// The keys of one grain (rule 51). It encodes the grain as each provider does, and compares whole segments. To decode
+/// The keys of one grain (rule 52). It encodes the grain as each provider does, and compares whole segments. To decode
 /// a key would confuse grains: the byte FF and the text "%FF" look the same afterwards. Pure.
 /// </summary>
 internal sealed class GrainKeys

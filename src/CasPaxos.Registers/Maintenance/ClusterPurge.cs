@@ -11,7 +11,7 @@ using CasPaxos.Registers.Teams;
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>
-/// Removes from all nodes what was deleted or replaced before it began (rule 52). It needs no list of keys, so one run
+/// Removes from all nodes what was deleted or replaced before it began (rule 53). It needs no list of keys, so one run
 /// serves any number of deletions, and can be repeated when nothing shows them any more. It waits for every slot.
 /// </summary>
 /// <param name="registers">The cluster.</param>

@@ -43,7 +43,7 @@ internal sealed class RestingFiles
 
     /// <summary>
     /// Overwrites pages with others that mean the same to SQLite. A crash could tear a page. So they first go behind
-    /// the end of the log, as a commit that only a recovery finds. SQLite's next commit makes it void (rule 52).
+    /// the end of the log, as a commit that only a recovery finds. SQLite's next commit makes it void (rule 53).
     /// </summary>
     /// <param name="pages">The pages, by number.</param>
     /// <param name="count">The number of pages in the file.</param>

@@ -7,7 +7,7 @@ using CasPaxos.Sqlite.Storage;
 namespace CasPaxos.Sqlite.Purging;
 
 /// <summary>
-/// Overwrites all that the files of a store keep of replaced and deleted rows, while the store serves (rule 52). Each
+/// Overwrites all that the files of a store keep of replaced and deleted rows, while the store serves (rule 53). Each
 /// step stops the writer briefly, and changes no row. Safe for concurrent use.
 /// </summary>
 internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)

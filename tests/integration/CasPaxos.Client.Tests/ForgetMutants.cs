@@ -2,7 +2,7 @@ using CasPaxos.Simulation;
 
 namespace CasPaxos.Client.Tests;
 
-/// <summary>Ways to break the forgetting of a grain (rule 51).</summary>
+/// <summary>Ways to break the forgetting of a grain (rule 52).</summary>
 internal static class ForgetMutants
 {
     private const string Keys = "GrainKeys.cs";

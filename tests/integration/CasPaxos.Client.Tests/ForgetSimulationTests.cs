@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Client.Tests;
 
-/// <summary>Forgetting deletes exactly the data of one grain, whatever is lost or late (rule 51).</summary>
+/// <summary>Forgetting deletes exactly the data of one grain, whatever is lost or late (rule 52).</summary>
 public sealed class ForgetSimulationTests(ITestOutputHelper output)
 {
     private const int SearchMax = 3000;

@@ -53,6 +53,7 @@ public sealed class ForgetTests : IDisposable
             ["0 events, photo False, wallet 0, 0 reminders", before, before],
             await Task.WhenAll(people.Select(static one => one.DescribeAsync())));
         Assert.Equal([0, 1, 1], (await Task.WhenAll(shelves.Select(static one => one.CountAsync()))).ToList());
+        Assert.DoesNotContain("events", (await forgetter.PreviewAsync(id)).Deleted);
         await people[0].StoreAsync("again");
         await people[0].PayAsync("again");
         Assert.Equal(before, await people[0].DescribeAsync());

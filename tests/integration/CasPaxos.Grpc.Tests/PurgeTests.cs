@@ -8,7 +8,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Grpc.Tests;
 
-/// <summary>A purge reaches every node over the network (rule 52).</summary>
+/// <summary>A purge reaches every node over the network (rule 53).</summary>
 public sealed class PurgeTests
 {
     private const string Secret = "a secret that is not compressed";

@@ -6,7 +6,7 @@ using Orleans.Storage;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
-/// <summary>A grain that is forgotten during a move does not return from the source (rule 51).</summary>
+/// <summary>A grain that is forgotten during a move does not return from the source (rule 52).</summary>
 public sealed class MoveForgetTests : IDisposable
 {
     private readonly MoveCluster _cluster = new();

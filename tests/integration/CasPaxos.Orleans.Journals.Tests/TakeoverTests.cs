@@ -77,7 +77,7 @@ public sealed class TakeoverTests(JournalSilos silos)
         Assert.Empty((await grain.ReactivateAsync()).Numbers);
     }
 
-    // Rule 51
+    // Rule 52
     [Fact]
     public async Task A_forgotten_grain_does_not_take_a_record_over_again_and_clears_one_that_is_left()
     {

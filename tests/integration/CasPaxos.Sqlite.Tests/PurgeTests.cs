@@ -9,7 +9,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Sqlite.Tests;
 
-/// <summary>A store overwrites what is left of its deleted rows, and keeps all others (rule 52).</summary>
+/// <summary>A store overwrites what is left of its deleted rows, and keeps all others (rule 53).</summary>
 public sealed class PurgeTests
 {
     private const string Secret = "SECRET";
@@ -131,7 +131,7 @@ public sealed class PurgeTests
     public async Task A_damaged_page_gets_no_new_checksum()
     {
         await using var stores = await TestStores.CreateAsync(inMemory: true);
-        await WriteAsync(stores, [("key", "a value that rots".PadRight(1000))]);
+        await WriteAsync(stores, [("key", "a value that rots".PadLeft(20_000))]);
         await stores.CloseAsync();
         var bytes = await File.ReadAllBytesAsync(stores.Options[0].Path);
         bytes[bytes.AsSpan().IndexOf("a value that rots"u8)] ^= 1;

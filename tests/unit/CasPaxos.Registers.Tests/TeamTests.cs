@@ -91,7 +91,7 @@ public sealed class TeamTests
         Assert.True(Assert.IsType<Outcome.Applied>(await NewClient().PutAsync(gone, Bytes("v"))).ETag.Version > last);
     }
 
-    // Rule 52
+    // Rule 53
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -11,7 +11,7 @@ using CasPaxos.Simulation.Logs;
 namespace CasPaxos.Client.Tests.Forgetting;
 
 /// <summary>
-/// One seed (rule 51). An operator forgets one of many similar grains, and repeats the command while messages are lost
+/// One seed (rule 52). An operator forgets one of many similar grains, and repeats the command while messages are lost
 /// or late. Calls activate the grain, which stores what it has read as it deactivates. At last it writes new data.
 /// </summary>
 internal sealed class ForgetRun
