@@ -25,13 +25,14 @@ public sealed class ForgetTests : IDisposable
     {
         using var silo = await new HostBuilder().UseOrleans(builder => builder
             .UseCasPaxosLocalhostCluster(_folder.PathOf(), FreePorts.Next(), gatewayPort: 0)
-            .AddCasPaxosGrainStorage("archive", options => (options.KeyPrefix, options.Compress) = ("archive", false))
+            .AddCasPaxosGrainStorage("archive", options => options.KeyPrefix = "archive")
+            .Configure<CasPaxosOptions>(options => options.Compress = false)
             .AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage().UseTransactions()).StartAsync();
         var grains = silo.Services.GetRequiredService<IGrainFactory>();
         var forgetter = silo.Services.GetRequiredService<IGrainForgetter>();
         string[] keys = ["a ü%", "a ü%/b", "a ü%b"];
         var (people, shelves) = (Array.ConvertAll(keys, key => grains.GetGrain<IPersonGrain>(key)),
-            Array.ConvertAll(keys, key => grains.GetGrain<IDiaryGrain>(key)));
+            Array.ConvertAll(keys, key => grains.GetGrain<INotebookGrain>(key)));
         await Task.WhenAll(people.Select((one, i) => one.StoreAsync(i == 0 ? Secret : "public")));
         await Task.WhenAll(people.Select((one, i) => one.PayAsync(i == 0 ? Secret : "public")));
         await Task.WhenAll(shelves.Select((one, i) => one.AddAsync(i == 0 ? Secret : "public")));
@@ -160,14 +161,14 @@ public sealed class PersonGrain(
     protected override void TransitionState(List<string> state, string @event) => state.Add(@event);
 }
 
-public interface IDiaryGrain : IGrainWithStringKey
+public interface INotebookGrain : IGrainWithStringKey
 {
     Task AddAsync(string text);
 
     Task<int> CountAsync();
 }
 
-public sealed class DiaryGrain([FromKeyedServices("pages")] IDurableList<string> pages) : DurableGrain, IDiaryGrain
+public sealed class NotebookGrain([FromKeyedServices("pages")] IDurableList<string> pages) : DurableGrain, INotebookGrain
 {
     public async Task AddAsync(string text)
     {
