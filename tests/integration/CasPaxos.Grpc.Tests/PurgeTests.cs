@@ -4,6 +4,7 @@ using CasPaxos.Grpc.Tests.Cuts;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Grpc.Tests;
@@ -22,7 +23,8 @@ public sealed class PurgeTests
         var kept = await cluster.FillAsync(1500);
         var large = System.Text.Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(Secret, 50_000)));
         await Task.WhenAll(cluster.PutAsync("deleted", Secret), cluster.PutAsync("replaced", Secret));
-        await LargeValues.WriteAsync(cluster.Client, new("large"), ETag.Absent, large, default);
+        var parts = await cluster.Client.Parts.UploadAsync(new("large"), Guid.NewGuid(), 0, large, default);
+        await cluster.ApplyAsync("large", new Change.Put(LargeValue.Encode(parts)));
         await Eventually.HoldsAsync(async () => (await cluster.BallotsAsync(2)) is var rows
             && rows.ContainsKey("large") && rows.ContainsKey("deleted") && rows.ContainsKey("replaced"));
         await cluster.StopAsync(2);

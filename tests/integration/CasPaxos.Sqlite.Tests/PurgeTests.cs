@@ -70,18 +70,20 @@ public sealed class PurgeTests
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    [InlineData(40)]
-    public async Task A_page_that_a_crash_tears_while_it_is_overwritten_comes_back_from_the_log(int write)
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Pages_that_a_crash_tears_while_they_are_overwritten_come_back_from_the_log(int stepsBefore)
     {
         using var files = new FaultyFiles();
-        await using var stores = await FillAsync(new Random(write), stepPages: 64, files);
-        var writes = 0;
-        files.Fail = step => step is { Kind: StepKind.Write, File: FileKind.Main }
-            && Environment.StackTrace.Contains("Overwrite", StringComparison.Ordinal) && ++writes == write
-                ? FileFault.WriteError with { Part = 0.9 }
-                : null;
+        await using var stores = await FillAsync(new Random(stepsBefore), stepPages: 200, files);
+        var steps = 0;
+        files.Fail = step => step switch
+        {
+            _ when step.File != FileKind.Main || !Environment.StackTrace.Contains("RestingFiles.Overwrite") => null,
+            { Kind: StepKind.Write } when steps == stepsBefore => new FileFault(FileLayer.Ok, Part: 0.9),
+            { Kind: StepKind.Sync } when steps++ == stepsBefore => FileFault.SyncError,
+            _ => null,
+        };
 
         var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => PurgeAsync(stores));
         await (await Image.TakeAsync(stores)).PutAsync();
@@ -202,7 +204,8 @@ public sealed class PurgeTests
         await stores.ReopenAsync();
         await WriteAsync(stores, keys[..100].Select(key => (key, ValueOf(random, Secret))));
         var secrets = _expected.Where(static row => row.Value.Contains(Secret)).Select(static row => row.Key).ToList();
-        await WriteAsync(stores, secrets.Skip(50).Select(key => (key, random.Next(2) == 0 ? Tombstone : "short")));
+        await WriteAsync(
+            stores, secrets.Skip(50).Select(key => (key, random.Next(2) == 0 ? Tombstone : ValueOf(random, "second"))));
         foreach (var key in secrets.Take(50))
         {
             await WriteAsync(stores, [(key, Tombstone)]);
