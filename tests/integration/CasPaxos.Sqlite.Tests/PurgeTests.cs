@@ -51,6 +51,21 @@ public sealed class PurgeTests
     }
 
     [Fact]
+    public async Task The_last_page_of_a_row_keeps_nothing_of_the_row_that_had_it_before()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        var keys = Enumerable.Range(0, 40).Select(static i => $"key/{i}").ToList();
+        await WriteAsync(stores, keys.Select(static key => (key, string.Concat(Enumerable.Repeat(Secret, 3000)))));
+
+        // SQLite leaves the last page partly empty only for about one length in ten.
+        await WriteAsync(stores, keys.Select(static (key, i) => (key, new string('x', 8200 + (100 * i)))));
+        await PurgeAsync(stores);
+
+        Assert.Empty(await FileSearch.FindAsync(stores.Folder, Secret));
+        await AssertWholeAsync(stores);
+    }
+
+    [Fact]
     public async Task A_pass_that_was_under_way_at_a_deletion_does_not_count_for_it_and_waits_for_a_backup()
     {
         await using var stores = await TestStores.CreateAsync(inMemory: true);
@@ -205,7 +220,7 @@ public sealed class PurgeTests
         await WriteAsync(stores, keys[..100].Select(key => (key, ValueOf(random, Secret))));
         var secrets = _expected.Where(static row => row.Value.Contains(Secret)).Select(static row => row.Key).ToList();
         await WriteAsync(
-            stores, secrets.Skip(50).Select(key => (key, random.Next(2) == 0 ? Tombstone : ValueOf(random, "second"))));
+            stores, secrets.Skip(50).Select(key => (key, random.Next(2) == 0 ? Tombstone : ValueOf(random, "new"))));
         foreach (var key in secrets.Take(50))
         {
             await WriteAsync(stores, [(key, Tombstone)]);
