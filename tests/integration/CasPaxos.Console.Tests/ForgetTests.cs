@@ -168,7 +168,8 @@ public interface INotebookGrain : IGrainWithStringKey
     Task<int> CountAsync();
 }
 
-public sealed class NotebookGrain([FromKeyedServices("pages")] IDurableList<string> pages) : DurableGrain, INotebookGrain
+public sealed class NotebookGrain([FromKeyedServices("pages")] IDurableList<string> pages)
+    : DurableGrain, INotebookGrain
 {
     public async Task AddAsync(string text)
     {
