@@ -84,7 +84,12 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
             new Request { Purge = request },
             static replies => replies[^1].Purged is { } state
                 ? new PurgeState(
-                    state.Opening.ToGuid("The opening"), state.Pass, state.Done, state.Progress, state.SetAside)
+                    state.Opening.ToGuid("The opening"),
+                    state.Pass,
+                    state.Done,
+                    state.Progress,
+                    state.SetAside,
+                    state.Damage.Length > 0 ? state.Damage : null)
                 : throw new MalformedException("The node did not return the state of its purge."),
             cancellationToken);
     }

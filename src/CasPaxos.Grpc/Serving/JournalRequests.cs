@@ -76,9 +76,10 @@ internal static class JournalRequests
             ? null
             : new PurgeState(request.Opening.ToGuid("The opening of a purge"), request.Pass, IsDone: false, "", []);
         var store = await FindAsync(slot, request.Incarnation, cancellationToken);
-        var (opening, pass, isDone, progress, setAside) = await store.PurgeAsync(earlier, cancellationToken);
+        var (opening, pass, isDone, progress, setAside, damage) = await store.PurgeAsync(earlier, cancellationToken);
         var purged = new Purged { Opening = opening.ToWire(), Pass = pass, Done = isDone, Progress = progress };
         purged.SetAside.AddRange(setAside);
+        purged.Damage = damage ?? "";
         await reply.EndAsync(new Reply { Purged = purged });
     }
 

@@ -55,11 +55,12 @@ internal interface IJournaledStore
 /// <summary>How far a store has come with a purge.</summary>
 /// <param name="Opening">The opening of the store. After a restart, the purge begins again.</param>
 /// <param name="Pass">The number of the pass over the files for which the caller waits.</param>
-/// <param name="IsDone">True if this pass, or a later one, is complete.</param>
+/// <param name="IsDone">True if this pass, or a later one, has ended.</param>
 /// <param name="Progress">What the store does, to follow its name in a sentence.</param>
 /// <param name="SetAside">If it is done: the folders of the node's former stores, which a purge leaves alone.</param>
+/// <param name="Damage">If it is done: why damage has ended the pass early; null if the pass is complete.</param>
 internal sealed record PurgeState(
-    Guid Opening, long Pass, bool IsDone, string Progress, IReadOnlyList<string> SetAside);
+    Guid Opening, long Pass, bool IsDone, string Progress, IReadOnlyList<string> SetAside, string? Damage = null);
 
 /// <summary>The store of this process, which remembers how far it has followed its peers.</summary>
 internal interface IFollowingStore : IJournaledStore

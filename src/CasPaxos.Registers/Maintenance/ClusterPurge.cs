@@ -203,6 +203,11 @@ internal sealed class ClusterPurge(RegisterClient registers, Pace pace, Action<s
             return [$"{name} has an earlier release, which cannot overwrite its files. Upgrade it, and purge again."];
         }
 
+        if (state.Damage is { } damage)
+        {
+            return [$"{name} may keep deleted bytes: {damage} Then destroy the directory of the old store."];
+        }
+
         // They may be the last copies of what the cluster has lost, so only the node decides when they go.
         return state.SetAside.Select(folder =>
             $"{name} keeps a former store in {folder}. The node deletes it when the cluster has been well for a day.");

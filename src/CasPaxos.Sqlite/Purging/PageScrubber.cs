@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Storage;
 
@@ -16,6 +17,8 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
     private const uint MapDistance = (Usable / MapEntryBytes) + 1; // A pointer map, and the pages that it describes.
     private const uint LockPage = ((1 << 30) / LogFormat.PageBytes) + 1; // SQLite never uses it.
     private const int OverflowBytes = Usable - sizeof(uint);
+    private const int TrunkHeadBytes = 8;
+    private const int LeavesMax = (Usable - TrunkHeadBytes) / sizeof(uint);
 
     // The kinds of pages in a pointer map.
     private const byte Root = 1, Free = 2, FirstOverflow = 3, LaterOverflow = 4, Tree = 5;
@@ -24,7 +27,7 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
     private const byte InnerIndex = 2, InnerTable = 5, IndexLeaf = 10, TableLeaf = 13;
 
     private readonly Dictionary<uint, byte[]> _checked = [];
-    private HashSet<uint>? _trunks;
+    private FreeList? _free;
 
     /// <summary>The number of pages in the file.</summary>
     public uint Count => NumberAt(ReadChecked(1), 28);
@@ -39,12 +42,12 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
         }
 
         var (use, _) = FindUse(number);
-        var isUnused = use == Free && !Trunks.Contains(number);
+        var isUnused = use == Free && IsFreeLeaf(number);
         var (page, clean) = (isUnused ? read(number) : ReadChecked(number), new byte[LogFormat.PageBytes]);
         IEnumerable<(int Offset, int Length)> used = use switch
         {
             Free when isUnused => [],
-            Free => [(0, 8 + (sizeof(uint) * (int)Math.Min(NumberAt(page, 4), Usable)))],
+            Free => [(0, TrunkHeadBytes + (sizeof(uint) * (int)NumberAt(page, 4)))],
             Root or Tree => ListUsed(number, page),
             FirstOverflow or LaterOverflow => [(0, NumberAt(page, 0) == 0 ? FindEndOfRow(number) : Usable)],
             _ => throw Damaged(number),
@@ -56,26 +59,6 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
         }
 
         return page.AsSpan(0, Usable).SequenceEqual(clean.AsSpan(0, Usable)) ? null : clean;
-    }
-
-    /// <summary>The free pages that list the other free pages.</summary>
-    private HashSet<uint> Trunks
-    {
-        get
-        {
-            if (_trunks is null)
-            {
-                var trunks = new HashSet<uint>();
-                for (var next = NumberAt(ReadChecked(1), 32); next != 0;)
-                {
-                    next = trunks.Add(next) ? NumberAt(ReadChecked(next), 0) : throw Damaged(next);
-                }
-
-                _trunks = trunks;
-            }
-
-            return _trunks;
-        }
     }
 
     private static uint NumberAt(byte[] page, int offset) => BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(offset));
@@ -142,6 +125,33 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
         return (number << 8) | page[offset++];
     }
 
+    /// <summary>A wrong entry of a pointer map must not erase a page, so the list of free pages has to agree.</summary>
+    /// <returns>False for a trunk.</returns>
+    private bool IsFreeLeaf(uint number)
+    {
+        _free ??= ReadFreeList();
+        var isLeaf = _free.Leaves[(int)number];
+        return isLeaf != _free.Trunks.Contains(number) ? isLeaf : throw Damaged(number);
+    }
+
+    private FreeList ReadFreeList()
+    {
+        var count = Count;
+        var free = new FreeList([], new BitArray(checked((int)count + 1)));
+        for (var next = NumberAt(ReadChecked(1), 32); next != 0; next = NumberAt(ReadChecked(next), 0))
+        {
+            var trunk = next <= count && free.Trunks.Add(next) ? ReadChecked(next) : throw Damaged(next);
+            var leaves = NumberAt(trunk, 4) <= LeavesMax ? (int)NumberAt(trunk, 4) : throw Damaged(next);
+            for (var i = 0; i < leaves; i++)
+            {
+                var leaf = NumberAt(trunk, TrunkHeadBytes + (sizeof(uint) * i));
+                free.Leaves.Set(leaf <= count ? (int)leaf : throw Damaged(next), true);
+            }
+        }
+
+        return free;
+    }
+
     /// <summary>Only the cell of a row knows how much of its last page it fills.</summary>
     private int FindEndOfRow(uint last)
     {
@@ -176,6 +186,10 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
 
         return page;
     }
+
+    /// <param name="Trunks">The free pages that list the other free pages.</param>
+    /// <param name="Leaves">These others, by number.</param>
+    private sealed record FreeList(HashSet<uint> Trunks, BitArray Leaves);
 
     /// <param name="Offset">Where it begins in its page.</param>
     /// <param name="Length">Its bytes in that page.</param>

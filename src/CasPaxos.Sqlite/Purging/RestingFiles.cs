@@ -22,10 +22,11 @@ internal sealed class RestingFiles
     private readonly FileLayer.FileBelow _log;
     private readonly byte[] _head;
     private readonly long _end;
+    private readonly long _marginBytes;
 
     /// <summary>Only the writer may call this, between two transactions.</summary>
     /// <exception cref="StoreException">The log cannot be emptied now.</exception>
-    public RestingFiles(Store store, CheckedFiles files, StoreLog log, Connection writer)
+    public RestingFiles(Store store, CheckedFiles files, StoreLog log, Connection writer, long marginBytes)
     {
         store.Health.Check();
         log.Empty(writer, Checkpoint.Restart);
@@ -33,7 +34,7 @@ internal sealed class RestingFiles
             ? LogFormat.OffsetOf(writer.LogFrames)
             : throw new StoreException("its log takes no commit, so it cannot be purged now. The disk may be full.");
         (_store, _files, _main, _log) = (store, files, writer.FileOf(FileKind.Main), writer.FileOf(FileKind.Log));
-        _head = Read(_log, 0, LogFormat.HeadBytes);
+        (_head, _marginBytes) = (Read(_log, 0, LogFormat.HeadBytes), marginBytes);
     }
 
     /// <summary>They change when SQLite begins the log again.</summary>
@@ -54,6 +55,7 @@ internal sealed class RestingFiles
             return;
         }
 
+        RequireRoom(2L * pages.Count * LogFormat.FrameBytes);
         Log(pages, count);
         try
         {
@@ -77,6 +79,7 @@ internal sealed class RestingFiles
     /// <returns>The offset for the next step; null if there is none.</returns>
     public long? ClearLog(long from, long bytesMax)
     {
+        RequireRoom(bytesMax);
         var zeros = new byte[FramesAtOnce * LogFormat.FrameBytes];
         var (offset, length) = (Math.Max(from, _end), new FileInfo($"{_store.Path}-wal").Length);
         for (var stop = Math.Min(length, offset + bytesMax); offset < stop; offset += zeros.Length)
@@ -100,6 +103,20 @@ internal sealed class RestingFiles
         if (code != raw.SQLITE_OK)
         {
             throw new StoreException($"a purge cannot read or write its files (SQLite's code {code}).") { Code = code };
+        }
+    }
+
+    /// <summary>
+    /// A file system that copies on write needs new blocks for a write in place. A failure of that write would stop the
+    /// store, and all nodes purge at the same time.
+    /// </summary>
+    private void RequireRoom(long bytes)
+    {
+        var (free, needed) = (_store.FreeBytes, bytes + _marginBytes);
+        if (free < needed && (free > 0 || !StoreCheck.HasRoom(_store.Path, needed))) // 0 may mean unknown.
+        {
+            throw new StoreException(
+                $"its disk has {free} bytes left, but a purge needs {needed}. Free some space outside its folder.");
         }
     }
 

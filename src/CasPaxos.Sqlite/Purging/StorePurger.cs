@@ -10,7 +10,7 @@ namespace CasPaxos.Sqlite.Purging;
 /// Overwrites all that the files of a store keep of replaced and deleted rows, while the store serves (rule 53). Each
 /// step stops the writer briefly, and changes no row. Safe for concurrent use.
 /// </summary>
-internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
+internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log, long marginBytes)
 {
     private const int StepRows = 256;
     private const int BusyStepsMax = 10;
@@ -22,6 +22,7 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
     private (long Begun, long Finished) _passes;
     private bool _isRunning;
     private StoreException? _failure;
+    private string? _damage;
     private volatile string _progress = "";
     private TimeSpan _pause = PauseMin;
 
@@ -49,7 +50,8 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
                 _ = Task.Run(TryPassAsync);
             }
 
-            state = new PurgeState(store.Opening, pass, _passes.Finished >= pass, _progress, SetAside: []);
+            var isDone = _passes.Finished >= pass;
+            state = new PurgeState(store.Opening, pass, isDone, _progress, SetAside: [], isDone ? _damage : null);
         }
 
         return state.IsDone
@@ -60,9 +62,14 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
     private async Task TryPassAsync()
     {
         StoreException? failure = null;
+        string? damage = null;
         try
         {
             await PassAsync();
+        }
+        catch (StoreException found) when (found.IsDamage)
+        {
+            damage = found.Message; // Every further pass would end at the same page.
         }
 #pragma warning disable CA1031 // The next request reports it.
         catch (Exception any)
@@ -74,7 +81,10 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
         lock (_gate)
         {
             (_isRunning, _failure) = (false, failure);
-            _passes.Finished = failure is null ? _passes.Begun : _passes.Finished;
+            if (failure is null)
+            {
+                (_passes.Finished, _damage) = (_passes.Begun, damage);
+            }
         }
     }
 
@@ -170,7 +180,7 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log)
         for (var tries = 1; ; tries++)
         {
             await Task.Delay(_pause);
-            var step = new Step<T>(writer => work(new RestingFiles(store, files, log, writer), writer));
+            var step = new Step<T>(writer => work(new RestingFiles(store, files, log, writer, marginBytes), writer));
             store.Add(step);
             try
             {

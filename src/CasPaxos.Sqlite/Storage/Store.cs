@@ -79,7 +79,7 @@ internal sealed class Store : IDisposable
             TimeProvider.System);
         Shrinker = new StoreShrinker(this, _log);
         Shrinker.Start();
-        Purger = new StorePurger(this, _files, _log);
+        Purger = new StorePurger(this, _files, _log, marginBytes: options.LogBytesMax);
     }
 
     /// <summary>The path of the file.</summary>

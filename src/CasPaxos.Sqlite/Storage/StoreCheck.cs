@@ -18,7 +18,7 @@ internal static class StoreCheck
         !File.Exists($"{store.Path}-wal")
             ? "its log was moved or deleted while it was in use, so a crash would lose the store. Stop this process " +
                 "with SIGTERM, which saves the log, and start it again. Do not kill it."
-        : figures.FreeBytes < RoomMin && !HasRoom(store.Path)
+        : figures.FreeBytes < RoomMin && !HasRoom(store.Path, RoomMin)
             ? $"its disk is full: {figures.FreeBytes} bytes are free, and it needs {RoomMin}. Free some space " +
                 "outside its folder."
         : null;
@@ -40,7 +40,7 @@ internal static class StoreCheck
     }
 
     /// <summary>Tries it out, because the free space may be unknown, or exclude what only root may use.</summary>
-    private static bool HasRoom(string path)
+    public static bool HasRoom(string path, long bytes)
     {
         try
         {
@@ -49,7 +49,7 @@ internal static class StoreCheck
                 FileMode.CreateNew,
                 FileAccess.Write,
                 options: FileOptions.DeleteOnClose,
-                preallocationSize: RoomMin);
+                preallocationSize: bytes);
             return true;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -47,6 +47,24 @@ public sealed class PurgeTests
                 .Select(static one => System.Text.Encoding.UTF8.GetString(one.Value.Span)).ToListAsync());
     }
 
+    [Fact]
+    public async Task A_purge_ends_at_a_damaged_page_and_names_its_node()
+    {
+        await using var cluster = await CutCluster.StartAsync("nnn");
+        await cluster.PutAsync("key", string.Concat(Enumerable.Repeat(Secret, 2000)));
+        Assert.Empty(await PurgeAsync(cluster));
+        await cluster.StopAsync(2);
+        var path = Path.Combine(cluster.FolderOf(2), "registers.db");
+        var bytes = await File.ReadAllBytesAsync(path);
+        bytes[4096 + 4000] ^= 1; // The first pointer map, which SQLite itself reads only when it allocates a page.
+        await File.WriteAllBytesAsync(path, bytes);
+        await cluster.StartAsync(2);
+
+        var remains = await PurgeAsync(cluster).WaitAsync(TimeSpan.FromMinutes(2));
+
+        Assert.Matches("^Slot 2.* may keep deleted bytes: page 2 of its file is damaged", Assert.Single(remains));
+    }
+
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task A_purge_names_a_database_a_former_store_and_a_resting_collector()

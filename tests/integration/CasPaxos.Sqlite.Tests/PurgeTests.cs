@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
@@ -155,19 +157,89 @@ public sealed class PurgeTests
         await File.WriteAllBytesAsync(stores.Options[0].Path, bytes);
         stores.Open();
 
-        var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => PurgeAsync(stores));
+        var state = await EndPassAsync(stores);
 
-        Assert.Contains("damaged, so the file cannot be purged", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("damaged, so the file cannot be purged", state.Damage, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_page_that_only_its_pointer_map_calls_free_is_not_erased()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        await WriteAsync(stores, [("key", "in use".PadLeft(10_000).PadRight(20_000))]);
+        await PurgeAsync(stores); // Leaves one copy of the value.
+        await stores.CloseAsync();
+        var bytes = await File.ReadAllBytesAsync(stores.Options[0].Path);
+        var number = (bytes.AsSpan().IndexOf("in use"u8) / LogFormat.PageBytes) + 1;
+        CallFree(bytes.AsSpan(LogFormat.PageBytes, LogFormat.PageBytes), number);
+        await File.WriteAllBytesAsync(stores.Options[0].Path, bytes);
+        stores.Open();
+
+        var state = await EndPassAsync(stores);
+
+        Assert.Contains($"page {number} of its file is damaged", state.Damage, StringComparison.Ordinal);
+        Assert.NotEmpty(await FileSearch.FindAsync(stores.Folder, "in use"));
+
+        // The first pointer map is page 2. It has five bytes for each page from 3 on.
+        static void CallFree(Span<byte> map, int number)
+        {
+            map[5 * (number - 3)] = 2;
+            var checksum = XxHash3.HashToUInt64(map[..^CheckedFiles.ReservedBytes], LogFormat.OffsetOfPage(2));
+            BinaryPrimitives.WriteUInt64LittleEndian(map[^CheckedFiles.ReservedBytes..], checksum);
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_purge_is_refused_on_a_nearly_full_disk_and_succeeds_when_there_is_room()
+    {
+        ServerFolder? disk = null;
+        try
+        {
+            disk = await ServerFolder.CreateAsync(sizeLimit: 24 << 20, inMemory: false);
+        }
+        catch (NotSupportedException failure)
+        {
+            Skip.If(true, failure.Message);
+        }
+
+        await using var stores = await TestStores.CreateAsync(configure: options =>
+            options with { Path = Path.Combine(disk!.Path, "registers.db"), LogBytesMax = 8 << 20 });
+        try
+        {
+            await WriteAsync(stores, [("key", string.Concat(Enumerable.Repeat(Secret, 3000)))]);
+            await WriteAsync(stores, [("key", "new")]);
+            var ballast = Path.Combine(disk!.Path, "most");
+            await File.WriteAllBytesAsync(ballast, new byte[StorePlace.FreeBytes(disk.Path) - (6 << 20)]);
+
+            var refusal = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => PurgeAsync(stores));
+
+            Assert.Contains("bytes left, but a purge needs", refusal.Message, StringComparison.Ordinal);
+            await WriteAsync(stores, [("other", "the store still serves")]);
+            File.Delete(ballast);
+            await PurgeAsync(stores);
+            await AssertWholeAsync(stores);
+        }
+        finally
+        {
+            await stores.CloseAsync();
+            disk!.Remove();
+        }
     }
 
     private static IJournaledStore JournalOf(TestStores stores) => ((IJournalSource)stores.Acceptor).Journal;
 
-    private static async Task PurgeAsync(TestStores stores)
+    private static async Task PurgeAsync(TestStores stores) => Assert.Null((await EndPassAsync(stores)).Damage);
+
+    private static async Task<PurgeState> EndPassAsync(TestStores stores)
     {
-        for (PurgeState? state = null; state is not { IsDone: true }; await Task.Delay(10))
+        var state = await JournalOf(stores).PurgeAsync(null, default);
+        while (!state.IsDone)
         {
+            await Task.Delay(10);
             state = await JournalOf(stores).PurgeAsync(state, default);
         }
+
+        return state;
     }
 
     private static string ValueOf(Random random, string word) => string.Concat(
