@@ -132,20 +132,39 @@ internal sealed class StateImport(
             return (RowResult.Cleared, key.Register.Text, null);
         }
 
-        var (result, reason) = bytes.Length > settings.ValueBytesMax
-            ? (RowResult.Refused, $"it has {bytes.Length} bytes as stored, over the limit of {settings.ValueBytesMax}")
-            : await WriteAsync(key, record, bytes, cancellationToken);
-        if (result == RowResult.Created && !settings.DryRun && await IsForgottenAsync(forgotten, cancellationToken))
+        if (bytes.Length > settings.ValueBytesMax)
         {
-            // The grain was forgotten between the first look and the copy.
-            var marker = new GrainStateRecord(Cleared: true, key.FullName, default).Encode();
-            var outcome = await registers.PutAsync(key.Register, marker, cancellationToken);
-            result = outcome is Outcome.Applied
-                ? RowResult.Cleared
-                : throw registers.ToException(key.Register, outcome);
+            var limit = $"it has {bytes.Length} bytes as stored, over the limit of {settings.ValueBytesMax}";
+            return (RowResult.Refused, key.Register.Text, limit);
+        }
+
+        var (result, reason, copy) = await WriteAsync(key, record, bytes, cancellationToken);
+        if (copy is { } own && !settings.DryRun && await IsForgottenAsync(forgotten, cancellationToken))
+        {
+            await ClearAsync(key, own, cancellationToken); // It was forgotten between the first look and the copy.
+            result = RowResult.Cleared;
         }
 
         return (result, key.Register.Text, reason);
+    }
+
+    /// <summary>Replaces the import's own copy by a marker. A refusal means that the copy is gone already.</summary>
+    private async Task ClearAsync(GrainStateKey key, ETag copy, CancellationToken cancellationToken)
+    {
+        var marker = new GrainStateRecord(Cleared: true, key.FullName, default).Encode();
+        for (var tries = 1; ; tries++)
+        {
+            var outcome = await LargeValues.WriteAsync(registers, key.Register, copy, marker, cancellationToken);
+            if (outcome is Outcome.Applied or Outcome.Refused)
+            {
+                return;
+            }
+
+            if (tries == TriesMax)
+            {
+                throw registers.ToException(key.Register, outcome);
+            }
+        }
     }
 
     private async Task<bool> IsForgottenAsync(RegisterKey marker, CancellationToken cancellationToken) =>
@@ -155,9 +174,11 @@ internal sealed class StateImport(
             var failed => throw Failure(new(marker, FullName: null), failed),
         };
 
-    private async Task<(RowResult Result, string? Reason)> WriteAsync(
+    /// <returns>Also the ETag of the register, if its value is or may be a copy that this call has made.</returns>
+    private async Task<(RowResult Result, string? Reason, ETag? Copy)> WriteAsync(
         GrainStateKey key, GrainStateRecord record, byte[] bytes, CancellationToken cancellationToken)
     {
+        var isInDoubt = false;
         for (var tries = 1; ; tries++)
         {
             // After an unknown outcome, repeat the attempt. If the state was written after all, it is found and is the
@@ -178,9 +199,17 @@ internal sealed class StateImport(
 
             if (judged is { } known)
             {
-                return known;
+                ETag? copy = outcome switch
+                {
+                    Outcome.Applied applied => applied.ETag,
+                    Outcome.Refused { Current: var found } when isInDoubt && found.Payload.Span.SequenceEqual(bytes) =>
+                        found.ETag,
+                    _ => null,
+                };
+                return (known.Result, known.Reason, copy);
             }
 
+            isInDoubt |= outcome is Outcome.Unknown;
             if (tries == TriesMax)
             {
                 throw Failure(key, outcome);

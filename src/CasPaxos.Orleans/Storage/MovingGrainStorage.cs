@@ -95,13 +95,25 @@ internal sealed class MovingGrainStorage(
 
         if (await TryCopyAsync(call, seen, isOfJob: true) is { } copy)
         {
-            // Forgetting a grain waits for its activation, but not for a job. Its last look may have missed this copy.
-            await (await IsForgottenAsync(call) ? ApplyAsync(target, call, copy, clear: true) : Task.CompletedTask);
+            await ClearIfForgottenAsync(call, copy);
             return true;
         }
 
         await ReadWinnerAsync<T>(call);
         return false;
+    }
+
+    /// <summary>Forgetting a grain waits for its activation, but not for a job. It may have missed this copy.</summary>
+    private async Task ClearIfForgottenAsync<T>(Call call, IGrainState<T> copy)
+    {
+        try
+        {
+            await (await IsForgottenAsync(call) ? ApplyAsync(target, call, copy, clear: true) : Task.CompletedTask);
+        }
+        catch (InconsistentStateException)
+        {
+            // A marker or a new state has replaced the copy already.
+        }
     }
 
     private async Task ChangeAsync<T>(Call call, IGrainState<T> state, bool clear)
@@ -200,7 +212,11 @@ internal sealed class MovingGrainStorage(
         catch (GrainStateOutcomeUnknownException failure)
         {
             // Faster silos can hide whose copy was first. That does not matter once the register exists.
-            return await ReadTargetAsync<T>(call) is { ETag: not null } ? null : throw Unavailable(call, failure);
+            var found = await ReadTargetAsync<T>(call) is { ETag: not null } read
+                ? read
+                : throw Unavailable(call, failure);
+            await (isOfJob && AreSame(seen, found) ? ClearIfForgottenAsync(call, found) : Task.CompletedTask);
+            return null;
         }
         catch (Exception failure) when (MoveGate.IsOutage(failure))
         {

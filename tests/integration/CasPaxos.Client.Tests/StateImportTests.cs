@@ -52,10 +52,61 @@ public sealed class StateImportTests
         Assert.Contains("grains/s/n/5/note", failure.Message);
     }
 
-    private static async Task<StateImport> RunAsync(Registers registers)
+    // Rule 52
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task Only_the_own_copy_of_a_grain_that_was_forgotten_meanwhile_is_cleared(
+        bool isUnknown, bool isReplaced)
+    {
+        var copy = new Snapshot(new ETag(Guid.NewGuid(), 1), new byte[] { 1, 0, 42 });
+        var later = new Snapshot(new ETag(Guid.NewGuid(), 2), new byte[] { 1, 0, 7 });
+        Func<Change, Outcome>[] copying = isUnknown
+            ? [Lose, _ => new Outcome.Refused(RefusalReason.Exists, copy)]
+            : [_ => new Outcome.Applied(copy.ETag, copy)];
+        Change? clear = null;
+        Outcome Clear(Change change)
+        {
+            clear = change;
+            return isReplaced
+                ? new Outcome.Refused(RefusalReason.ETagMismatch, later)
+                : new Outcome.Applied(later.ETag, later);
+        }
+
+        var import = await RunAsync(new Registers([FindNoMarker, .. copying, FindMarker, Clear]), isMoving: true);
+
+        Assert.Equal(copy.ETag, Assert.IsType<Change.CompareAndSwap>(clear).Expected);
+        Assert.Equal(1, import.Count(RowResult.Cleared));
+    }
+
+    [Fact]
+    public async Task A_new_state_that_is_found_after_an_unknown_outcome_is_not_taken_for_the_own_copy()
+    {
+        var later = new Snapshot(new ETag(Guid.NewGuid(), 2), new byte[] { 1, 0, 7 });
+        var registers = new Registers(
+            FindNoMarker, Lose, _ => new Outcome.Refused(RefusalReason.Exists, later), FindMarker);
+
+        var import = await RunAsync(registers, isMoving: true);
+
+        Assert.Equal(1, import.Count(RowResult.Same));
+    }
+
+    private static Outcome Lose(Change change) =>
+        new Outcome.Unknown(new OperationId(Guid.NewGuid()), ETag.Absent, "lost");
+
+    private static Outcome FindNoMarker(Change change) => new Outcome.Applied(ETag.Absent, default);
+
+    private static Outcome FindMarker(Change change)
+    {
+        var marker = new Snapshot(new ETag(Guid.NewGuid(), 1), new byte[] { 1, 1 });
+        return new Outcome.Applied(marker.ETag, marker);
+    }
+
+    private static async Task<StateImport> RunAsync(Registers registers, bool isMoving = false)
     {
         var mappings = StateMappings.Parse(["note=n:integer"], anyHash: false);
-        var import = new StateImport(registers, mappings, Settings, (_, _, _) => { });
+        var import = new StateImport(registers, mappings, Settings with { IsMoving = isMoving }, (_, _, _) => { });
         await import.RunAsync(Rows(), CancellationToken.None);
         return import;
     }

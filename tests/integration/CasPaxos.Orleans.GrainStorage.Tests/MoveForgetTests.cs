@@ -37,16 +37,37 @@ public sealed class MoveForgetTests : IDisposable
         Assert.Equal("new", await prepared.TextAsync(_grain));
     }
 
-    [Fact]
-    public async Task A_job_clears_the_copy_that_it_has_made_while_the_grain_was_forgotten()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_job_clears_the_copy_that_it_has_made_while_the_grain_was_forgotten(bool losesAnswer)
     {
         await _cluster.Old.SetAsync(_grain, "secret");
         await _cluster.RollAsync(MovePhase.Prepare, MovePhase.Move);
-        var moving = _cluster.Join(MovePhase.Move, registers: new BeforeCopy(_cluster.Registers.Client(), ForgetAsync));
+        var registers = new BeforeCopy(_cluster.Registers.Client(), ForgetAsync, losesAnswer);
+        var moving = _cluster.Join(MovePhase.Move, registers: registers);
 
         await moving.CopyAsync(_grain);
 
         Assert.Null(await moving.Storage.TextAsync(_grain));
+    }
+
+    [Fact]
+    public async Task A_job_whose_outcome_is_unknown_keeps_the_new_state_of_a_forgotten_grain()
+    {
+        await _cluster.Old.SetAsync(_grain, "secret");
+        var other = await _cluster.RollAsync(MovePhase.Prepare, MovePhase.Move);
+        var registers = new BeforeCopy(_cluster.Registers.Client(), BeginAgainAsync, losesAnswer: true);
+
+        await _cluster.Join(MovePhase.Move, registers: registers).CopyAsync(_grain);
+
+        Assert.Equal("new", await other.Storage.TextAsync(_grain));
+
+        async Task BeginAgainAsync()
+        {
+            await ForgetAsync();
+            await other.Storage.SetAsync(_grain, "new");
+        }
     }
 
     private Task<ForgetReport> ForgetAsync() => new Forget(
@@ -55,7 +76,8 @@ public sealed class MoveForgetTests : IDisposable
         .ApplyAsync(static () => Task.FromResult(new DeactivatedSilos(1, [])), default);
 
     /// <summary>Lets something happen just before a state gets its register.</summary>
-    private sealed class BeforeCopy(IRegisterClient inner, Func<Task> action) : DelegatingRegisterClient(inner)
+    private sealed class BeforeCopy(IRegisterClient inner, Func<Task> action, bool losesAnswer)
+        : DelegatingRegisterClient(inner)
     {
         public override async Task<Outcome> ExecuteAsync(
             RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
@@ -63,7 +85,8 @@ public sealed class MoveForgetTests : IDisposable
             var isCopy = key.Text.EndsWith("/state", StringComparison.Ordinal)
                 && operation.Change is Change.CompareAndSwap { Expected.IsAbsent: true };
             await (isCopy ? action() : Task.CompletedTask);
-            return await base.ExecuteAsync(key, operation, timeout, cancellationToken);
+            var outcome = await base.ExecuteAsync(key, operation, timeout, cancellationToken);
+            return isCopy && losesAnswer ? new Outcome.Unknown(operation.Id, ETag.Absent, "lost") : outcome;
         }
     }
 }
