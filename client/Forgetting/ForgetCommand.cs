@@ -133,7 +133,7 @@ internal static class ForgetCommand
         [new ForgetPlan(registers, new GrainKeys(owner.Service, GrainId.Create(owner.Type, owner.Key)))],
         refusal => new CommandFailedException(
             ExitCodes.Refused,
-            $"No grain of the service '{ShellText.Escape(owner.Service)}' can be forgotten now. {refusal}"));
+            $"In the service '{ShellText.Escape(owner.Service)}', the grain cannot be forgotten now. {refusal}"));
 
     private static string? Summarize(ForgetChange change) =>
         change.Stored is not { } value ? null

@@ -20,6 +20,11 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
 
     private const int ChangesAtOnce = 16;
 
+    private static readonly TimeSpan ConfirmationPause = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How often it waits for the participants of the grain's transactions before it refuses.</summary>
+    public int ConfirmationPausesMax { get; init; } = 20;
+
     /// <summary>Disturbs no grain.</summary>
     public async Task<ForgetReport> PreviewAsync(CancellationToken stop)
     {
@@ -35,16 +40,13 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
     /// <param name="stop">Stops the work.</param>
     public async Task<ForgetReport> ApplyAsync(Func<Task<DeactivatedSilos>> deactivate, CancellationToken stop)
     {
-        foreach (var plan in plans)
-        {
-            await ReadRuleAsync(plan, stop); // A refusal comes before the grain is disturbed.
-        }
-
+        await AwaitConfirmationsAsync(stop); // A refusal comes before the grain is disturbed.
         var (done, problems) = (new List<ForgetChange>(), new List<string>());
         for (var round = 0; ; round++)
         {
             var silos = await deactivate();
             var (found, remains) = await ListAsync(stop);
+            RequireConfirmed(found.Select(static one => one.Change));
             var due = found.FindAll(static one => one.Change.IsDue);
             if (due.Count == 0 || round == RoundsMax)
             {
@@ -78,6 +80,13 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
         {
             outcome = await registers.GetAsync(due.Key, stop);
             var found = outcome as Outcome.Applied ?? throw registers.ToException(due.Key, outcome);
+            var isUnchanged = due.Stored is { } seen && seen.Span.SequenceEqual(found.Current.Payload.Span);
+            if (!isUnchanged && CommitRecords.AreIn(
+                due.Key, await ForgetPlan.ReadWholeAsync(registers, due.Key, found.Current, stop)))
+            {
+                return null; // A transaction has committed since the look. The next look decides.
+            }
+
             if (found.Current.Exists || due.Marker is not null)
             {
                 Change change = due.Marker is { } marker
@@ -93,6 +102,32 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
         return parts is { Rest: null, Skipped: 0 }
             ? null
             : $"Parts of its {due.What} are left for the collector. See 'caspaxos parts'.";
+    }
+
+    private static string ExplainCommitRecords(ForgetChange change) =>
+        $"The grain's {change.What}, in the register '{change.Key}', has committed transactions that other grains " +
+        "have not confirmed. Deleting it could abort their part, so that is refused. Call the grain once, which " +
+        "makes it ask them again, and then forget it.";
+
+    /// <summary>Only an active grain collects confirmations, so this comes before the deactivation.</summary>
+    private async Task AwaitConfirmationsAsync(CancellationToken stop)
+    {
+        var changes = (await PreviewAsync(stop)).Changes;
+        for (var i = 0; i < ConfirmationPausesMax && changes.Exists(static change => change.HasCommitRecords); i++)
+        {
+            await Task.Delay(ConfirmationPause, plans[0].Registers.Time, stop);
+            changes = (await PreviewAsync(stop)).Changes;
+        }
+
+        RequireConfirmed(changes);
+    }
+
+    private void RequireConfirmed(IEnumerable<ForgetChange> changes)
+    {
+        if (changes.FirstOrDefault(static change => change.HasCommitRecords) is { } needed)
+        {
+            throw refuse(ExplainCommitRecords(needed));
+        }
     }
 
     private async Task<ForgetRule> ReadRuleAsync(ForgetPlan plan, CancellationToken stop) =>
@@ -111,6 +146,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
                 $"The source of the move of {move.Subject} keeps what it has of the grain. Delete it there."));
             remains.AddRange(found.Where(static change => change.Action == ForgetAction.Keep).Select(static change =>
                 $"The register '{change.Key}' may be the grain's, but cannot be read. Repair it, and forget again."));
+            remains.AddRange(found.Where(static change => change.HasCommitRecords).Select(ExplainCommitRecords));
         }
 
         return (changes, remains);

@@ -85,13 +85,14 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
         }
 
         var stored = (outcome as Outcome.Applied ?? throw registers.ToException(key, outcome)).Current;
-        return stored.Exists && rule.Decide(key, await ReadWholeAsync(key, stored, stop)) is { } change
+        return stored.Exists && rule.Decide(key, await ReadWholeAsync(registers, key, stored, stop)) is { } change
             ? change with { Stored = stored.Payload }
             : null;
     }
 
     /// <summary>The root of a large value shows neither that it is a state, nor whose.</summary>
-    private async Task<ReadOnlyMemory<byte>> ReadWholeAsync(RegisterKey key, Snapshot stored, CancellationToken stop)
+    public static async Task<ReadOnlyMemory<byte>> ReadWholeAsync(
+        IRegisterClient registers, RegisterKey key, Snapshot stored, CancellationToken stop)
     {
         try
         {

@@ -18,7 +18,8 @@ public interface IGrainForgetter
     /// <param name="grain">The grain, in the service of this silo.</param>
     /// <param name="cancellationToken">Stops the work, of which a part may be done.</param>
     /// <exception cref="InvalidOperationException">
-    /// Its data is still only in the source of a move, or the grain itself is the caller.
+    /// Its data is still only in the source of a move, other grains have not confirmed a transaction that it has
+    /// coordinated, or the grain itself is the caller.
     /// </exception>
     Task<ForgetResult> ForgetAsync(GrainId grain, CancellationToken cancellationToken = default);
 
