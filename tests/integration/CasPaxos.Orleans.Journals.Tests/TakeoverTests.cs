@@ -96,6 +96,27 @@ public sealed class TakeoverTests(JournalSilos silos)
         Assert.Empty((await grain.ReactivateAsync()).Numbers);
     }
 
+    // The limit and the remedy that docs/forgetting.md states.
+    [Fact]
+    public async Task A_grain_without_a_log_gets_its_marker_only_after_it_has_taken_a_foreign_record_over()
+    {
+        var grain = silos.First.Tally(_key);
+        var forget = new Forget(
+            [new ForgetPlan(silos.Registers, new GrainKeys("s", grain.GetGrainId()))],
+            static refusal => new InvalidOperationException(refusal));
+
+        Assert.Empty((await ForgetAsync()).Changes);
+        await StoreAsync([new Counted { Number = 7 }]); // As if it were in a storage of another provider.
+        Assert.Equal([7], (await grain.LookAsync()).Numbers);
+
+        Assert.Contains("events", (await ForgetAsync()).Changes.Select(static one => one.What));
+        await StoreAsync([new Counted { Number = 7 }]);
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+
+        Task<ForgetReport> ForgetAsync() =>
+            forget.ApplyAsync(static () => Task.FromResult(new DeactivatedSilos(1, [])), default);
+    }
+
     [Fact]
     public async Task A_log_with_an_unreadable_event_is_not_mistaken_for_an_empty_state()
     {
