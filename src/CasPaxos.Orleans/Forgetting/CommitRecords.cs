@@ -34,9 +34,9 @@ internal static class CommitRecords
                 _ => false,
             };
         }
-        catch (Exception unreadable) when (unreadable is JsonException or InvalidDataException)
+        catch (Exception failure) when (failure is JsonException or InvalidDataException or InvalidOperationException)
         {
-            return false;
+            return false; // The last one means a name that is no valid Unicode.
         }
     }
 

@@ -5,6 +5,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
+using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Grpc.Tests;
@@ -51,18 +52,23 @@ public sealed class PurgeTests
     public async Task A_purge_ends_at_a_damaged_page_and_names_its_node()
     {
         await using var cluster = await CutCluster.StartAsync("nnn");
-        await cluster.PutAsync("key", string.Concat(Enumerable.Repeat(Secret, 2000)));
-        Assert.Empty(await PurgeAsync(cluster));
+        await SharedStore.UseAsync(cluster.OptionsOf(2), static store => store.WriteAsync(static step =>
+        {
+            // A store that meets damage by itself stops serving. Only a purge reads this page.
+            step.Connection.Execute("CREATE TABLE unread AS SELECT 'a page that rots' AS words");
+            return true;
+        }));
+        Assert.Empty(await PurgeAsync(cluster)); // Moves the page from the log into the file.
         await cluster.StopAsync(2);
-        var path = Path.Combine(cluster.FolderOf(2), "registers.db");
+        var path = cluster.OptionsOf(2).Path;
         var bytes = await File.ReadAllBytesAsync(path);
-        bytes[4096 + 4000] ^= 1; // The first pointer map, which SQLite itself reads only when it allocates a page.
+        bytes[bytes.AsSpan().IndexOf("a page that rots"u8)] ^= 1;
         await File.WriteAllBytesAsync(path, bytes);
         await cluster.StartAsync(2);
 
         var remains = await PurgeAsync(cluster).WaitAsync(TimeSpan.FromMinutes(2));
 
-        Assert.Matches("^Slot 2.* may keep deleted bytes: page 2 of its file is damaged", Assert.Single(remains));
+        Assert.Matches("^Slot 2.* may keep deleted bytes: page [0-9]+ .* is damaged", Assert.Single(remains));
     }
 
     [SkippableFact]

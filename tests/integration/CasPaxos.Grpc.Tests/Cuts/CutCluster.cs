@@ -212,7 +212,7 @@ internal sealed class CutCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private SqliteAcceptorOptions OptionsOf(int slot) => new()
+    public SqliteAcceptorOptions OptionsOf(int slot) => new()
     {
         Path = _folder.PathOf($"{slot}", "registers.db"),
         AllowAnyFileSystem = true,
