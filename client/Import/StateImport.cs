@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
@@ -125,15 +126,59 @@ internal sealed class StateImport(
         var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain.Value, row.State);
         var record = new GrainStateRecord(Cleared: false, key.FullName, row.Payload);
         var bytes = record.Encode();
-        var (result, reason) = bytes.Length > settings.ValueBytesMax
-            ? (RowResult.Refused, $"it has {bytes.Length} bytes as stored, over the limit of {settings.ValueBytesMax}")
-            : await WriteAsync(key, record, bytes, cancellationToken);
+        var forgotten = new MoveSubject(row.ServiceId, "", settings.KeyPrefix).ForgottenKeyOf(grain.Value).Register;
+        if (await IsForgottenAsync(forgotten, cancellationToken))
+        {
+            return (RowResult.Cleared, key.Register.Text, null);
+        }
+
+        if (bytes.Length > settings.ValueBytesMax)
+        {
+            var limit = $"it has {bytes.Length} bytes as stored, over the limit of {settings.ValueBytesMax}";
+            return (RowResult.Refused, key.Register.Text, limit);
+        }
+
+        var (result, reason, copy) = await WriteAsync(key, record, bytes, cancellationToken);
+        if (copy is { } own && !settings.DryRun && await IsForgottenAsync(forgotten, cancellationToken))
+        {
+            await ClearAsync(key, own, cancellationToken); // It was forgotten between the first look and the copy.
+            result = RowResult.Cleared;
+        }
+
         return (result, key.Register.Text, reason);
     }
 
-    private async Task<(RowResult Result, string? Reason)> WriteAsync(
+    /// <summary>Replaces the import's own copy by a marker. A refusal means that the copy is gone already.</summary>
+    private async Task ClearAsync(GrainStateKey key, ETag copy, CancellationToken cancellationToken)
+    {
+        var marker = new GrainStateRecord(Cleared: true, key.FullName, default).Encode();
+        for (var tries = 1; ; tries++)
+        {
+            var outcome = await LargeValues.WriteAsync(registers, key.Register, copy, marker, cancellationToken);
+            if (outcome is Outcome.Applied or Outcome.Refused)
+            {
+                return;
+            }
+
+            if (tries == TriesMax)
+            {
+                throw registers.ToException(key.Register, outcome);
+            }
+        }
+    }
+
+    private async Task<bool> IsForgottenAsync(RegisterKey marker, CancellationToken cancellationToken) =>
+        settings.IsMoving && await registers.GetAsync(marker, cancellationToken) switch
+        {
+            Outcome.Applied read => read.Current.Exists,
+            var failed => throw Failure(new(marker, FullName: null), failed),
+        };
+
+    /// <returns>Also the ETag of the register, if its value is or may be a copy that this call has made.</returns>
+    private async Task<(RowResult Result, string? Reason, ETag? Copy)> WriteAsync(
         GrainStateKey key, GrainStateRecord record, byte[] bytes, CancellationToken cancellationToken)
     {
+        var isInDoubt = false;
         for (var tries = 1; ; tries++)
         {
             // After an unknown outcome, repeat the attempt. If the state was written after all, it is found and is the
@@ -154,9 +199,17 @@ internal sealed class StateImport(
 
             if (judged is { } known)
             {
-                return known;
+                ETag? copy = outcome switch
+                {
+                    Outcome.Applied applied => applied.ETag,
+                    Outcome.Refused { Current: var found } when isInDoubt && found.Payload.Span.SequenceEqual(bytes) =>
+                        found.ETag,
+                    _ => null,
+                };
+                return (known.Result, known.Reason, copy);
             }
 
+            isInDoubt |= outcome is Outcome.Unknown;
             if (tries == TriesMax)
             {
                 throw Failure(key, outcome);

@@ -93,13 +93,27 @@ internal sealed class MovingGrainStorage(
             return null;
         }
 
-        if (await TryCopyAsync(call, seen, isOfJob: true) is not null)
+        if (await TryCopyAsync(call, seen, isOfJob: true) is { } copy)
         {
+            await ClearIfForgottenAsync(call, copy);
             return true;
         }
 
         await ReadWinnerAsync<T>(call);
         return false;
+    }
+
+    /// <summary>Forgetting a grain waits for its activation, but not for a job. It may have missed this copy.</summary>
+    private async Task ClearIfForgottenAsync<T>(Call call, IGrainState<T> copy)
+    {
+        try
+        {
+            await (await IsForgottenAsync(call) ? ApplyAsync(target, call, copy, clear: true) : Task.CompletedTask);
+        }
+        catch (InconsistentStateException)
+        {
+            // A marker or a new state has replaced the copy already.
+        }
     }
 
     private async Task ChangeAsync<T>(Call call, IGrainState<T> state, bool clear)
@@ -198,7 +212,11 @@ internal sealed class MovingGrainStorage(
         catch (GrainStateOutcomeUnknownException failure)
         {
             // Faster silos can hide whose copy was first. That does not matter once the register exists.
-            return await ReadTargetAsync<T>(call) is { ETag: not null } ? null : throw Unavailable(call, failure);
+            var found = await ReadTargetAsync<T>(call) is { ETag: not null } read
+                ? read
+                : throw Unavailable(call, failure);
+            await (isOfJob && AreSame(seen, found) ? ClearIfForgottenAsync(call, found) : Task.CompletedTask);
+            return null;
         }
         catch (Exception failure) when (MoveGate.IsOutage(failure))
         {
@@ -229,9 +247,25 @@ internal sealed class MovingGrainStorage(
         }
     }
 
-    private Task<GrainState<T>> ReadSourceAsync<T>(Call call) =>
-        new SourceState<T>(activators.GetActivator<T>().Create, serializer)
+    private async Task<bool> IsForgottenAsync(Call call)
+    {
+        try
+        {
+            return await gate.IsForgottenAsync(call.Grain, call.Token);
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        {
+            throw Unavailable(call, failure);
+        }
+    }
+
+    private async Task<GrainState<T>> ReadSourceAsync<T>(Call call)
+    {
+        var create = activators.GetActivator<T>().Create;
+        var seen = await new SourceState<T>(create, serializer)
             .ReadAsync(state => source.Value.ReadStateAsync(call.StateName, call.Grain, state, call.Token));
+        return seen.RecordExists && await IsForgottenAsync(call) ? new GrainState<T>(create()) : seen;
+    }
 
     private async Task<GrainState<T>> ReadTargetAsync<T>(Call call)
     {

@@ -42,6 +42,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
+        "docs/forgetting.md" => OfForgettingAsync(),
         "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
         "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
         "samples/README.md" => OfSamplesAsync(),
@@ -147,6 +148,13 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
+    }
+
+    private static async Task<PageReader> OfForgettingAsync()
+    {
+        var drill = await Drill.StartAsync(withDatabases: false);
+        await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/customer/ada/address \u0001\u0001");
+        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
     private static async Task<PageReader> OfNodesAsync(int members, int spares)

@@ -1,5 +1,7 @@
+using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing.LogStorage;
@@ -73,6 +75,46 @@ public sealed class TakeoverTests(JournalSilos silos)
         await grain.AddAsync(9);
         silos.Providers.TryRemove(_key, out _);
         Assert.Empty((await grain.ReactivateAsync()).Numbers);
+    }
+
+    // Rule 52
+    [Fact]
+    public async Task A_forgotten_grain_does_not_take_a_record_over_again_and_clears_one_that_is_left()
+    {
+        var grain = await StoredByAsync("LogStorage", "Json");
+        var forget = new Forget(
+            [new ForgetPlan(silos.Registers, new GrainKeys("s", grain.GetGrainId()))],
+            static refusal => new InvalidOperationException(refusal));
+
+        var report = await forget.ApplyAsync(static () => Task.FromResult(new DeactivatedSilos(1, [])), default);
+        await StoreAsync([new Counted { Number = 7 }]); // As if it were in a storage of another provider.
+        await grain.AddAsync(8); // The activation from before is still there.
+
+        Assert.Equal(["events", $"state {typeof(JsonTallyGrain)}"], report.Changes.Select(static one => one.What));
+        Assert.Equal([8], (await grain.ReactivateAsync()).Numbers);
+        silos.Providers[_key] = "LogStorage";
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+    }
+
+    // The limit and the remedy that docs/forgetting.md states.
+    [Fact]
+    public async Task A_grain_without_a_log_gets_its_marker_only_after_it_has_taken_a_foreign_record_over()
+    {
+        var grain = silos.First.Tally(_key);
+        var forget = new Forget(
+            [new ForgetPlan(silos.Registers, new GrainKeys("s", grain.GetGrainId()))],
+            static refusal => new InvalidOperationException(refusal));
+
+        Assert.Empty((await ForgetAsync()).Changes);
+        await StoreAsync([new Counted { Number = 7 }]); // As if it were in a storage of another provider.
+        Assert.Equal([7], (await grain.LookAsync()).Numbers);
+
+        Assert.Contains("events", (await ForgetAsync()).Changes.Select(static one => one.What));
+        await StoreAsync([new Counted { Number = 7 }]);
+        Assert.Empty((await grain.ReactivateAsync()).Numbers);
+
+        Task<ForgetReport> ForgetAsync() =>
+            forget.ApplyAsync(static () => Task.FromResult(new DeactivatedSilos(1, [])), default);
     }
 
     [Fact]

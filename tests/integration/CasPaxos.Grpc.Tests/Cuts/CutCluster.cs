@@ -137,6 +137,8 @@ internal sealed class CutCluster : IAsyncDisposable
         return values;
     }
 
+    public string FolderOf(int slot) => _folder.PathOf($"{slot}");
+
     public IAcceptor AcceptorOf(int slot) => Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor;
 
     public ISnapshotStore SnapshotsOf(int slot) => ((ISnapshotSource)AcceptorOf(slot)).Snapshots!;
@@ -210,7 +212,7 @@ internal sealed class CutCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private SqliteAcceptorOptions OptionsOf(int slot) => new()
+    public SqliteAcceptorOptions OptionsOf(int slot) => new()
     {
         Path = _folder.PathOf($"{slot}", "registers.db"),
         AllowAnyFileSystem = true,
