@@ -35,6 +35,8 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
     /// <summary>The client. It exists only when the host is open.</summary>
     public RegisterClient Client => Host.IsOpen ? _client.Value : throw new InvalidOperationException(Host.Problem);
 
+    public bool IsOpen => Host.IsOpen;
+
     public int Shards { get; }
 
     public PartStore Parts { get; }

@@ -23,10 +23,11 @@ public sealed record RegisterHealth(
     /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. In the entry
     /// <c>continuous-backup</c>, also if its last step has failed. The entry
     /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating. With
-    /// several teams, also true if some of them have no quorum, and others do.
+    /// several teams, also true if some of them have no quorum, and others do. An entry <c>expiry of STORAGE</c> exists
+    /// only while the expiry of that storage's states rests or fails.
     /// </summary>
     public bool IsDegraded => IsUsable
-        && (Backup is { Degrades: true } || Clock is not null
+        && (Backup is { Degrades: true } || Clock is not null || Expiry is not null
             || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
 
     /// <summary>The teams, in their order; null unless there are several.</summary>
@@ -47,6 +48,9 @@ public sealed record RegisterHealth(
     /// <summary>In the entry <c>clock</c>, what is wrong; otherwise null.</summary>
     internal ClockHealth? Clock { get; init; }
 
+    /// <summary>In the entries of expiry, why no state expires; otherwise null.</summary>
+    internal string? Expiry { get; init; }
+
     /// <summary>
     /// True if any registers can be used. All silos see the same sick team, so taking them out of service would stop
     /// the other teams too.
@@ -54,7 +58,7 @@ public sealed record RegisterHealth(
     internal bool IsUsable => HasQuorum || Teams?.Any(static team => team.ServesRegisters) == true;
 
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? Clock?.Warning ?? Backup?.ToString() ?? string.Join(
+    public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Backup?.ToString() ?? string.Join(
         ' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
 
     private static string? FindProblem(SlotHealth slot) => slot.Reachable

@@ -12,7 +12,8 @@ namespace CasPaxos.Orleans.Storage;
 /// <remarks>
 /// Format: a format byte; a byte of flags; the full name, if there is one; and the content, which may be packed (see
 /// <see cref="Packing"/>). The content is the shape, if there is one, and the payload. A name and a shape begin with
-/// their length in four bytes, little-endian. A record that is not packed and has no shape keeps format 1.
+/// their length in four bytes, little-endian. A record that is not packed and has no shape keeps format 1. The
+/// head of an <see cref="ExpiryMark"/> may precede the record.
 /// </remarks>
 internal readonly record struct GrainStateRecord(bool Cleared, string? FullName, ReadOnlyMemory<byte> Payload)
 {
@@ -63,7 +64,8 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
         IsBinary ? BinaryStateText.TryRender(Shape, Payload) ?? Payload : Payload;
 
     /// <summary>False if a value is surely no state that this version can read.</summary>
-    public static bool HasKnownHead(ReadOnlySpan<byte> value) => value is [FirstFormat, < (byte)Flags.Binary, ..]
+    public static bool HasKnownHead(ReadOnlySpan<byte> value) =>
+        value[ExpiryMark.HeadLength(value)..] is [FirstFormat, < (byte)Flags.Binary, ..]
         or [Format, >= (byte)Flags.Binary and < 2 * (byte)Flags.Packed, ..];
 
     /// <summary>Decodes the value of a key that <see cref="Encode"/> has written.</summary>
@@ -90,6 +92,7 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
                 $"to {Format:X2} and its flags.");
         }
 
+        bytes = ExpiryMark.SkipHead(bytes);
         var flags = (Flags)bytes.Span[1];
         var rest = bytes[HeadBytes..];
         var name = flags.HasFlag(Flags.FullName) ? Encoding.UTF8.GetString(ReadCounted(key, ref rest).Span) : null;

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Storage.Expiring;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -40,6 +41,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         ProviderHosts.AddTo(services, provider => provider.GetKeyedService<IGrainStorage>(name));
         services.AddStorageParts(name, Make);
         services.AddStorageMove(name);
+        ExpiryHosting.AddTo(services, name);
         services.AddGrainStorage(name, StorageServices.StorageOf);
         services.AddSingleton(provider => new ReservedPrefix(
             $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));

@@ -1,11 +1,13 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
+using static CasPaxos.Orleans.Storage.StateCall;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -50,6 +52,12 @@ internal sealed partial class CasPaxosGrainStorage(
     /// <summary>The state objects whose register may have parts, which their next change leaves unused.</summary>
     private readonly ConditionalWeakTable<object, object?> _large = [];
 
+    /// <summary>Marks and renews states; null to do neither.</summary>
+    public StateExpiry? Expiry { get; init; }
+
+    /// <summary>Runs the steps of large states, which would otherwise all run on the grain's scheduler.</summary>
+    public TaskFactory Background { get; init; } = new(TaskScheduler.Default);
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
@@ -87,7 +95,7 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "cleared", cancellationToken);
-        var etag = await ChangeAsync(call, options.DeletesOnClear ? null : MarkerOf(call));
+        var etag = await ChangeAsync(call, options.DeletesOnClear ? null : call.NewMarker());
         grainState.ETag = TextOf(etag);
         grainState.RecordExists = false;
         grainState.State = New<T>();
@@ -97,13 +105,15 @@ internal sealed partial class CasPaxosGrainStorage(
     /// <param name="call">The grain's call.</param>
     /// <param name="value">The new value; null to delete the register.</param>
     /// <returns>The new ETag of the register.</returns>
-    private async Task<ETag> ChangeAsync(Call call, byte[]? value)
+    private async Task<ETag> ChangeAsync(StateCall call, byte[]? value)
     {
         var progress = await ProgressAsync(call);
         if (progress.InDoubt is { } earlier)
         {
             (progress, var isApplied) = await FinalizeAsync(call, progress, earlier);
-            if (isApplied && AreSame(earlier.Value, value))
+
+            // The earlier write has the stamp of its first request, however long ago that was (rule E2).
+            if (isApplied && AreSame(earlier.Value, value) && (value is null || call.Expiry is null))
             {
                 _progress.Remove(call.Owner);
                 return progress.Reached;
@@ -114,23 +124,23 @@ internal sealed partial class CasPaxosGrainStorage(
         {
             // Write a marker even if there is no state. Otherwise an earlier first write, of this activation or of a
             // previous one, could still take effect after the clear.
-            progress = progress with { Reached = await ChangeAsync(call, MarkerOf(call)) };
+            progress = progress with { Reached = await ChangeAsync(call, call.NewMarker()) };
             _progress.AddOrUpdate(call.Owner, progress);
         }
 
-        var (outcome, operation) = (default(Outcome), default(Operation));
+        var (outcome, operation, mark) = (default(Outcome), default(Operation), await MarkAsync(call, value));
         if (!IsLarge(value))
         {
             Change change = value is null
                 ? new Change.Delete(progress.Reached)
-                : new Change.CompareAndSwap(progress.Reached, value);
-            operation = NewOperation(call, change);
+                : new Change.CompareAndSwap(progress.Reached, mark.Attach(value));
+            operation = call.NewOperation(change);
             outcome = await ExecuteAsync(call, operation);
         }
 
         if (outcome is null || LargeWrite.IsFalseConflict(call.Key.Register, outcome, progress.Reached))
         {
-            (outcome, operation) = await ChangeLargeAsync(call, progress.Reached, value);
+            (outcome, operation) = await ChangeLargeAsync(call, progress.Reached, value, mark);
         }
 
         switch (outcome)
@@ -149,27 +159,33 @@ internal sealed partial class CasPaxosGrainStorage(
         }
     }
 
-    private async Task<(Outcome, Operation?)> ChangeLargeAsync(Call call, ETag expected, byte[]? value)
+    private async ValueTask<ExpiryMark> MarkAsync(StateCall call, byte[]? value) =>
+        value is null || call.Expiry is not { } rule ? default
+        : await Expiry!.PrepareAsync(call.CancellationToken) is { } failure ? throw Unavailable(call, failure)
+        : await Expiry.MarkAsync(call.Grain, call.StateName, rule, value.Length, call.CancellationToken);
+
+    private async Task<(Outcome, Operation?)> ChangeLargeAsync(
+        StateCall call, ETag expected, byte[]? value, ExpiryMark mark)
     {
         var write = new LargeWrite(registers, call.Key.Register, call.CancellationToken)
         {
-            NewOperation = change => NewOperation(call, change),
+            NewOperation = call.NewOperation,
             Timeout = options.TimeLimit.TimeoutFor(registers),
+            Mark = mark,
         };
         try
         {
-            // Not on the grain's scheduler, which would run every step of every part.
-            var (outcome, commit) = await Task.Run(
-                () => write.RunAsync(expected, value is null ? default(ReadOnlyMemory<byte>?) : value));
-            return (Unfenced(call, outcome), commit);
+            var (outcome, commit) = await Background.StartNew(
+                () => write.RunAsync(expected, value is null ? default(ReadOnlyMemory<byte>?) : value)).Unwrap();
+            return (call.Unfenced(outcome), commit);
         }
         catch (ArgumentException refused)
         {
-            throw Invalid(call, refused);
+            throw call.Invalid(refused);
         }
     }
 
-    private void Replaced(Call call, byte[]? value)
+    private void Replaced(StateCall call, byte[]? value)
     {
         if (IsLarge(value))
         {
@@ -182,7 +198,7 @@ internal sealed partial class CasPaxosGrainStorage(
     }
 
     /// <summary>Finds out whether an earlier operation was applied, and applies it if it still can be.</summary>
-    private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(Call call, Progress progress, Try earlier)
+    private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(StateCall call, Progress progress, Try earlier)
     {
         switch (await ExecuteAsync(call, earlier.Operation))
         {
@@ -213,7 +229,7 @@ internal sealed partial class CasPaxosGrainStorage(
     }
 
     /// <summary>Returns what is remembered of this activation, or else what its state object shows.</summary>
-    private async Task<Progress> ProgressAsync(Call call)
+    private async Task<Progress> ProgressAsync(StateCall call)
     {
         if (_progress.TryGetValue(call.Owner, out var known)
             && known.Register == call.Key.Register && known.Held == call.Held)
@@ -228,39 +244,50 @@ internal sealed partial class CasPaxosGrainStorage(
             : throw Conflict(call, await ReadAsync(call));
     }
 
-    private async Task<Snapshot> ReadAsync(Call call)
+    private async Task<Snapshot> ReadAsync(StateCall call)
     {
         Change read = call.Fence?.Raised.Contains(call.Key.Register) == false ? new Change.Fence()
             : options.SealedReads ? new Change.SealedRead()
             : new Change.Read();
-        var found = await ExecuteAsync(call, NewOperation(call, read)) switch
+        var found = await UseAsync(call, await ExecuteAsync(call, call.NewOperation(read))) switch
         {
             Outcome.Applied applied => applied.Current,
             Outcome.Unknown unknown => throw Unavailable(call, new Outcome.Unavailable(unknown.Reason)), // A fence.
             var other => throw Unavailable(call, other),
         };
         call.Fence?.Raised.Add(call.Key.Register);
-        return Root.IsRoot(found.Payload.Span) ? await ReadLargeAsync(call, found) : found;
+        var (etag, inline, _) = LargeValues.Open(call.Key.Register, found);
+        return Root.IsRoot(found.Payload.Span) ? await ReadLargeAsync(call, found) : new(etag, inline);
     }
 
-    private async Task<Snapshot> ReadLargeAsync(Call call, Snapshot root)
+    private async ValueTask<Outcome> UseAsync(StateCall call, Outcome read)
+    {
+        try
+        {
+            return Expiry is null ? read : await Expiry.UseAsync(
+                call.Grain, call.StateName, call.Expiry, call.Key.Register, read, call.CancellationToken);
+        }
+        catch (ArgumentException refused)
+        {
+            throw call.Invalid(refused);
+        }
+    }
+
+    private async Task<Snapshot> ReadLargeAsync(StateCall call, Snapshot root)
     {
         _large.AddOrUpdate(call.Owner, null);
-        var outcome = await Task.Run(
-            () => LargeValues.TryReadAsync(registers, call.Key.Register, root, call.CancellationToken));
+        var outcome = await Background.StartNew(
+            () => LargeValues.TryReadAsync(registers, call.Key.Register, root, call.CancellationToken)).Unwrap();
         return outcome is Outcome.Applied read ? read.Current : throw Unavailable(call, outcome);
     }
 
     private static bool IsLarge(byte[]? value) => value?.Length > LargeValues.InlineBytes;
 
-    private static Operation NewOperation(Call call, Change change) =>
-        new(new OperationId(Guid.NewGuid()), change) { Token = call.Fence?.Token, IsSoleWriter = true };
-
-    private async Task<Outcome> ExecuteAsync(Call call, Operation operation)
+    private async Task<Outcome> ExecuteAsync(StateCall call, Operation operation)
     {
         try
         {
-            return Unfenced(call, await registers.ExecuteAsync(
+            return call.Unfenced(await registers.ExecuteAsync(
                 call.Key.Register, operation, options.TimeLimit.TimeoutFor(registers), call.CancellationToken));
         }
         catch (RegisterCanceledException cancelled)
@@ -269,28 +296,17 @@ internal sealed partial class CasPaxosGrainStorage(
         }
         catch (ArgumentException refused)
         {
-            throw Invalid(call, refused);
+            throw call.Invalid(refused);
         }
     }
 
-    private static Outcome Unfenced(Call call, Outcome outcome) =>
-        outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
-            : throw new InconsistentStateException(
-                $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}. " +
-                RegisterFencedException.Explanation,
-                TextOf(fenced.Current.ETag),
-                call.Held);
-
-    private static ArgumentException Invalid(Call call, ArgumentException refused) =>
-        new($"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb}: {refused.Message}", refused);
-
-    private ETag Done(Call call, ETag etag)
+    private ETag Done(StateCall call, ETag etag)
     {
         _progress.Remove(call.Owner);
         return etag;
     }
 
-    private InconsistentStateException Conflict(Call call, Snapshot stored)
+    private InconsistentStateException Conflict(StateCall call, Snapshot stored)
     {
         _progress.Remove(call.Owner);
         stored = stored with { ETag = LargeValues.Open(call.Key.Register, stored).ETag };
@@ -303,27 +319,21 @@ internal sealed partial class CasPaxosGrainStorage(
             call.Held);
     }
 
-    private Exception InDoubt(Call call, string reason)
+    private Exception InDoubt(StateCall call, string reason)
     {
         LogUnknown(name, call.StateName, call.Grain, call.Verb, reason);
-        return CancelledOr(call, new GrainStateOutcomeUnknownException(
+        return call.CancelledOr(new GrainStateOutcomeUnknownException(
             $"It is not known whether the state '{call.StateName}' of grain {call.Grain} was {call.Verb}. Try again, " +
             $"or read the state. {reason}"));
     }
 
-    private Exception Unavailable(Call call, Outcome outcome) => outcome is Outcome.Unavailable { Reason: var reason }
-        ? CancelledOr(call, new GrainStateUnavailableException(
+    private Exception Unavailable(StateCall call, Outcome outcome) => outcome is Outcome.Unavailable { Reason: var reason }
+        ? call.CancelledOr(new GrainStateUnavailableException(
             $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb} now. Nothing was changed. " +
             reason))
         : registers.ToException(call.Key.Register, outcome);
 
-    /// <summary>Reports a cancellation if the caller has cancelled. The failure is its inner exception.</summary>
-    private static Exception CancelledOr(Call call, OrleansException failure) =>
-        call.CancellationToken.IsCancellationRequested
-            ? new OperationCanceledException(failure.Message, failure, call.CancellationToken)
-            : failure;
-
-    private Call CallOf<T>(
+    private StateCall CallOf<T>(
         string stateName,
         GrainId grain,
         IGrainState<T> grainState,
@@ -342,15 +352,11 @@ internal sealed partial class CasPaxosGrainStorage(
             ActivationFence.IsUsed && contexts?.Value?.GrainContext is { } own && own.GrainId == grain
                 ? own.GetComponent<ActivationFence>()
                 : null,
+            Expiry?.FindRule<T>(grain.Type, stateName),
             cancellationToken);
     }
 
-    private static byte[] MarkerOf(Call call) =>
-        new GrainStateRecord(Cleared: true, call.Key.FullName, default).Encode();
-
     private T New<T>() => activators.GetActivator<T>().Create();
-
-    private static string? TextOf(ETag etag) => etag.IsAbsent ? null : etag.ToString();
 
     private static bool AreSame(byte[]? left, byte[]? right) =>
         left is null || right is null ? left == right : left.AsSpan().SequenceEqual(right);
@@ -367,17 +373,6 @@ internal sealed partial class CasPaxosGrainStorage(
     [LoggerMessage(4003, LogLevel.Information,
         "Storage {Name}: the unknown write of state {State} of grain {Grain} is finalized. Applied before: {Before}.")]
     private partial void LogFinalized(string name, string state, GrainId grain, bool before);
-
-    /// <summary>One read, write or clear.</summary>
-    private sealed record Call(
-        object Owner,
-        string StateName,
-        GrainId Grain,
-        GrainStateKey Key,
-        string? Held,
-        string Verb,
-        ActivationFence? Fence,
-        CancellationToken CancellationToken);
 
     /// <summary>What an activation knows about a register.</summary>
     /// <param name="Register">The register.</param>

@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -61,6 +62,9 @@ public static class CasPaxosGrainStorageFactory
         var validator = ActivatorUtilities.CreateInstance<CasPaxosGrainStorageOptionsValidator>(services);
         return options.MovePhase != MovePhase.None
                 ? $"Its MovePhase is {options.MovePhase}, but only a storage from AddCasPaxosGrainStorage can move."
+            : ExpiryOptions.AreGiven(options)
+                ? "It has ExpireAfter or ExpiryRules, but only the states of a storage from AddCasPaxosGrainStorage " +
+                    "can expire. Add it that way, and let the wrapper take it from the silo's keyed services."
             : validator.Validate(name, options) is { Failed: true } invalid ? invalid.FailureMessage
             : options.HasDatabases && services.GetService<ProviderHosts>() is null
                 ? "It has databases of its own. Add any CASPaxos provider to the silo, which then looks after them."

@@ -73,6 +73,19 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     public IList<string> DefaultGrainTypes { get; } = [];
 
     /// <summary>
+    /// A state that no grain has read, written or held for so long is deleted. It covers the states that are written
+    /// from now on, except those of transactions, subscriptions and journaled grains. Default 0, for never; otherwise
+    /// 10 s to 10,000 days; the same on every silo.
+    /// </summary>
+    public TimeSpan ExpireAfter { get; set; }
+
+    /// <summary>
+    /// The grain types and states that expire after another time than <see cref="ExpireAfter"/>. The most specific rule
+    /// applies. Default none; the same on every silo.
+    /// </summary>
+    public IList<StateExpiryRule> ExpiryRules { get; } = [];
+
+    /// <summary>
     /// With databases: true to compress states. Otherwise the service's <see cref="CasPaxosOptions.Compress"/> applies.
     /// Default true.
     /// </summary>

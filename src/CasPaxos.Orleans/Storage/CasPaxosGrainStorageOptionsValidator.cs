@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -59,6 +60,7 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
         }
 
         CheckMove(name, options, errors);
+        ExpiryOptions.Check(options, services, errors);
         return errors.Build();
     }
 

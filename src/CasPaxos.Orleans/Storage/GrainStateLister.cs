@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -22,6 +24,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             ETag = row.ETag,
             Cursor = GrainStateRange.CursorOf(row.Key),
             Failure = row.Failure,
+            ExpiresAt = row.ExpiresAt,
         });
 
     public IAsyncEnumerable<ListedGrainState<TState>> ListAsync<TState>(
@@ -63,7 +66,25 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             parts.Options.KeyPrefix, parts.ServiceId, type, query.KeyPrefix ?? "", query.StateName);
         var limit = Math.Clamp(query.PageSize + 1, ScanRowsLeast, RegisterPage.Max);
         var queries = range.QueriesAfter(query.After).Select(one => one with { Limit = limit, WithValues = true });
-        return ScanAsync(parts.Registers, range, queries, withStates, cancellationToken);
+        var rows = ScanAsync(parts.Registers, range, queries, withStates, cancellationToken);
+        return parts.Expiry.FindRule(type, query.StateName) is { } rule
+            ? AddDueTimesAsync(rows, parts.Expiry.Keeper, rule, cancellationToken)
+            : rows;
+    }
+
+    private static async IAsyncEnumerable<Row> AddDueTimesAsync(
+        IAsyncEnumerable<Row> rows,
+        ExpiryKeeper keeper,
+        AgeRule rule,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (var row in rows.WithCancellation(cancellationToken))
+        {
+            var now = (keeper.Last ?? await keeper.ReadAsync(cancellationToken)).Now;
+            yield return row.Failure is null && ExpiryRules.FindFate(row.Mark, keeper.Settings, rule, now) is { } fate
+                ? row with { ExpiresAt = TimeProvider.System.GetUtcNow().AddMilliseconds(fate.Due - now) }
+                : row;
+        }
     }
 
     private static async IAsyncEnumerable<Row> ScanAsync(
@@ -111,7 +132,8 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         try
         {
             return await LargeValues.ReadAsync(registers, row.Key, root, cancellationToken) is { Exists: true } whole
-                ? DecodeWhole(range, new ListedRegister(row.Key, whole.ETag) { Value = whole.Payload })
+                && DecodeWhole(range, new ListedRegister(row.Key, whole.ETag) { Value = whole.Payload }) is { } decoded
+                ? decoded with { Mark = LargeValues.Open(row.Key, root).Mark }
                 : null;
         }
         catch (InvalidDataException failure)
@@ -135,7 +157,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
 
         // Only the parts have the name of a hashed key, and tell a small value from the marker of a clear.
         return !withStates && !range.IsHashed(key) && LargeValues.FindLargeETag(root) is { } etag
-            ? new Row(key, grain, etag.ToString(), default, Failure: null)
+            ? new Row(key, grain, etag.ToString(), default, Failure: null) { Mark = LargeValues.Open(key, root).Mark }
             : new Row(key, grain, ETag: null, default, Failure: null) { Root = root };
     }
 
@@ -144,9 +166,10 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         try
         {
             var record = GrainStateRecord.Parse(register.Key, register.Value, withContent: false);
+            var stored = LargeValues.Open(register.Key, new(register.ETag, register.Value));
             var name = range.IsHashed(register.Key) ? record.FullName : register.Key.Text;
             return !record.Cleared && name is not null && range.FindGrain(name) is { } grain
-                ? new Row(register.Key, grain, register.ETag.ToString(), register.Value, Failure: null)
+                ? new Row(register.Key, grain, stored.ETag.ToString(), register.Value, Failure: null) { Mark = stored.Mark }
                 : null;
         }
         catch (InvalidDataException failure)
@@ -185,6 +208,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             ETag = row.ETag,
             Cursor = GrainStateRange.CursorOf(row.Key),
             Failure = failure,
+            ExpiresAt = row.ExpiresAt,
         };
     }
 
@@ -193,5 +217,9 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     {
         /// <summary>The register, if its parts are still to be read.</summary>
         public Snapshot? Root { get; init; }
+
+        public ExpiryMark Mark { get; init; }
+
+        public DateTimeOffset? ExpiresAt { get; init; }
     }
 }

@@ -9,6 +9,11 @@ public class ListedGrain
     /// <summary>The ETag of the state; null if its register is damaged.</summary>
     public string? ETag { get; init; }
 
+    /// <summary>
+    /// About when the state is due for deletion if no grain uses it; null if it does not expire. A listing is no use.
+    /// </summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
     /// <summary>The text for <see cref="GrainStateQuery.After"/> that resumes behind this grain.</summary>
     public string Cursor { get; init; } = "";
 

@@ -35,7 +35,19 @@ internal sealed partial class StateCodec
         Choose(options.DefaultGrainTypes, StateSerializer.Default);
 
         void Choose(IList<string> names, StateSerializer serializer) => names
-            .SelectMany(name => FindTypes(name.Trim(), services)).ToList().ForEach(type => _byType[type] = serializer);
+            .SelectMany(name => Resolve(name.Trim(), services)).ToList().ForEach(type => _byType[type] = serializer);
+    }
+
+    /// <summary>Returns the grain types of this silo that have a name, or whose classes have it.</summary>
+    public static List<string> FindTypes(string name, IServiceProvider services)
+    {
+        var resolver = services.GetService<GrainTypeResolver>();
+        return (services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes ?? [])
+            .Where(_ => resolver is not null)
+            .Select(one => (Class: one, Type: NameOf(resolver!.GetGrainType(one))))
+            .Where(one => new[] { one.Type, one.Class.Name.Split('`')[0], one.Class.FullName }
+                .Contains(name, StringComparer.OrdinalIgnoreCase))
+            .Select(static one => one.Type).ToList();
     }
 
     /// <param name="record">A record that is not cleared.</param>
@@ -77,15 +89,9 @@ internal sealed partial class StateCodec
     /// <summary>A generic grain type has the same setting for all its arguments.</summary>
     private static string NameOf(GrainType type) => type.ToString().Split('`')[0];
 
-    private List<string> FindTypes(string name, IServiceProvider services)
+    private List<string> Resolve(string name, IServiceProvider services)
     {
-        var resolver = services.GetService<GrainTypeResolver>();
-        var found = (services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes ?? [])
-            .Where(_ => resolver is not null)
-            .Select(one => (Class: one, Type: NameOf(resolver!.GetGrainType(one))))
-            .Where(one => new[] { one.Type, one.Class.Name.Split('`')[0], one.Class.FullName }
-                .Contains(name, StringComparer.OrdinalIgnoreCase))
-            .Select(static one => one.Type).ToList();
+        var found = FindTypes(name, services);
         if (found is [])
         {
             LogUnknownType(name);

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -28,6 +29,12 @@ internal sealed class StorageParts : SiloMove
         (ServiceId, Options) = (serviceId, options);
         Activators = services.GetRequiredService<IActivatorProvider>();
         Codec = new StateCodec(options, Registers, services);
+        var expiring = ExpiryOptions.ToSettings(name, serviceId, options, services);
+        Expiry = new(
+            new(expiring, ExpiryHosting.Connect(registers), new ExpirySilo(services), TimeProvider.System),
+            Registers,
+            new(Registers, () => options.TimeLimit.TimeoutFor(Registers)),
+            expiring.IsOn ? ExemptStates.Of(services) : ExemptStates.None);
         var plain = new CasPaxosGrainStorage(
             name,
             serviceId,
@@ -36,7 +43,10 @@ internal sealed class StorageParts : SiloMove
             Codec,
             Activators,
             new SummarizingLogger<CasPaxosGrainStorage>(services.GetRequiredService<ILogger<CasPaxosGrainStorage>>()),
-            contexts: new(services.GetService<IGrainContextAccessor>)); // Creating it would create the messaging.
+            contexts: new(services.GetService<IGrainContextAccessor>)) // Creating it would create the messaging.
+        {
+            Expiry = Expiry,
+        };
         Storage = HasSource ? Move(plain, services) : plain;
     }
 
@@ -47,6 +57,8 @@ internal sealed class StorageParts : SiloMove
     public IActivatorProvider Activators { get; }
 
     public StateCodec Codec { get; }
+
+    public StateExpiry Expiry { get; }
 
     public IGrainStorage Storage { get; }
 

@@ -228,7 +228,7 @@ internal sealed class Importer
         // A root must follow its parts, and a fence needs a look at its lock.
         static (RegisterKey, ReadOnlyMemory<byte>?) ToLoad(ExportLine line) => (
             new RegisterKey(line.Key!),
-            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span) ? line.Value : null);
+            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span) ? RootImport.ContentOf(value) : null);
     }
 
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)

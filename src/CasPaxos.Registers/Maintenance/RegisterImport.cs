@@ -27,7 +27,7 @@ internal sealed class RegisterImport(
 
     /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
     public static bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value, ILogSurvey? logs) =>
-        present.Span.SequenceEqual(value.Span)
+        RootImport.Unmarked(present).Span.SequenceEqual(RootImport.Unmarked(value).Span)
         || (Renew(present, Guid.Empty, logs) is { } one && Renew(value, Guid.Empty, logs) is { } other
             && one.Span.SequenceEqual(other.Span));
 
@@ -45,7 +45,8 @@ internal sealed class RegisterImport(
             return (ImportResult.Created, created - 1, created);
         }
 
-        var insists = options.Insists || (value is { } root && RootImport.IsLog(root));
+        // Readers and sweeps change the register of an expiring state too.
+        var insists = options.Insists || (value is { } root && (RootImport.IsLog(root) || RootImport.IsMarked(root)));
         for (var tries = insists ? LogTriesMax : 1; ; tries--)
         {
             var found = (await TryAsync(new Change.Read()))!;
@@ -53,10 +54,10 @@ internal sealed class RegisterImport(
                 (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (isOwn || found.Current.Exists));
             fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // It is never lowered.
             var (result, change) = Plan(found.Current, wanted, raisesFence: fence != found.Fence);
+            result = result == ImportResult.Unchanged && isRemoved ? ImportResult.Conflict : result;
             if (change is null || options.DryRun)
             {
-                var lacksFence = result == ImportResult.Unchanged && isRemoved;
-                return (lacksFence ? ImportResult.Conflict : result, version, version);
+                return (result, version, version);
             }
 
             if (await TryAsync(change) is not null)
@@ -82,7 +83,8 @@ internal sealed class RegisterImport(
         var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
         if (wanted.Value is not { } value || (content is { } present && IsSame(present, value, logs)))
         {
-            return raisesFence ? (ImportResult.Fenced, new Change.Fence()) : (ImportResult.Unchanged, null);
+            var restart = wanted.Value is null ? null : RootImport.FindRestart(current);
+            return raisesFence ? (ImportResult.Fenced, restart ?? new Change.Fence()) : (ImportResult.Unchanged, restart);
         }
 
         if (!current.Exists)

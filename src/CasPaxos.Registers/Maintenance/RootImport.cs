@@ -16,12 +16,28 @@ internal sealed class RootImport(IRegisterClient registers, string reason)
 
     /// <summary>
     /// Returns what a register holds for its readers; null if that is no value. The root of a large value may show an
-    /// earlier ETag than its own, which must not return with an import.
+    /// earlier ETag than its own, which must not return with an import. Nor must the stamp of a state (rule E6).
     /// </summary>
     public static ReadOnlyMemory<byte>? ContentOf(ReadOnlyMemory<byte>? stored) =>
-        stored is not { } value || Open(value) is not { Inline.IsEmpty: true } large ? stored
-        : large.Manifest is { } manifest ? LargeValue.Encode(manifest)
-        : default(ReadOnlyMemory<byte>?);
+        stored is not { } value || OpenValue(new(ETag.Absent, value)) is not { } held ? stored
+        : held is { Inline.IsEmpty: true, Manifest: null } ? default(ReadOnlyMemory<byte>?)
+        : held.Mark.Unstamped.Attach(held, shown: null);
+
+    public static bool IsMarked(ReadOnlyMemory<byte> stored) => OpenValue(new(ETag.Absent, stored))?.Mark.IsSet == true;
+
+    /// <summary>Returns a value without its mark of expiry, which reads and sweeps change.</summary>
+    public static ReadOnlyMemory<byte> Unmarked(ReadOnlyMemory<byte> stored) =>
+        OpenValue(new(ETag.Absent, stored)) is { Mark.IsSet: true } held
+            ? default(ExpiryMark).Attach(held, shown: null)
+            : stored;
+
+    /// <summary>
+    /// Returns a change that only begins the age of a state again; null if it has no mark. A mark without a stamp needs
+    /// it too, because the stamp of an earlier sweep may be on its way.
+    /// </summary>
+    public static Change? FindRestart(Snapshot register) => OpenValue(register) is { Mark.IsSet: true } held
+        ? new Change.CompareAndSwap(register.ETag, held.Mark.Unstamped.Attach(held, shown: held.ETag))
+        : null;
 
     /// <summary>Returns the parts of a large value; null for any other value.</summary>
     public static Manifest? ManifestOf(ReadOnlyMemory<byte> stored) => Open(stored)?.Manifest;
@@ -57,12 +73,19 @@ internal sealed class RootImport(IRegisterClient registers, string reason)
 
     public Task EndAsync(CancellationToken cancellationToken) => _parts.ResumeAsync(reason, cancellationToken);
 
+    /// <returns>Null unless the register holds the root of a large value, or a value with a mark.</returns>
+    private static StoredValue? OpenValue(Snapshot register) => ExpiryMark.HeadLength(register.Payload.Span) > 0
+        ? ExpiryMark.Open(register)
+        : Open(register) is { Inline.IsEmpty: true } large ? large : null;
+
+    private static StoredValue? Open(ReadOnlyMemory<byte> stored) => Open(new Snapshot(ETag.Absent, stored));
+
     /// <returns>Null unless the value is a root. A root of another kind stands for itself.</returns>
-    private static StoredValue? Open(ReadOnlyMemory<byte> stored)
+    private static StoredValue? Open(Snapshot register)
     {
         try
         {
-            return Root.IsRoot(stored.Span) ? LargeValue.Open(new Snapshot(ETag.Absent, stored)) : null;
+            return Root.IsRoot(register.Payload.Span) ? LargeValue.Open(register) : null;
         }
         catch (FormatException)
         {

@@ -84,7 +84,8 @@ internal static class LargeValues
     public static async Task<Change?> RenewAsync(
         PartStore parts, RegisterKey key, Snapshot register, CancellationToken cancellationToken)
     {
-        var (etag, inline, manifest) = Open(key, register);
+        var stored = Open(key, register);
+        var (etag, inline, manifest) = stored;
         if (etag.IsAbsent)
         {
             return new Change.Delete(register.ETag);
@@ -101,7 +102,7 @@ internal static class LargeValues
             }
         }
 
-        return new Change.CompareAndSwap(register.ETag, LargeValue.Encode(manifest, shown: etag));
+        return new Change.CompareAndSwap(register.ETag, LargeValue.Encode(manifest, shown: etag, stored.Mark));
     }
 
     /// <summary>

@@ -23,6 +23,9 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
     /// <summary>The time of each operation on the root. The upload as a whole has no limit.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>The mark of a value that may expire.</summary>
+    public ExpiryMark Mark { get; init; }
+
     /// <summary>True if a refusal came only from a change of the root that writers must not notice.</summary>
     public static bool IsFalseConflict(RegisterKey key, Outcome outcome, ETag expected) =>
         outcome is Outcome.Refused { Reason: RefusalReason.ETagMismatch } refused
@@ -38,7 +41,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
         var (own, hasParts) = (expected, isLarge);
         for (var restarts = 0; restarts < RestartsMax; restarts++)
         {
-            var (payload, upload) = (value, default(Guid?));
+            var (payload, upload) = (value is { } whole && !isLarge ? Mark.Attach(whole) : value, default(Guid?));
             if (isLarge)
             {
                 (own, var failure) = await FindRootAsync(expected);
@@ -49,7 +52,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
                     return (stopped, null);
                 }
 
-                payload = LargeValue.Encode(manifest);
+                payload = LargeValue.Encode(manifest, shown: null, Mark);
             }
 
             var commit = NewOperation(
@@ -66,7 +69,8 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
                 return (Shown(outcome), commit);
             }
 
-            (own, hasParts) = (((Outcome.Refused)outcome).Current.ETag, true);
+            var current = ((Outcome.Refused)outcome).Current;
+            (own, hasParts) = (current.ETag, hasParts || Root.IsRoot(current.Payload.Span));
         }
 
         return (new Outcome.Unavailable($"The register has changed {RestartsMax} times during the write."), null);

@@ -10,7 +10,7 @@ namespace CasPaxos.Roots;
 /// </summary>
 /// <remarks>
 /// The body of the root: a byte of flags; if the root shows another ETag than its own, that ETag's creation id and
-/// version; and the manifest, if there is a value.
+/// version; the <see cref="ExpiryMark"/>, if the value may expire; and the manifest, if there is a value.
 /// </remarks>
 public static class LargeValue
 {
@@ -19,6 +19,7 @@ public static class LargeValue
 
     private const byte ShowsETag = 1;
     private const byte HasManifest = 2;
+    private const byte HasMark = 4;
     private const int ETagBytes = 24;
     private const int BoundBytes = 8;
 
@@ -31,16 +32,21 @@ public static class LargeValue
     /// <exception cref="FormatException">The root is damaged, or has a newer format.</exception>
     public static StoredValue Open(Snapshot register)
     {
+        if (ExpiryMark.HasHead(register.Payload.Span))
+        {
+            return ExpiryMark.Open(register);
+        }
+
         if (!Root.IsRoot(register.Payload.Span) || Root.Decode(register.Payload) is not { Kind: RootKind.Value } root)
         {
             return new StoredValue(register.ETag, register.Payload, Manifest: null);
         }
 
         var body = root.Body.Span;
-        var (showsETag, hasManifest) = body is [var flags and > 0 and <= (ShowsETag | HasManifest), ..]
-            ? ((flags & ShowsETag) != 0, (flags & HasManifest) != 0)
+        var (showsETag, hasMark, hasManifest) = body is [var flags and > 0 and < 2 * HasMark and not HasMark, ..]
+            ? ((flags & ShowsETag) != 0, (flags & HasMark) != 0, (flags & HasManifest) != 0)
             : throw new FormatException("The root of the value has flags that this version does not know.");
-        if (body.Length != LengthOf(showsETag, hasManifest))
+        if (body.Length != LengthOf(showsETag, hasMark, hasManifest))
         {
             throw new FormatException($"The root of the value has a body of {body.Length} bytes.");
         }
@@ -51,7 +57,10 @@ public static class LargeValue
         var manifest = hasManifest ? Manifest.Read(body[^Manifest.EncodedBytes..]) : default(Manifest?);
         return manifest?.Length > BytesMax
             ? throw new FormatException($"The root names a value of {manifest.Value.Length} bytes.")
-            : new StoredValue(etag, Inline: default, manifest);
+            : new StoredValue(etag, Inline: default, manifest)
+            {
+                Mark = hasMark ? ExpiryMark.Read(body[LengthOf(showsETag, false, false)..]) : default,
+            };
     }
 
     /// <summary>Returns the root of a value.</summary>
@@ -59,10 +68,19 @@ public static class LargeValue
     /// <param name="shown">
     /// Null for a new value. To end uploads without a change that writers notice: the ETag that they know.
     /// </param>
-    public static byte[] Encode(Manifest? manifest, ETag? shown = null)
+    public static byte[] Encode(Manifest? manifest, ETag? shown = null) => Encode(manifest, shown, mark: default);
+
+    /// <summary>Does the same for a value that may expire.</summary>
+    internal static byte[] Encode(Manifest? manifest, ETag? shown, ExpiryMark mark)
     {
-        var body = new byte[LengthOf(shown is not null, manifest is not null)];
-        body[0] = (byte)((shown is null ? 0 : ShowsETag) | (manifest is null ? 0 : HasManifest));
+        var body = new byte[LengthOf(shown is not null, mark.IsSet, manifest is not null)];
+        body[0] = (byte)((shown is null ? 0 : ShowsETag) | (mark.IsSet ? HasMark : 0)
+            | (manifest is null ? 0 : HasManifest));
+        if (mark.IsSet)
+        {
+            mark.Write(body.AsSpan(LengthOf(shown is not null, false, false)));
+        }
+
         if (shown is { } etag)
         {
             etag.CreationId.TryWriteBytes(body.AsSpan(1), bigEndian: true, out _);
@@ -95,6 +113,7 @@ public static class LargeValue
         return upload == UploadId(register, BinaryPrimitives.ReadInt64LittleEndian(id[BoundBytes..]));
     }
 
-    private static int LengthOf(bool showsETag, bool hasManifest) =>
-        1 + (showsETag ? ETagBytes : 0) + (hasManifest ? Manifest.EncodedBytes : 0);
+    private static int LengthOf(bool showsETag, bool hasMark, bool hasManifest) =>
+        1 + (showsETag ? ETagBytes : 0) + (hasMark ? ExpiryMark.EncodedBytes : 0)
+        + (hasManifest ? Manifest.EncodedBytes : 0);
 }

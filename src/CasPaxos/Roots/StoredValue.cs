@@ -11,4 +11,7 @@ public readonly record struct StoredValue(ETag ETag, ReadOnlyMemory<byte> Inline
 
     /// <summary>The size of the value, in bytes.</summary>
     public int Length => Manifest?.Length ?? Inline.Length;
+
+    /// <summary>Says whether the value may expire.</summary>
+    internal ExpiryMark Mark { get; init; }
 }

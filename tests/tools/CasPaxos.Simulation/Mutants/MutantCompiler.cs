@@ -40,11 +40,13 @@ internal static class MutantCompiler
     private static readonly Lazy<CSharpCompilation> Engine = new(() => Compile("core/", "listing/", "engine/"));
     private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
 
-    /// <summary>The code of parts with its simulation, above the public types of the unchanged libraries.</summary>
+    /// <summary>The code of parts with its simulation. This assembly's name lets it see internals.</summary>
     private static readonly Lazy<CSharpCompilation> Uploads = new(() =>
-        Compile("roots/", "uploads/", "engine/EventQueue.cs", "engine/SimulationRandom.cs").AddReferences(
-            MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
-            MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
+        Compile("roots/", "uploads/", "engine/EventQueue.cs", "engine/SimulationRandom.cs")
+            .WithAssemblyName(typeof(MutantCompiler).Assembly.GetName().Name)
+            .AddReferences(
+                MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
+                MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
 
     /// <summary>The code that lets a store serve, with the simulation of copies.</summary>
     private static readonly Lazy<CSharpCompilation> Copies = new(() =>

@@ -1,0 +1,77 @@
+using System.Reflection;
+using CasPaxos.Orleans.Direct.Expiry;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+
+namespace CasPaxos.Orleans.Storage.Expiring;
+
+/// <summary>
+/// The records that Orleans itself keeps in a grain storage: of transactions, subscriptions and journaled grains. Other
+/// data depends on them, however long they lie unused (rule E1). The type of a state's object shows them. So do the
+/// classes of the grains, because a wrapper of the storage may hide that type, and a sweep never sees it.
+/// </summary>
+internal sealed class ExemptStates
+{
+    // By name, because this library does not reference the packages of transactions and event sourcing.
+    private const string Transactional = "Orleans.Transactions.Abstractions.TransactionalStateAttribute";
+    private const string Journaled = "Orleans.EventSourcing.LogConsistentGrain`1";
+
+    /// <summary>The reasons. A null in place of a state stands for all states of the type.</summary>
+    private readonly Dictionary<(string Type, string? State), string> _reasons = [];
+
+    public static ExemptStates None { get; } = new();
+
+    public static ExemptStates Of(IServiceProvider services)
+    {
+        var (found, resolver) = (new ExemptStates(), services.GetService<GrainTypeResolver>());
+        foreach (var grain in resolver is null ? [] : services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes ?? [])
+        {
+            found.Add(ScannedState.NameOf(resolver!.GetGrainType(grain).ToString()), grain);
+        }
+
+        return found;
+    }
+
+    public static bool IsRecordOfOrleans<T>() => Origin<T>.IsOrleans;
+
+    /// <summary>Says why a state never expires; null if it may.</summary>
+    public string? FindReason(string type, string? state) =>
+        _reasons.GetValueOrDefault((type, null)) ?? _reasons.GetValueOrDefault((type, state));
+
+    private static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
+        && (name is "CasPaxos.Orleans" or "CasPaxos.Orleans.Streams" or "CasPaxos.Orleans.EventSourcing"
+            || (name.StartsWith("Orleans.", StringComparison.Ordinal)
+                && assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company == "Microsoft"));
+
+    private void Add(string type, Type grain)
+    {
+        if (IsOfOrleans(grain.Assembly))
+        {
+            _reasons[(type, null)] = "belongs to Orleans itself";
+        }
+
+        for (var parent = grain.BaseType; parent is not null; parent = parent.BaseType)
+        {
+            if (parent.IsGenericType && parent.GetGenericTypeDefinition().FullName == Journaled)
+            {
+                _reasons[(type, grain.FullName)] = "is the journal of a journaled grain";
+            }
+        }
+
+        var names = grain.GetConstructors().SelectMany(static one => one.GetParameters())
+            .SelectMany(static parameter => parameter.CustomAttributes)
+            .Where(static attribute => attribute.AttributeType.FullName == Transactional)
+            .Select(static attribute => attribute.ConstructorArguments[0].Value).OfType<string>();
+        foreach (var name in names)
+        {
+            _reasons[(type, name)] = "is transactional";
+        }
+    }
+
+    private static class Origin<T>
+    {
+        public static readonly bool IsOrleans = IsOfOrleans(typeof(T).Assembly);
+    }
+}

@@ -1,0 +1,134 @@
+using System.Diagnostics.CodeAnalysis;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Health;
+using CasPaxos.Registers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Metadata;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage.Expiring;
+
+/// <summary>Connects the expiry of one storage to the lifecycles of its silo, and of the silo's grains.</summary>
+internal sealed partial class ExpiryHosting(IServiceProvider services, string name)
+    : ILifecycleParticipant<ISiloLifecycle>, IConfigureGrainContextProvider, IConfigureGrainContext, IDisposable
+{
+    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
+    private Task _running = Task.CompletedTask;
+    private bool _participates;
+
+    /// <summary>Null if expiry is off.</summary>
+    private StateExpiry? _expiry;
+
+    /// <summary>A storage can be added twice.</summary>
+    public static void AddTo(IServiceCollection services, string name)
+    {
+        services.TryAddKeyedSingleton(name, (provider, _) => new ExpiryHosting(provider, name));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
+        services.AddSingleton<IConfigureGrainContextProvider>(Find);
+
+        ExpiryHosting Find(IServiceProvider provider) => provider.GetRequiredKeyedService<ExpiryHosting>(name);
+    }
+
+    /// <summary>Returns the way to the clocks of the cluster that has these registers.</summary>
+    public static UpdateExpiry Connect(IRegisterClient registers) => async (change, cancellationToken) =>
+    {
+        // A host that opens at its first use has no client before. An ordinary read opens it.
+        var hosted = registers.Find<HostedRegisters>();
+        if (hosted is { IsOpen: false } && new RegisterKey(ReservedKeys.Grains) is var any
+            && await hosted.GetAsync(any, cancellationToken) is Outcome.Unavailable closed)
+        {
+            throw hosted.ToException(any, closed);
+        }
+
+        var client = hosted?.Client ?? registers.Find<RegisterClient>() ?? throw new NotSupportedException(
+            $"Expiry needs a client of this library. Derive a decorator from {nameof(DelegatingRegisterClient)}.");
+        await ExpiryRecords.In(client).UpdateAsync(change, cancellationToken);
+    };
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
+        if (Interlocked.Exchange(ref _participates, true) || !ExpiryOptions.AreGiven(options))
+        {
+            return;
+        }
+
+        var logger = services.GetRequiredService<ILogger<ExpiryWatch>>();
+        if (services.GetKeyedService<IGrainStorage>(name) is not (CasPaxosGrainStorage or MovingGrainStorage))
+        {
+            throw new OrleansConfigurationException(
+                $"The grain storage '{name}' has settings of expiry, but another storage was added under its name " +
+                "later. Give one of them another name.");
+        }
+
+        ExpiryOptions.FindUnknown(options, services).ToList().ForEach(type => LogUnknownType(logger, type));
+        var parts = services.GetRequiredKeyedService<StorageParts>(name);
+        if (parts.Expiry.IsOn)
+        {
+            _expiry = parts.Expiry;
+            var watch = new ExpiryWatch(_expiry, parts.Registers.Time, logger)
+            {
+                Health = services.GetService<HealthSources>(),
+            };
+            lifecycle.Subscribe($"Expiry of {name}", ServiceLifecycleStage.Active, _ => Start(watch), StopAsync);
+        }
+    }
+
+    /// <summary>Stateless workers never migrate.</summary>
+    public bool TryGetConfigurator(
+        GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator)
+    {
+        var placement = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy);
+        var type = ScannedState.NameOf(grainType.ToString());
+        configurator = placement != "StatelessWorkerPlacement"
+            && _expiry?.Keeper.Settings.Rules.Any(rule => (rule.Type ?? type) == type) == true
+            ? this
+            : null;
+        return configurator is not null;
+    }
+
+    public void Configure(IGrainContext context) =>
+        context.ObservableLifecycle.AddMigrationParticipant(new Migration(_expiry!, context.GrainId));
+
+    public void Dispose() => _end.Cancel();
+
+    private Task Start(ExpiryWatch watch)
+    {
+        _running = Task.Run(() => watch.RunAsync(_end.Token), CancellationToken.None);
+        return Task.CompletedTask;
+    }
+
+    private async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _end.CancelAsync();
+        await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [LoggerMessage(4024, LogLevel.Warning,
+        "ExpiryRules names '{Name}', but this silo has no grain of that type or class.")]
+    private static partial void LogUnknownType(ILogger logger, string name);
+
+    /// <summary>A grain that migrates takes its states along, and the next silo does not see it read them.</summary>
+    private sealed class Migration(StateExpiry expiry, GrainId grain) : IGrainMigrationParticipant
+    {
+        private string Key => $"caspaxos.expiry.{expiry.Keeper.Settings.Storage}";
+
+        public void OnDehydrate(IDehydrationContext dehydrationContext) =>
+            dehydrationContext.TryAddValue(Key, expiry.Held.NamesOf(grain));
+
+        public void OnRehydrate(IRehydrationContext rehydrationContext)
+        {
+            foreach (var state in rehydrationContext.TryGetValue(Key, out string[]? states) ? states ?? [] : [])
+            {
+                if (expiry.FindRule(grain.Type, state) is { } rule)
+                {
+                    expiry.Held.Add(grain, new(state, rule, Stamp: 0), keepsStamp: false);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Storage.Expiring;
+
+/// <summary>What expiry needs to know of Orleans.</summary>
+internal interface IExpirySilo
+{
+    /// <summary>The address of this silo.</summary>
+    string Self { get; }
+
+    /// <summary>The silos that may run grains, with this one.</summary>
+    IReadOnlySet<string> ListLive();
+
+    /// <summary>The grains that have an activation on this silo.</summary>
+    IReadOnlySet<GrainId> ListActive();
+}
+
+/// <summary>Resolves its services late, as providers come first.</summary>
+internal sealed class ExpirySilo(IServiceProvider services) : IExpirySilo
+{
+    public string Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString();
+
+    /// <summary>A silo that has died while it joined keeps that status for long, and would stop the clock.</summary>
+    public IReadOnlySet<string> ListLive() =>
+        services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .Where(static silo => silo.Status is SiloStatus.Active or SiloStatus.ShuttingDown)
+            .Select(static silo => silo.SiloAddress.ToParsableString()).Append(Self).ToHashSet();
+
+    public IReadOnlySet<GrainId> ListActive()
+    {
+        var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
+        return ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)services.GetRequiredService(directory))
+            .Select(static one => one.Key).ToHashSet();
+    }
+}

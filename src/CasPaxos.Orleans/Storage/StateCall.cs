@@ -1,0 +1,42 @@
+using CasPaxos.Changes;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Registers;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>One read, write or clear of a <see cref="CasPaxosGrainStorage"/>.</summary>
+internal sealed record StateCall(
+    object Owner,
+    string StateName,
+    GrainId Grain,
+    GrainStateKey Key,
+    string? Held,
+    string Verb,
+    ActivationFence? Fence,
+    AgeRule? Expiry,
+    CancellationToken CancellationToken)
+{
+    public static string? TextOf(ETag etag) => etag.IsAbsent ? null : etag.ToString();
+
+    public Operation NewOperation(Change change) =>
+        new(new OperationId(Guid.NewGuid()), change) { Token = Fence?.Token, IsSoleWriter = true };
+
+    /// <summary>Returns the value that a clear leaves.</summary>
+    public byte[] NewMarker() => new GrainStateRecord(Cleared: true, Key.FullName, default).Encode();
+
+    public Outcome Unfenced(Outcome outcome) =>
+        outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome
+            : throw new InconsistentStateException(
+                $"The state '{StateName}' of grain {Grain} cannot be {Verb}. " + RegisterFencedException.Explanation,
+                TextOf(fenced.Current.ETag),
+                Held);
+
+    public ArgumentException Invalid(ArgumentException refused) =>
+        new($"The state '{StateName}' of grain {Grain} cannot be {Verb}: {refused.Message}", refused);
+
+    /// <summary>Reports a cancellation if the caller has cancelled. The failure is its inner exception.</summary>
+    public Exception CancelledOr(OrleansException failure) => CancellationToken.IsCancellationRequested
+        ? new OperationCanceledException(failure.Message, failure, CancellationToken)
+        : failure;
+}

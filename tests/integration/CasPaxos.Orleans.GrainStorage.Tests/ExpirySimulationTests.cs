@@ -1,0 +1,55 @@
+using CasPaxos.Orleans.GrainStorage.Tests.Expiring;
+using CasPaxos.Simulation;
+using Xunit.Abstractions;
+
+namespace CasPaxos.Orleans.GrainStorage.Tests;
+
+/// <summary>No state expires within its age, and each one expires after it (rules E1 to E6).</summary>
+public sealed class ExpirySimulationTests(ITestOutputHelper output)
+{
+    private const int SearchMax = 2000;
+
+    public static TheoryData<string> Mutants => [.. ExpiryMutants.All.Skip(1).Select(static mutant => mutant.Name)];
+
+    [Fact]
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 20);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Many_seeds_have_no_violation() => Run(first: 20, count: 1000);
+
+    [Fact]
+    public void A_seed_always_gives_the_same_execution() =>
+        Assert.All(Enumerable.Range(0, 3), static seed => Assert.Equal(ExpiryRun.Run(seed), ExpiryRun.Run(seed)));
+
+    [Fact]
+    public void The_first_mutant_is_caught() => A_mutant_is_caught(ExpiryMutants.All[0].Name);
+
+    [Theory]
+    [MemberData(nameof(Mutants))]
+    [Trait("Category", "Slow")]
+    public void A_mutant_is_caught(string name)
+    {
+        var mutant = ExpiryMutants.All.Single(one => one.Name == name);
+        var run = MutantBuilder.Build(mutant, typeof(ExpiryRun))
+            .GetMethod(nameof(ExpiryRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, long)>>();
+
+        var (seed, violation) = Enumerable.Range((int)mutant.From, SearchMax).Select(seed => (seed, run(seed).Violation))
+            .FirstOrDefault(static one => one.Violation is not null);
+
+        Assert.NotNull(violation);
+        Assert.Null(ExpiryRun.Run(seed).Violation);
+        output.WriteLine($"Seed {seed}: {violation}");
+    }
+
+    private static void Run(int first, int count)
+    {
+        var results = Enumerable.Range(first, count).Select(static seed => (Seed: seed, Result: ExpiryRun.Run(seed)))
+            .ToList();
+
+        var violations = results.Where(static one => one.Result.Violation is not null).Take(10)
+            .Select(static one => $"Seed {one.Seed}: {one.Result.Violation}").ToList();
+        Assert.True(violations is [], string.Join('\n', violations));
+        Assert.InRange(results.Sum(static one => one.Result.Deleted), 5 * count, int.MaxValue);
+    }
+}
