@@ -134,6 +134,7 @@ internal static partial class CommandLineProgram
             InspectCommand.Create(),
             VerifyCommand.Create(),
             PartsCommand.Create(),
+            ExpiryCommand.Create(),
             ExportCommand.Export(),
             RestoreCommand.Import(),
             ExportCommand.Backup(),

@@ -53,6 +53,12 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos move-in cancel                   after going back from phase Prepare
               caspaxos move-in forget baskets           a job that another one has replaced
             """,
+        ["expiry"] =
+            """
+              caspaxos expiry preview --after 30d --grain-type basket --state cart    before you set it
+              caspaxos expiry preview --grain-type basket --list                      when each state is due
+              caspaxos expiry resume                                                  after a jump of all clocks
+            """,
         ["put"] =
             """
               caspaxos put greeting "good morning"

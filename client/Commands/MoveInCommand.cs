@@ -46,7 +46,7 @@ internal static class MoveInCommand
         CommandContext context, IRegisterClient registers) =>
         MoveRecord.ListAsync(registers, ServiceIdOf(context), context.Token);
 
-    private static string? ServiceIdOf(CommandContext context) => context.Get(GlobalOptions.ServiceId)
+    public static string? ServiceIdOf(CommandContext context) => context.Get(GlobalOptions.ServiceId)
         ?? (Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null);
 
     private static async Task<int> StatusAsync(CommandContext context)

@@ -93,6 +93,10 @@ internal sealed class DetailPage(
         var value = stored.Manifest is { } parts ? await registers.ReadBeginningAsync(visit, parts) : state.Payload;
         var inParts = stored.Manifest is { Count: var count } ? $", in {count:N0} parts. Below is the beginning." : "";
         var edit = Root.IsRoot(state.Payload.Span) ? null : Link("Edit", Url("edit", key));
+        var due = stored.Mark.IsSet || isState
+            ? await (await DueTimes.ReadAsync(registers.Client, visit.Aborted))
+                .DescribeAsync(new(visit.Key, state.ETag) { Value = state.Payload }, visit.Aborted)
+            : null;
         var views = ValueView.Of(value, isState ? visit.Key : null);
         var shown = views.FirstOrDefault(view => view.Name == visit.Query("view"), views[0]);
         var tabs = views.Select(view => Tab(view.Name, Url("register", key, ("view", view.Name)), view == shown));
@@ -101,6 +105,7 @@ internal sealed class DetailPage(
                 ("Version", state.ETag.Version),
                 ("ETag", Code(state.ETag)),
                 ("Size", $"{stored.Length:N0} bytes{inParts}"),
+                ("Expires", due),
                 ("Fence", fence))}
             <nav aria-label="Views of the value">{tabs}</nav>{shown.Content}
             <p class="row">{Link("Download", Url("download", key))}{Link("Trace a read", Url("operation", key))}

@@ -21,6 +21,7 @@ internal sealed class GrainsPage(
     IOptions<ClusterOptions> cluster)
 {
     private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
+    private static readonly string[] StateHeads = ["Type", "Id", "State", "Version", "Expires"];
 
     public static IEnumerable<string> PrefixesOf(IEnumerable<ReservedPrefix> storages) =>
         storages.Select(static one => one.Text).DefaultIfEmpty(ReservedKeys.Grains).Distinct();
@@ -92,13 +93,18 @@ internal sealed class GrainsPage(
             from name in SpellType(type)
             from key in SpellId(id)
             select $"{service}{Escape(name)}/{(key is "" ? "" : $"{Escape(key)}/")}";
-        var page = await ListAsync(visit, prefixes, withValues: false);
+        var times = await DueTimes.ReadAsync(registers.Client, visit.Aborted);
+        var page = await ListAsync(visit, prefixes, withValues: times.HasAny);
+        var due = await Task.WhenAll(page.Registers.Select(one => times.DescribeAsync(one, visit.Aborted)));
+        var heads = StateHeads[..^(due.Any(static text => text is not null) ? 0 : 1)];
         var rows =
-            from one in page.Registers
+            from pair in page.Registers.Zip(due)
+            let one = pair.First
             let parts = Array.ConvertAll(one.Key.Text[service.Length..].Split('/'), Uri.UnescapeDataString)
             let grain = Link(parts[1], Url("grains", ("type", parts[0]), ("id", parts[1])))
-            select new object?[] { parts[0], grain, KeyLink(one.Key, parts[^1]), one.ETag.Version };
-        return H($"{Table($"States in {service}", ["Type", "Id", "State", "Version"], rows)}{Pager(visit, page)}");
+            let cells = new object?[] { parts[0], grain, KeyLink(one.Key, parts[^1]), one.ETag.Version, pair.Second }
+            select cells[..heads.Length];
+        return H($"{Table($"States in {service}", heads, rows)}{Pager(visit, page)}");
     }
 
     private async Task<RegisterPage> ListAsync(Visit visit, IEnumerable<string> prefixes, bool withValues)

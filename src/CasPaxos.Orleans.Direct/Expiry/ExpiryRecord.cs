@@ -50,6 +50,12 @@ internal sealed record ExpiryRecord(ExpirySettings Settings)
     public long NextSweep { get; init; }
 
     public SweepCounts? LastSweep { get; init; }
+
+    /// <summary>Tells people why no state expires; null if they do. Silos without a setting never write here.</summary>
+    public string? FindRest(DateTimeOffset now) => ExpiryClock.FindRest(this, Settings, Strangers)
+        ?? (now - AdvancedAt > TimeSpan.FromMinutes(10)
+            ? $"No silo has run with these settings since {AdvancedAt:u}."
+            : null);
 }
 
 /// <summary>Reads the records, and changes them unless the function returns null. The function may run again.</summary>

@@ -9,9 +9,8 @@ namespace CasPaxos.Orleans.Direct.Expiry;
 /// <param name="Register">Its register.</param>
 /// <param name="Stored">What the register holds.</param>
 /// <param name="Type">The grain type without its type arguments.</param>
-/// <param name="Key">The key of the grain.</param>
 /// <param name="State">The name of the state.</param>
-internal sealed record ScannedState(ListedRegister Register, StoredValue Stored, string Type, string Key, string State)
+internal sealed record ScannedState(ListedRegister Register, StoredValue Stored, string Type, string State)
 {
     /// <summary>A generic grain type has the same setting for all its arguments.</summary>
     public static string NameOf(string grainType) => grainType.Split('`')[0];
@@ -36,8 +35,8 @@ internal sealed record ScannedState(ListedRegister Register, StoredValue Stored,
             name = GrainStateRecord.Parse(key, whole.Payload, withContent: false).FullName ?? name;
         }
 
-        return name.Split('/') is [_, _, var type, var id, var state]
-            ? new(register, stored, NameOf(Unescape(type)), Unescape(id), Unescape(state))
+        return name.Split('/') is [_, _, var type, _, var state]
+            ? new(register, stored, NameOf(Unescape(type)), Unescape(state))
             : null;
     }
 

@@ -136,7 +136,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
             .ToList();
         await run.WaitAsync(NextLength());
         var import = new RegisterImport(
-            run.Operator, new() { Overwrite = true }, isOwn: true, logs: null, run.Random.NextGuid);
+            run.Operator, new("ada", []) { Overwrite = true }, isOwn: true, logs: null, run.Random.NextGuid);
         foreach (var (key, saved) in backup)
         {
             var began = run.Judge.Now;

@@ -108,7 +108,8 @@ internal sealed class SimulatedSilo : IExpirySilo
     /// <summary>The activations of one basket, one after the other. Nobody else writes it.</summary>
     private async Task ShopAsync(GrainId basket)
     {
-        for (await PauseAsync(1); !_run.IsOver; await PauseAsync(_random.Pick([0.2, 1.6, 1.6, 2.5])))
+        await PauseAsync(1);
+        for (; !_run.IsOver; await PauseAsync(_random.Pick([0.2, 1.6, 1.6, 2.5])))
         {
             var (state, began) = (_active[basket] = new(), _run.Events.Now);
             try
@@ -142,7 +143,8 @@ internal sealed class SimulatedSilo : IExpirySilo
     /// <summary>Reads the baskets of all silos, and the older ones, as a stateless worker may.</summary>
     private async Task BrowseAsync()
     {
-        for (await PauseAsync(0.3); !_run.IsOver; await PauseAsync(0.5))
+        await PauseAsync(0.3);
+        for (; !_run.IsOver; await PauseAsync(0.5))
         {
             await TryAsync(_storage.ReadStateAsync, Basket(_random.Between(-2, _run.Silos.Count * BasketsEach)), new());
         }
