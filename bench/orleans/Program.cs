@@ -174,6 +174,7 @@ root.Add(StreamsBench.CreateRetention(json));
 root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
+root.Add(ExpiryBench.CreateCommand());
 root.Add(ContinuousBackupBench.CreateCommand());
 root.Add(TeamsBench.CreateCommand());
 

@@ -50,6 +50,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["show --gateway"] = ["SLOT  VERSION", "silo-2  Active  2     0."],
         ["cluster grow --to 6"] = ["member  1     50.0 %"],
         ["cluster drain --team 1"] = ["These nodes may be removed"],
+        ["caspaxos expiry preview"] = ["basket, cart: expire after 30.00:00:00"],
         ["caspaxos inspect"] = ["All slots agree"],
         ["verify --repair"] = ["All copies are current"],
         ["verify --repair --rate"] = ["  0         -\nRegisters: 10,0"], // The last node has caught up by itself.

@@ -42,6 +42,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/commands.md" => OfOperationsAsync(),
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
+        "docs/expiry.md" => OfExpiryAsync(),
         "docs/growing.md" => OfGrowingAsync(),
         "samples/README.md" => OfSamplesAsync(),
         _ => Task.FromResult(new PageReader(new PageShell(), [])),
@@ -146,6 +147,14 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
+    }
+
+    private static async Task<PageReader> OfExpiryAsync()
+    {
+        // The silos have no grains with a state, so a record in its format stands for one.
+        var drill = await Drill.StartAsync(withDatabases: false);
+        await drill.Silos.RunCommandAsync("put grains/default/basket/1/cart \u0001\u0001");
+        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
     private static async Task<PageReader> OfGrowingAsync()

@@ -115,7 +115,7 @@ public sealed class OptionsTests
     private static CasPaxosGrainStorageOptions OptionsOf(IHost host, string name) =>
         host.Services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
 
-    private static IHost Build(
+    internal static IHost Build(
         Action<ISiloBuilder> configure,
         Dictionary<string, string?>? settings = null,
         Action<IServiceCollection>? services = null)

@@ -22,6 +22,7 @@ public static class Features
     public const string Journals = "journals";
     public const string Collections = "collections";
     public const string Jobs = "jobs";
+    public const string Baskets = "baskets";
 
     public static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);
 
@@ -36,6 +37,7 @@ public static class Features
         Reminders => new Reminding(),
         Streams => new Streaming(),
         Jobs => new Scheduling(),
+        Baskets => new Baskets(),
         _ => throw new ArgumentException($"There is no workload '{name}'.", nameof(name)),
     };
 }

@@ -71,6 +71,7 @@ internal static class ConfigurationReference
         ("Grain storage", typeof(CasPaxosGrainStorageOptions),
             "`siloBuilder.AddCasPaxosGrainStorage(…)`; section `Orleans:GrainStorage:{name}` with `ProviderType` " +
             "`CasPaxos`. There, `SerializerKey` can name a keyed `IGrainStorageSerializer` among the services."),
+        ("A rule of expiry", typeof(StateExpiryRule), "Section `Orleans:GrainStorage:{name}:ExpiryRules:N`."),
         ("Streams", typeof(CasPaxosStreamOptions), "`siloBuilder.AddCasPaxosStreams(…)`. {summary}"),
         ("Event sourcing", typeof(CasPaxosLogConsistencyOptions),
             "`siloBuilder.AddCasPaxosLogConsistencyProvider(…)`."),

@@ -5,6 +5,8 @@ namespace CasPaxos.Orleans.Chaos;
 /// <summary>Runs rounds on one cluster. It begins a new cluster for an upgrade, and after a problem.</summary>
 internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, int teams, int seed, int patience)
 {
+    public required int ClockHours { get; init; }
+
     /// <returns>True if no round had a problem.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<Round> rounds)
     {
@@ -51,7 +53,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
         problems.ForEach(static problem => EventRun.Report($"PROBLEM {problem}"));
         EventRun.Report($"The logs are in {logs}. This command repeats it:\n" +
             $"dotnet run -c Release --project tests/tools/CasPaxos.Orleans.Chaos -- events --seed {seed} {arguments} " +
-            $"--patience {patience}" + (teams == 1 ? "" : $" --teams {teams}") +
+            $"--patience {patience} --clock-hours {ClockHours}" + (teams == 1 ? "" : $" --teams {teams}") +
             (workloads.SequenceEqual(Workload.Names) ? "" : $" --workloads {string.Join(' ', workloads)}"));
     }
 
@@ -61,6 +63,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
     {
         var (begun, problems) = (0, new List<string>());
         var run = new EventRun(network, workloads, TimeSpan.FromSeconds(patience));
+        run.Cluster.ClockHours = ClockHours;
         try
         {
             await run.StartAsync(rounds, teams);

@@ -47,6 +47,9 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     /// <summary>The clock of the first node, if it is to jump.</summary>
     public FakeClock? Clock { get; private set; }
 
+    /// <summary>How far that clock jumps.</summary>
+    public int ClockHours { get; set; }
+
     public SiloNetwork? Network => network;
 
     /// <summary>Starts empty nodes, which wait for their initialisation.</summary>

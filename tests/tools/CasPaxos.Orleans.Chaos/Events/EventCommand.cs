@@ -38,6 +38,12 @@ internal static class EventCommand
         DefaultValueFactory = _ => 120,
     };
 
+    private static readonly Option<int> ClockHours = new("--clock-hours")
+    {
+        Description = "How far the clock jumps in the event clock, ahead or back.",
+        DefaultValueFactory = _ => 3,
+    };
+
     private static readonly Option<int> Teams = new Option<int>("--teams")
     {
         Description = "With 2, there are six nodes, and the events begin during a hand-over of partitions. An " +
@@ -60,7 +66,7 @@ internal static class EventCommand
             "exit status is 1 if anything acknowledged is lost or reordered, if a journaled state is not the sum of " +
             "its events, or if the application does not recover.")
         {
-            Pairs, Count, Faults, Control, Patience, Teams, Workloads, seed,
+            Pairs, Count, Faults, Control, Patience, ClockHours, Teams, Workloads, seed,
         };
         command.SetAction(async parsed =>
         {
@@ -76,6 +82,8 @@ internal static class EventCommand
             ? $"--pairs has '{wrong}'. Name one event, or two different ones as in kill+undo, of: {Round.Names}."
         : parsed.GetValue(Count) is < 1 or > 120 ? $"--count is {parsed.GetValue(Count)}, but must be 1 to 120."
         : parsed.GetValue(Faults) < 0 ? $"--faults is {parsed.GetValue(Faults)}, but must be 0 or more."
+        : parsed.GetValue(ClockHours) is < 1 or > 100_000
+            ? $"--clock-hours is {parsed.GetValue(ClockHours)}, but must be 1 to 100000."
         : parsed.GetValue(Patience) is < 1 or > 86_400
             ? $"--patience is {parsed.GetValue(Patience)}, but must be 1 to 86400."
         : null;
@@ -99,7 +107,10 @@ internal static class EventCommand
 
         await using var network = reason is null ? await SiloNetwork.CreateAsync(EventCluster.Places) : null;
         string[] workloads = [.. parsed.GetValue(Workloads)!.Distinct()];
-        var campaign = new EventCampaign(network, workloads, parsed.GetValue(Teams), seed, parsed.GetValue(Patience));
+        var campaign = new EventCampaign(network, workloads, parsed.GetValue(Teams), seed, parsed.GetValue(Patience))
+        {
+            ClockHours = parsed.GetValue(ClockHours),
+        };
         var isJudgeSound = !parsed.GetValue(Control) || await campaign.ControlAsync();
         return (rounds.Count == 0 || await campaign.RunAsync(rounds)) && isJudgeSound;
     }

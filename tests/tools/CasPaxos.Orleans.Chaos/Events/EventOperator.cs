@@ -11,6 +11,7 @@ namespace CasPaxos.Orleans.Chaos;
 /// <summary>Follows the runbooks. If another event makes a command fail, it repeats the command.</summary>
 internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : IAsyncDisposable
 {
+    private const int Absent = 3;
     private const int Problems = 9;
 
     private static readonly TimeSpan Distance = TimeSpan.FromMilliseconds(50);
@@ -93,6 +94,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     /// <summary>Ends all processes of the cluster, and restores the backup into empty nodes.</summary>
     /// <param name="isSecret">True to keep it from the judge, who must then report a loss.</param>
     public Task RestoreAsync(bool isSecret) => _restoring = RestoreNowAsync(isSecret);
+
+    public Task ResumeExpiryAsync() => InsistAsync(() => RunLaterAsync("expiry resume"), Absent);
 
     /// <summary>Returns the slot of a node.</summary>
     public async Task<string> FindSlotAsync(Machine node) =>

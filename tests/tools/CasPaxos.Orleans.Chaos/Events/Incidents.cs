@@ -40,6 +40,10 @@ internal sealed class Incidents(
         }
 
         await Task.WhenAll(ends.Select(static end => end()));
+
+        // The silo with the wrong clock may have been the only one for a moment. Then all clocks have jumped.
+        var wasAlone = round.Has(Incident.KillAll, Incident.Outage, Incident.Restore, Incident.NewClusterId);
+        await (round.Has(Incident.Clock) && wasAlone ? commands.ResumeExpiryAsync() : Task.CompletedTask);
     }
 
     private static Func<Task> Until(Task task) => () => task;
@@ -85,7 +89,7 @@ internal sealed class Incidents(
             Incident.Undo when variant < 3 => ": the operator is far away",
             Incident.Replace => $": node {victim.Place}",
             Incident.NewClusterId => variant % 2 == 0 ? ": after a stop" : ": after a kill",
-            Incident.Clock => $": silo 0 is three hours {(variant % 2 == 0 ? "ahead" : "behind")}",
+            Incident.Clock => $": silo 0 is {cluster.ClockHours:N0} hours {(variant % 2 == 0 ? "ahead" : "behind")}",
             _ => "",
         });
         return incident switch
@@ -105,7 +109,7 @@ internal sealed class Incidents(
 
             // Longer than a second cluster waits for a sign of life from the first.
             Incident.SecondCluster => After(2 * state, () => StopSecondClusterAsync(isOrderly: variant % 2 == 0)),
-            Incident.Clock => await JumpAsync(hours: variant % 2 == 0 ? 3 : -3, state),
+            Incident.Clock => await JumpAsync(hours: (variant % 2 == 0 ? 1 : -1) * cluster.ClockHours, state),
             Incident.ThrowingConsumer => Break(isBroken => streams?.Throws = isBroken, state),
             Incident.InactiveConsumer => Break(isBroken => streams?.CannotActivate = isBroken, state),
             _ => throw new UnreachableException(),

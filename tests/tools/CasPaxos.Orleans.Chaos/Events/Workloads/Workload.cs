@@ -12,7 +12,7 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
     public static readonly string[] Names =
     [
         Features.States, Features.Transactions, Features.Reminders, Features.Streams, Features.Journals,
-        Features.Collections, Features.Jobs,
+        Features.Collections, Features.Jobs, Features.Baskets,
     ];
 
     private long _sent;
@@ -36,6 +36,7 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
         Features.Reminders => new ReminderWorkload(silos, timeline),
         Features.Streams => new StreamWorkload(silos, timeline),
         Features.Jobs => new JobWorkload(silos, timeline),
+        Features.Baskets => new BasketWorkload(silos, timeline),
         Features.States => new ListWorkload(silos, timeline, "statenumbers", grains: 4),
         Features.Collections => new ListWorkload(silos, timeline, "durablenumbers", grains: 6),
 
@@ -71,7 +72,8 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
 
     public void CheckOutages() => Complain("the outage", Ledger.Name(
         "acknowledged without a quorum",
-        Entries.Where(one => one.IsAcknowledged && timeline.LackedQuorum(one)).Select(static one => one.Number)));
+        Entries.Where(one => one.IsAcknowledged && NeedsQuorum(one) && timeline.LackedQuorum(one))
+            .Select(static one => one.Number)));
 
     /// <summary>A grain has called <see cref="Witness.TellAsync"/>. Calls are concurrent.</summary>
     public virtual string Observe(string text)
@@ -87,6 +89,8 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
     /// <returns>True if the number was acknowledged.</returns>
     protected virtual async Task<bool> SendAsync(int writer, long number) =>
         await silos.AskAsync($"add {writer} {number}") is not null;
+
+    protected virtual bool NeedsQuorum(Entry entry) => true;
 
     /// <summary>The milliseconds before a writer's next number.</summary>
     protected virtual int PauseOf(int writer) => pauseMilliseconds;

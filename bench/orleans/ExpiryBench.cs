@@ -1,0 +1,172 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Net;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using CasPaxos.Testing.Load;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Storage;
+
+namespace CasPaxos.Bench;
+
+/// <summary>Lets half of many states expire on three nodes in this process, while users work on the others.</summary>
+internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient registers, string folder, int states)
+{
+    private const int UsedStates = 1000;
+
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+
+    public static Command CreateCommand()
+    {
+        var states = new Option<int>("--states") { DefaultValueFactory = _ => 1_000_000 };
+        var age = new Option<int>("--age")
+        {
+            Description = "The seconds after which half of them expire. One sweep must take less.",
+            DefaultValueFactory = _ => 300,
+        };
+        var command = new Command(
+            "expiry",
+            "Measures a sweep that finds nothing due, the time until half of the states have expired, the latency of " +
+            "users meanwhile, and whether new states reuse the room.")
+        {
+            states, age,
+        };
+        command.SetAction(parsed => RunAsync(
+            Math.Max(2 * UsedStates, parsed.GetValue(states)), TimeSpan.FromSeconds(parsed.GetValue(age))));
+        return command;
+    }
+
+    private static async Task RunAsync(int states, TimeSpan age)
+    {
+        using var folder = new TemporaryFolder("caspaxos-bench-");
+        Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
+        var hosts = Array.ConvertAll(nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age));
+        try
+        {
+            await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
+            using var cluster = await TestNodes.OpenAsync(nodes);
+            await new ExpiryBench(
+                Array.ConvertAll(hosts, static host => host.Services.GetRequiredKeyedService<IGrainStorage>("Default")),
+                new RegisterClient(cluster.Configuration, cluster.Acceptors),
+                folder.PathOf($"{nodes[0].Port}"),
+                states).MeasureAsync(age);
+        }
+        finally
+        {
+            await Task.WhenAll(hosts.Select(static host => host.StopAsync(Window)));
+            Array.ForEach(hosts, static host => host.Dispose());
+        }
+    }
+
+    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age) => new HostBuilder()
+        .UseOrleans(silo => silo
+            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
+            .UseCasPaxosCluster(options =>
+            {
+                (options.DataDirectory, options.Node) = (directory, node.GetLeftPart(UriPartial.Authority));
+                Array.ForEach(nodes, one => options.Nodes.Add(one.GetLeftPart(UriPartial.Authority)));
+                options.ClusterSecrets.Add(TestNodes.ClusterSecret);
+                options.AllowSharedServer = options.AllowAnyFileSystem = true;
+            })
+
+            // By default, the room is free only after an hour.
+            .Configure<CasPaxosOptions>(options => (options.TombstoneAge, options.EraseInterval) = (age / 2, age / 4))
+            .AddCasPaxosGrainStorageAsDefault(options =>
+            {
+                options.ExpireAfter = TimeSpan.FromDays(30);
+                options.ExpiryRules.Add(new() { GrainType = "basket", ExpireAfter = age });
+            }))
+        .Build();
+
+    private static async Task<(double Seconds, double Cpu)> TimeAsync(Func<Task> work)
+    {
+        var (began, before) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime);
+        await work();
+        return (Stopwatch.GetElapsedTime(began).TotalSeconds, (Environment.CpuUsage.TotalTime - before).TotalSeconds);
+    }
+
+    private async Task MeasureAsync(TimeSpan age)
+    {
+        await WaitAsync(static record => record.Agreed.Count == 3);
+        var start = await SetPauseAsync(ExpiryPause.Operator);
+        await Task.WhenAll(FillAsync("basket"), FillAsync("profile"));
+        var filled = Size();
+        await UseAsync(Task.Delay(Window)); // Compiles the code.
+        var before = await UseAsync(Task.Delay(Window));
+        var idle = await TimeAsync(() => Task.Delay(Window));
+
+        await SetPauseAsync(ExpiryPause.None);
+        var sweep = await TimeAsync(() => WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2));
+        var cpu = sweep.Cpu - (sweep.Seconds * idle.Cpu / idle.Seconds);
+        Console.WriteLine(
+            $"A sweep of {states:N0} states with nothing due takes {sweep.Seconds:N1} s, and {cpu:N1} s of CPU time on " +
+            $"all nodes. Once in 30 minutes, that is {cpu / 1800:P2} of a core.");
+
+        var mark = ExpiryRules.MarkOf(start.Settings, start.Settings.Find("basket", "")!, start.Now);
+        var due = ExpiryRules.FindFate(mark, start.Settings, start.Settings.Find("basket", ""), start.Now)!.Value.Due;
+        await WaitAsync(record => record.Now >= Math.Max(due, record.NextSweep));
+        long[] during = [];
+        var (seconds, _) = await TimeAsync(
+            async () => during = await UseAsync(WaitAsync(record => record.LastSweep?.Expiring <= states / 2)));
+        SteadyUsers.PrintHeader();
+        var usual = SteadyUsers.Print("before", 0, before);
+        var p99 = SteadyUsers.Print("expiry", states / 2 / seconds, during);
+        Console.WriteLine($"{states / 2:N0} states are gone after {seconds:N0} s. The p99 is {p99 / usual:N2} times.");
+
+        while ((await registers.ListAsync(new ListQuery("grains/default/basket/") { Limit = 1 })).Next is not null)
+        {
+            await Task.Delay(1000); // Until the tombstones are erased.
+        }
+
+        await FillAsync("order");
+        Console.WriteLine($"A node's file had {filled:N0} bytes, and has {Size():N0} after as many new states.");
+    }
+
+    private long Size() => new FileInfo(Path.Combine(folder, "registers.db")).Length;
+
+    private Task FillAsync(string type) => Parallel.ForAsync(
+        0,
+        states / 2,
+        new ParallelOptions { MaxDegreeOfParallelism = 256 },
+        async (number, _) => await storages[number % 3].WriteStateAsync(
+            "state", GrainId.Create(type, $"{number:00000000}"), new GrainState<byte[]>(Operations.Value(Random.Shared))));
+
+    /// <summary>Each user reads a state and writes it. They begin at fixed times, however long others take.</summary>
+    private async Task<long[]> UseAsync(Task meanwhile)
+    {
+        var users = new List<Task<long>>();
+        for (var due = LoadMeter.Now(); !meanwhile.IsCompleted; await Task.Delay(1))
+        {
+            for (; due <= LoadMeter.Now(); due += 2_000_000_000 / SteadyUsers.Rate)
+            {
+                users.Add(UseOneAsync(users.Count % UsedStates * (states / 2 / UsedStates), due));
+            }
+        }
+
+        await meanwhile;
+        return await Task.WhenAll(users);
+    }
+
+    private async Task<long> UseOneAsync(int number, long due)
+    {
+        var (grain, state) = (GrainId.Create("profile", $"{number:00000000}"), new GrainState<byte[]>());
+        await storages[number % 3].ReadStateAsync("state", grain, state);
+        await storages[number % 3].WriteStateAsync("state", grain, state);
+        return LoadMeter.Now() - due;
+    }
+
+    private async Task WaitAsync(Func<ExpiryRecord, bool> holds)
+    {
+        while (!(await ExpiryRecords.ReadAsync(registers, default)).Storages.Any(holds))
+        {
+            await Task.Delay(250);
+        }
+    }
+
+    private async Task<ExpiryRecord> SetPauseAsync(ExpiryPause pause) => (await ExpiryRecords.In(registers).UpdateAsync(
+        all => all!.With(all.Storages[0] with { Pause = pause, NextSweep = 0 }), default))!.Storages[0];
+}
