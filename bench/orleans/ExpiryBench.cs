@@ -103,8 +103,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         var sweep = await TimeAsync(() => WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2));
         var cpu = sweep.Cpu - (sweep.Seconds * idle.Cpu / idle.Seconds);
         Console.WriteLine(
-            $"A sweep of {states:N0} states with nothing due takes {sweep.Seconds:N1} s, and {cpu:N1} s of CPU time on " +
-            $"all nodes. Once in 30 minutes, that is {cpu / 1800:P2} of a core.");
+            $"A sweep of {states:N0} states with nothing due takes {sweep.Seconds:N1} s, and {cpu:N1} s of CPU " +
+            $"time on all nodes. Once in 30 minutes, that is {cpu / 1800:P2} of a core.");
 
         var mark = ExpiryRules.MarkOf(start.Settings, start.Settings.Find("basket", "")!, start.Now);
         var due = ExpiryRules.FindFate(mark, start.Settings, start.Settings.Find("basket", ""), start.Now)!.Value.Due;
@@ -133,7 +133,9 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         states / 2,
         new ParallelOptions { MaxDegreeOfParallelism = 256 },
         async (number, _) => await storages[number % 3].WriteStateAsync(
-            "state", GrainId.Create(type, $"{number:00000000}"), new GrainState<byte[]>(Operations.Value(Random.Shared))));
+            "state",
+            GrainId.Create(type, $"{number:00000000}"),
+            new GrainState<byte[]>(Operations.Value(Random.Shared))));
 
     /// <summary>Each user reads a state and writes it. They begin at fixed times, however long others take.</summary>
     private async Task<long[]> UseAsync(Task meanwhile)

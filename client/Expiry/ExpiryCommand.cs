@@ -34,7 +34,7 @@ internal static class ExpiryCommand
             Storage),
         CommandLineProgram.Of(
             "resume",
-            "Lets states expire again, after a pause or after a jump of all clocks. Exit code 3 if expiry was never on.",
+            "Lets states expire again, after a pause or a jump of all clocks. Exit code 3 if expiry was never on.",
             context => SetPauseAsync(context, ExpiryPause.None),
             Storage),
     };

@@ -138,7 +138,8 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
 
     private async Task<List<StateCount>> CountAsync(ExpiryRecord record)
     {
-        var (types, now) = (context.Get(GrainType) is { } type ? GrainScope.SpellType(type) : null, DateTimeOffset.UtcNow);
+        var types = context.Get(GrainType) is { } type ? GrainScope.SpellType(type) : null;
+        var now = registers.Time.GetUtcNow();
         var scope = record.Settings with
         {
             Rules = [.. (types ?? new string?[] { null }).Select(static one => new AgeRule(one, null, AgeRule.AgeMin))],
@@ -176,7 +177,8 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
     private async IAsyncEnumerable<ScannedState> ListAsync(string prefix)
     {
         var query = new ListQuery(prefix) { WithValues = true };
-        await foreach (var register in registers.ListReadableAsync(query, one => Skip(one.Key, one.Problem), context.Token))
+        var all = registers.ListReadableAsync(query, one => Skip(one.Key, one.Problem), context.Token);
+        await foreach (var register in all)
         {
             ScannedState? state = null;
             try

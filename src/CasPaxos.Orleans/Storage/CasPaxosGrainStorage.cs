@@ -198,7 +198,8 @@ internal sealed partial class CasPaxosGrainStorage(
     }
 
     /// <summary>Finds out whether an earlier operation was applied, and applies it if it still can be.</summary>
-    private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(StateCall call, Progress progress, Try earlier)
+    private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(
+        StateCall call, Progress progress, Try earlier)
     {
         switch (await ExecuteAsync(call, earlier.Operation))
         {
@@ -327,10 +328,10 @@ internal sealed partial class CasPaxosGrainStorage(
             $"or read the state. {reason}"));
     }
 
-    private Exception Unavailable(StateCall call, Outcome outcome) => outcome is Outcome.Unavailable { Reason: var reason }
+    private Exception Unavailable(StateCall call, Outcome outcome) => outcome is Outcome.Unavailable failure
         ? call.CancelledOr(new GrainStateUnavailableException(
             $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb} now. Nothing was changed. " +
-            reason))
+            failure.Reason))
         : registers.ToException(call.Key.Register, outcome);
 
     private StateCall CallOf<T>(

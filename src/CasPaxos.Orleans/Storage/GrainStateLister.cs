@@ -169,7 +169,7 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             var stored = LargeValues.Open(register.Key, new(register.ETag, register.Value));
             var name = range.IsHashed(register.Key) ? record.FullName : register.Key.Text;
             return !record.Cleared && name is not null && range.FindGrain(name) is { } grain
-                ? new Row(register.Key, grain, stored.ETag.ToString(), register.Value, Failure: null) { Mark = stored.Mark }
+                ? new Row(register.Key, grain, $"{stored.ETag}", register.Value, Failure: null) { Mark = stored.Mark }
                 : null;
         }
         catch (InvalidDataException failure)

@@ -84,7 +84,8 @@ internal sealed class RegisterImport(
         if (wanted.Value is not { } value || (content is { } present && IsSame(present, value, logs)))
         {
             var restart = wanted.Value is null ? null : RootImport.FindRestart(current);
-            return raisesFence ? (ImportResult.Fenced, restart ?? new Change.Fence()) : (ImportResult.Unchanged, restart);
+            return raisesFence ? (ImportResult.Fenced, restart ?? new Change.Fence())
+                : (ImportResult.Unchanged, restart);
         }
 
         if (!current.Exists)

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace CasPaxos.Roots;
 
 /// <summary>Says that a grain's state may expire (rule E1). The default value says that it may not.</summary>
-/// <param name="Storage">A hash of the name of the storage. Keys do not show it, and storages may share a prefix.</param>
+/// <param name="Storage">A hash of the storage's name. Keys do not show it, and storages may share a prefix.</param>
 /// <param name="AgeSeconds">The age of the writer's setting, by which readers have renewed the stamp.</param>
 /// <param name="Stamp">The storage's expiry clock at a recent use, in milliseconds; 0 if the age has not begun.</param>
 /// <remarks>

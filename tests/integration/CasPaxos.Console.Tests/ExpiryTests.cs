@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -20,12 +19,14 @@ public sealed class ExpiryTests : IDisposable
         await WriteAsync(app, "Default", "basket/new");
         await WriteAsync(app, "Plain", "basket/older");
         await WriteAsync(app, "Plain", "profile/older");
-        await Eventually.HoldsAsync(async () => (await GetAsync(app, "basket/new")).Contains("Expires", StringComparison.Ordinal));
+        await Eventually.ReachedAsync(
+            () => GetAsync(app, "basket/new"), static page => page.Contains("Expires", StringComparison.Ordinal));
 
-        var (present, named) = (
-            await app.RunAsync(0, "expiry", "preview", "--list"),
-            await app.RunAsync(0, "expiry", "preview", "--after", "2 days", "--grain-type", "BasketGrain", "--state", "cart", "--json"));
-        var (table, older) = (await app.Browser.GetStringAsync("grains?type=basket"), await GetAsync(app, "basket/older"));
+        var present = await app.RunAsync(0, "expiry", "preview", "--list");
+        var named = await app.RunAsync(
+            0, "expiry", "preview", "--after", "2 days", "--grain-type", "BasketGrain", "--state", "cart", "--json");
+        var table = await app.Browser.GetStringAsync("grains?type=basket");
+        var older = await GetAsync(app, "basket/older");
 
         var due = DateTimeOffset.Parse(present.Split('\n')[0].Split('\t')[1], null);
         Assert.InRange(due - DateTimeOffset.UtcNow, TimeSpan.FromDays(32.9), TimeSpan.FromDays(33.1));
@@ -50,7 +51,8 @@ public sealed class ExpiryTests : IDisposable
         var (wrong, lone) = (
             await app.RunAsync(1, "expiry", "preview", "--after", "30"),
             await app.RunAsync(1, "expiry", "preview", "--after", "30d", "--state", "cart"));
-        var tried = await app.RunAsync(0, "expiry", "preview", "--after", "30d", "--grain-type", "basket", "--state", "cart");
+        var tried = await app.RunAsync(
+            0, "expiry", "preview", "--after", "30d", "--grain-type", "basket", "--state", "cart");
 
         Assert.Contains("such as 30d", wrong, StringComparison.Ordinal);
         Assert.Contains("--state needs --grain-type", lone, StringComparison.Ordinal);
@@ -73,14 +75,17 @@ public sealed class ExpiryTests : IDisposable
         var (report, status) = (await health.CheckHealthAsync(), await app.RunAsync(9, "expiry", "status"));
         await app.RunAsync(0, "expiry", "resume");
         await Eventually.HoldsAsync(async () => await CountAsync(app) == 0);
-        await Eventually.HoldsAsync(async () => (await app.RunAsync(0, "parts", "status")).StartsWith("Parts: 0 ", StringComparison.Ordinal));
+        await Eventually.ReachedAsync(
+            () => app.RunAsync(0, "parts", "status"), text => text.StartsWith("Parts: 0 ", StringComparison.Ordinal));
         await app.RunAsync(0, "expiry", "pause");
         await app.RunAsync(0, "import", backup);
         var imported = await app.RunAsync(0, "expiry", "preview");
         await app.RunAsync(0, "import", backup);
         await app.RunAsync(0, "expiry", "resume");
 
-        Assert.Contains("expiry resume", report.Entries.Single(one => one.Value.Status == HealthStatus.Degraded).Value.Description, StringComparison.Ordinal);
+        Assert.Matches(
+            "expiry of Default: No state expires now.*expiry resume",
+            report.Entries.Values.Single(static one => one.Status == HealthStatus.Degraded).Description);
         Assert.Contains("expiry rests. An operator has paused it", status, StringComparison.Ordinal);
         Assert.Matches(@"basket +cart +0 +2 +0\n", imported);
         await Eventually.HoldsAsync(async () => await CountAsync(app) == 0);

@@ -100,11 +100,14 @@ public sealed class ExpirySettingsTests
             random.NextBytes(bytes);
             var mark = new ExpiryMark((uint)random.Next(), random.Next(1, int.MaxValue), random.NextInt64());
             var shown = random.Next(2) == 0 ? own with { Version = random.Next(1, 1000) } : default(ETag?);
-            var value = random.Next(2) == 0 ? new StoredValue(own, bytes, null) : new(own, default, Manifest.Of(own.CreationId, 0, bytes));
+            var value = random.Next(2) == 0
+                ? new StoredValue(own, bytes, null)
+                : new(own, default, Manifest.Of(own.CreationId, 0, bytes));
 
             var payload = mark.Attach(value, shown);
             var (read, imported) = (LargeValue.Open(new(own, payload)), RootImport.ContentOf(payload)!.Value);
-            var failure = Record.Exception(() => LargeValue.Open(new(own, payload[..random.Next(8, ExpiryMark.HeadBytes)])));
+            var truncated = payload[..random.Next(8, ExpiryMark.HeadBytes)];
+            var failure = Record.Exception(() => LargeValue.Open(new(own, truncated)));
 
             Assert.Equal((mark, shown ?? own, value.Manifest), (read.Mark, read.ETag, read.Manifest));
             Assert.Equal(value.Inline.ToArray(), read.Inline.ToArray());

@@ -34,8 +34,8 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
         var run = MutantBuilder.Build(mutant, typeof(ExpiryRun))
             .GetMethod(nameof(ExpiryRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, long)>>();
 
-        var (seed, violation) = Enumerable.Range((int)mutant.From, SearchMax).Select(seed => (seed, run(seed).Violation))
-            .FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = Enumerable.Range((int)mutant.From, SearchMax)
+            .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
 
         Assert.NotNull(violation);
         Assert.Null(ExpiryRun.Run(seed).Violation);

@@ -46,7 +46,8 @@ public sealed class ExpiryTests(SharedDatabases databases)
         Assert.Equal(new("lock", 7), ((Outcome.Applied)await registers.GetAsync(KeyOf(cluster, fenced))).Fence);
         await Task.WhenAll(held.SetAsync("no conflict"), migrated.SetAsync("no conflict"));
         var parts = new ListQuery(PartKeys.PrefixOf($"grains/{cluster.Options.ServiceId}/"));
-        await Eventually.HoldsAsync(async () => await PartStore.Of(registers).Registers.ListAllAsync(parts).CountAsync() == 0);
+        await Eventually.HoldsAsync(
+            async () => await PartStore.Of(registers).Registers.ListAllAsync(parts).CountAsync() == 0);
     }
 
     [SkippableFact]

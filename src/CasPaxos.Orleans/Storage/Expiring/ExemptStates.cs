@@ -26,7 +26,8 @@ internal sealed class ExemptStates
     public static ExemptStates Of(IServiceProvider services)
     {
         var (found, resolver) = (new ExemptStates(), services.GetService<GrainTypeResolver>());
-        foreach (var grain in resolver is null ? [] : services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes ?? [])
+        var classes = resolver is null ? null : services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes;
+        foreach (var grain in classes ?? [])
         {
             found.Add(ScannedState.NameOf(resolver!.GetGrainType(grain).ToString()), grain);
         }

@@ -54,7 +54,7 @@ internal static class ExpiryOptions
         options.KeyPrefix,
         IsMoving: options.MovePhase != MovePhase.None,
         [
-            .. options.ExpireAfter > TimeSpan.Zero ? [new(null, null, RoundUp(options.ExpireAfter))] : Array.Empty<AgeRule>(),
+            .. new[] { new AgeRule(null, null, RoundUp(options.ExpireAfter)) }.Where(all => all.Age > TimeSpan.Zero),
             .. options.ExpiryRules.SelectMany(item => Resolve(item, services)),
         ]);
 

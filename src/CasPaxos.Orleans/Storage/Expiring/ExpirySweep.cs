@@ -124,7 +124,8 @@ internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers
         var result = await request;
         var took = registers.Time.GetElapsedTime(began);
         pass.Work += took;
-        await Task.Delay(PauseFactor * took < PauseMax ? PauseFactor * took : PauseMax, registers.Time, cancellationToken);
+        var pause = PauseFactor * took;
+        await Task.Delay(pause < PauseMax ? pause : PauseMax, registers.Time, cancellationToken);
         return result;
     }
 

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 
-/// <summary>The background work of expiry on one silo: the clock, the renewals and the sweep. It reports rests.</summary>
+/// <summary>The background work of expiry on one silo: the clock, the renewals and the sweep.</summary>
 internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time, ILogger logger) : IHealthSource
 {
     /// <summary>Each start of a silo stops the clock for a moment, and each outage fails a step.</summary>

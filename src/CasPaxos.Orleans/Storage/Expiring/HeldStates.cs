@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 /// <param name="Stamp">Not later than its stamp.</param>
 internal readonly record struct Hold(string State, AgeRule Rule, long Stamp);
 
-/// <summary>The expiring states that were used on this silo, for as long as their grains are active (rule E2).</summary>
+/// <summary>The expiring states that were used on this silo, while their grains are active (rule E2).</summary>
 internal sealed class HeldStates(IExpirySilo silo)
 {
     /// <summary>A list of all activations is costly, so the holds of ended ones stay for up to so many calls.</summary>
@@ -56,6 +56,7 @@ internal sealed class HeldStates(IExpirySilo silo)
 
         return stale;
 
-        bool IsStale(Hold hold) => hold.Stamp == 0 || now - hold.Stamp >= ExpiryRules.RenewalAge(hold.Rule.Milliseconds);
+        bool IsStale(Hold hold) =>
+            hold.Stamp == 0 || now - hold.Stamp >= ExpiryRules.RenewalAge(hold.Rule.Milliseconds);
     }
 }

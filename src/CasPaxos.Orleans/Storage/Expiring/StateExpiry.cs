@@ -53,7 +53,7 @@ internal sealed class StateExpiry(
         }
     }
 
-    /// <summary>Returns the mark for a value that is about to be written. Call <see cref="PrepareAsync"/> first.</summary>
+    /// <summary>Returns the mark for a new value. Call <see cref="PrepareAsync"/> first.</summary>
     public async ValueTask<ExpiryMark> MarkAsync(
         GrainId grain, string state, AgeRule rule, int length, CancellationToken cancellationToken)
     {
@@ -84,7 +84,8 @@ internal sealed class StateExpiry(
             var stored = LargeValues.Open(key, found);
             var mark = await FindRenewalAsync(stored, rule, cancellationToken);
             var register = new ListedRegister(key, found.ETag) { Fence = applied.Fence };
-            var outcome = mark is null ? read : await changes.RemarkAsync(register, stored, mark.Value, cancellationToken);
+            var outcome = mark is { } next ? await changes.RemarkAsync(register, stored, next, cancellationToken)
+                : read;
             if (outcome is Outcome.Applied)
             {
                 Remember(grain, state, rule, mark ?? stored.Mark);

@@ -78,7 +78,7 @@ internal sealed class SimulatedSilo : IExpirySilo
         Start(BrowseAsync);
     }
 
-    /// <summary>Writes the states that other settings protect: a record of Orleans, and one of another storage.</summary>
+    /// <summary>Writes states that must stay: a record of Orleans, and one of another storage.</summary>
     public void StartOthers() => Start(async () =>
     {
         var other = NewStorage("Other", [new(null, null, TimeSpan.FromDays(1))]);
@@ -92,7 +92,7 @@ internal sealed class SimulatedSilo : IExpirySilo
         await TryAsync(NewStorage("Plain", []).ReadStateAsync, moved, new());
     });
 
-    /// <summary>Holding a state is a use. A renewal may need some tries, so the judge allows a quarter of the age.</summary>
+    /// <summary>Holding a state is a use. A renewal may need some tries, so it has a quarter of the age.</summary>
     public void ReportHolds()
     {
         var allowed = Process.Age.Ticks / 4;

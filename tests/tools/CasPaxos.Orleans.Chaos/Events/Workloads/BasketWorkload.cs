@@ -31,12 +31,13 @@ internal sealed class BasketWorkload(Silos silos, Timeline timeline) : Workload(
     {
         await Silos.InsistAsync($"read {Held}");
         CheckContent(await ReadAsync($"read {Written}"));
-        var isEmpty = await Silos.WaitAsync(async () => await ListAsync() is { } present ? present.Count : int.MaxValue);
+        var isEmpty = await Silos.WaitAsync(async () => (await ListAsync())?.Count ?? int.MaxValue);
         Complain("the listing", isEmpty ? [] : Ledger.Name("not expired", await ReadAsync("list")));
         var uses = Entries.Where(static one => one.IsAcknowledged && one.Writer != Lister).ToList();
         Complain("within its age", Ledger.Name(
             $"{Ledger.Lost} baskets",
-            uses.Where(use => Timeline.Keeps(use) && IsMissing(use, use.Answered, use.Sent)).Select(BasketOf).Distinct()));
+            uses.Where(use => Timeline.Keeps(use) && IsMissing(use, use.Answered, use.Sent))
+                .Select(BasketOf).Distinct()));
         Complain("after a rollback", Ledger.Name(
             $"{Ledger.Lost} baskets",
             from rollback in Timeline.Rollbacks
@@ -88,7 +89,7 @@ internal sealed class BasketWorkload(Silos silos, Timeline timeline) : Workload(
         return present;
     }
 
-    /// <summary>True if a look that began after one time has missed a basket, within an age from another time.</summary>
+    /// <summary>True if a look after one time has missed a basket, within an age from another time.</summary>
     private bool IsMissing(Entry use, long after, long ageBegan) =>
         _looks.Any(look => look.Asked > after && look.Answered - ageBegan < Age && look.Lacks(BasketOf(use)));
 
