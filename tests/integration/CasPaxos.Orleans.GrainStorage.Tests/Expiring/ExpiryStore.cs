@@ -38,7 +38,7 @@ internal sealed class ExpiryStore(EventQueue events, SimulationRandom random, Ex
         if (outcome is Outcome.Applied applied && !change.IsRead && _applied.TryAdd(operation.Id, applied)
             && key.Text.StartsWith("grains/", StringComparison.Ordinal) && !operation.IsSoleWriter)
         {
-            Judge(sender, key, before, applied.Current);
+            Judge(sender, key, before, Inner.Registers.GetValueOrDefault(key));
         }
 
         return outcome is Outcome.Applied done ? done with { Fence = fence } : outcome;
