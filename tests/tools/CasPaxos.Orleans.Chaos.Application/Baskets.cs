@@ -18,7 +18,7 @@ public sealed class Baskets : IFeature
     /// <summary>By the binder, because the latest release has no such setting. Its states expire afterwards.</summary>
     public void Configure(ISiloBuilder silo) => silo.AddCasPaxosGrainStorage(
         Features.Baskets,
-        static options => new ConfigurationBuilder()
+        static (CasPaxosGrainStorageOptions options) => new ConfigurationBuilder()
             .AddInMemoryCollection(new Dictionary<string, string?>
             {
                 ["ExpiryRules:0:GrainType"] = nameof(BasketGrain),

@@ -60,8 +60,8 @@ internal static class ExpiryOptions
 
     /// <summary>Returns the names in the rules for which this silo has no grain. Other silos may have one.</summary>
     public static IEnumerable<string> FindUnknown(CasPaxosGrainStorageOptions options, IServiceProvider services) =>
-        options.ExpiryRules.Select(static item => item.GrainType!.Trim())
-            .Where(name => StateCodec.FindTypes(name, services) is []);
+        options.ExpiryRules.Select(static item => item.GrainType?.Trim() ?? "")
+            .Where(name => name is not "" && StateCodec.FindTypes(name, services) is []);
 
     private static IEnumerable<AgeRule> Resolve(StateExpiryRule item, IServiceProvider services)
     {

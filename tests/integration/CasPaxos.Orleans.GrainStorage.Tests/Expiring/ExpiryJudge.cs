@@ -38,6 +38,10 @@ internal sealed class ExpiryJudge(EventQueue events)
         }
     }
 
+    /// <summary>An activation has held a state at a time. It cannot save one that has expired before.</summary>
+    public void Hold(string? etag, long at) =>
+        Use(ETag.TryParse(etag, out var parsed) && _deleted.ContainsKey(parsed.CreationId) ? null : etag, at);
+
     /// <summary>A silo whose setting has an age has deleted a state.</summary>
     public void Delete(RegisterKey key, ETag etag, TimeSpan age)
     {

@@ -50,7 +50,7 @@ internal sealed class ExpiryRun
     public bool IsOver { get; private set; }
 
     public ExpiryRecord? Record => ExpiryProcess.Decode(Store.Inner.Registers.GetValueOrDefault(ExpiryProcess.ClockKey))
-        ?.Storages.FirstOrDefault();
+        ?.Storages[0];
 
     /// <returns>The violation, if any, and the numbers of deletions and of events.</returns>
     public static (string? Violation, int Deleted, long Events) Run(long seed)

@@ -99,7 +99,7 @@ internal sealed class SimulatedSilo : IExpirySilo
         foreach (var state in _active.Values.Where(
             _ => _kind != SiloKind.Stranger && _run.Events.Now - HealthySince > allowed))
         {
-            _run.Judge.Use(state.ETag, _run.Judge.Now - allowed);
+            _run.Judge.Hold(state.ETag, _run.Judge.Now - allowed);
         }
     }
 
