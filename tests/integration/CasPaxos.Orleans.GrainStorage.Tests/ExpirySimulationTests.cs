@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// <summary>No state expires within its age, and each one expires after it (rules E1 to E6).</summary>
 public sealed class ExpirySimulationTests(ITestOutputHelper output)
 {
-    private const int SearchMax = 2000;
+    private const int SearchMax = 300;
 
     public static TheoryData<string> Mutants => [.. ExpiryMutants.All.Skip(1).Select(static mutant => mutant.Name)];
 

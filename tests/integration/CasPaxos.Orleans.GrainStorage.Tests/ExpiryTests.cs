@@ -6,6 +6,7 @@ using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Runtime.Placement;
 using Orleans.Storage;
 using Orleans.TestingHost;
 
@@ -22,7 +23,7 @@ public sealed class ExpiryTests(SharedDatabases databases)
         var (registers, storage) = (Find<IRegisterClient>(cluster), Storage(cluster));
         var (held, migrated, idle) = (Text(cluster, "held"), Text(cluster, "migrated"), Text(cluster, "idle"));
         await Task.WhenAll(held.SetAsync("held"), migrated.SetAsync("migrated"), idle.SetAsync("idle"));
-        await cluster.MigrateAsync(migrated);
+        await MigrateAsync(cluster, migrated);
         await cluster.Client.GetGrain<IBankGrain>(0).PayInAsync("ada", 100);
         await cluster.Client.GetGrain<IListenerGrain>(Guid.NewGuid()).SubscribeAsync();
         await cluster.DeactivateAsync(cluster.Client.GetGrain<IAccountGrain>("ada"));
@@ -69,6 +70,15 @@ public sealed class ExpiryTests(SharedDatabases databases)
         var listed = await lister.ListAsync<TestState>(query).SingleAsync();
         Assert.Equal((state.ETag, state.State!.Bytes.Length), (listed.ETag, listed.State.Bytes.Length));
         await storage.WriteAsync(Grain("read"), state, "no conflict");
+    }
+
+    private static async Task MigrateAsync(InProcessTestCluster cluster, IGrain grain)
+    {
+        Assert.True(cluster.TryGetGrainContext(grain.GetGrainId(), out var before));
+        var target = cluster.Silos.Single(silo => !silo.SiloAddress.Equals(before.Address.SiloAddress)).SiloAddress;
+        before.Migrate(new() { [IPlacementDirector.PlacementHintKey] = target });
+        await Eventually.HoldsAsync(() => Task.FromResult(
+            cluster.TryGetGrainContext(grain.GetGrainId(), out var after) && target.Equals(after.Address.SiloAddress)));
     }
 
     private static GrainId Grain(string key) => GrainId.Create("test", key);

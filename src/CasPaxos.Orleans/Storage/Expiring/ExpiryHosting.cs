@@ -70,7 +70,7 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
         if (parts.Expiry.IsOn)
         {
             _expiry = parts.Expiry;
-            var watch = new ExpiryWatch(_expiry, parts.Registers.Time, logger)
+            var watch = new ExpiryWatch(_expiry, TimeProvider.System, logger)
             {
                 Health = services.GetService<HealthSources>(),
             };
