@@ -54,7 +54,7 @@ internal sealed record ExpiryRecord(ExpirySettings Settings)
     /// <summary>Tells people why no state expires; null if they do. Silos without a setting never write here.</summary>
     public string? FindRest(DateTimeOffset now) => ExpiryClock.FindRest(this, Settings, Strangers)
         ?? (now - AdvancedAt > TimeSpan.FromMinutes(10)
-            ? $"No silo has run with these settings since {AdvancedAt:u}."
+            ? $"The ages have stood still since {AdvancedAt:u}. No silo has these settings, or a team has no quorum."
             : null);
 }
 

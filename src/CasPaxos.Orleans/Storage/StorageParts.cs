@@ -31,7 +31,7 @@ internal sealed class StorageParts : SiloMove
         Codec = new StateCodec(options, Registers, services);
         var expiring = ExpiryOptions.ToSettings(name, serviceId, options, services);
         Expiry = new(
-            new(expiring, ExpiryHosting.Connect(registers), new ExpirySilo(services), TimeProvider.System),
+            new(expiring, ExpiryHosting.Connect(registers), registers, new ExpirySilo(services), TimeProvider.System),
             Registers,
             new(Registers, () => options.TimeLimit.TimeoutFor(Registers)),
             expiring.IsOn ? ExemptStates.Of(services) : ExemptStates.None);

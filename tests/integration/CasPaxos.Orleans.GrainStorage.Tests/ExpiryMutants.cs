@@ -122,5 +122,9 @@ internal static class ExpiryMutants
             "expiry-keeps-future-stamps",
             "A state with the stamp of a wrong clock stays until the clock gets there.",
             new Patch(Rules, "found.Stamp > now + SlackOf(rule.Milliseconds, written)", "false")),
+        new(
+            "expiry-counts-silent-teams",
+            "States age while their team has no quorum.",
+            new Patch("ExpiryKeeper.cs", "LacksTeam ? record.Now : ", "")),
     ];
 }

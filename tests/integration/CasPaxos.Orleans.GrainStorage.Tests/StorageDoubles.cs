@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Proposers;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -255,7 +256,8 @@ internal static class Storages
     public static IGrainStorageSerializer Serializer { get; } =
         new OrleansGrainStorageSerializer(Services.GetRequiredService<Serializer>());
 
-    public static IGrainStorage Make(IRegisterClient client, Action<CasPaxosGrainStorageOptions>? configure = null)
+    public static IGrainStorage Make(
+        IRegisterClient client, Action<CasPaxosGrainStorageOptions>? configure = null, StateExpiry? expiry = null)
     {
         var options = new CasPaxosGrainStorageOptions { GrainStorageSerializer = Serializer, Timeout = Ample };
         configure?.Invoke(options);
@@ -266,7 +268,10 @@ internal static class Storages
             client,
             new StateCodec(options, client, Services),
             Services.GetRequiredService<IActivatorProvider>(),
-            NullLogger<CasPaxosGrainStorage>.Instance);
+            NullLogger<CasPaxosGrainStorage>.Instance)
+        {
+            Expiry = expiry,
+        };
     }
 
     /// <summary>

@@ -1,9 +1,13 @@
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 
 /// <summary>One silo's access to the expiry clock of a storage (rule E4). Times are milliseconds.</summary>
-internal sealed class ExpiryKeeper(ExpirySettings settings, UpdateExpiry update, IExpirySilo silo, TimeProvider time)
+internal sealed class ExpiryKeeper(
+    ExpirySettings settings, UpdateExpiry update, IRegisterClient registers, IExpirySilo silo, TimeProvider time)
 {
     private volatile Reading? _last;
 
@@ -19,6 +23,9 @@ internal sealed class ExpiryKeeper(ExpirySettings settings, UpdateExpiry update,
     /// <summary>The record at the last reading; null before the first.</summary>
     public ExpiryRecord? Last => _last?.Record;
 
+    /// <summary>True if a team did not answer at the last look.</summary>
+    public bool LacksTeam { get; private set; }
+
     /// <summary>
     /// Returns a stamp for a use that begins now. A stamp that is too late only keeps a state longer. So it takes the
     /// faster of the two clocks, and needs no new reading: a silent team 0 must not stop the states of other teams.
@@ -33,12 +40,16 @@ internal sealed class ExpiryKeeper(ExpirySettings settings, UpdateExpiry update,
     /// <summary>Enters this silo in the record, and advances the clock if it may.</summary>
     public async Task LookAsync(CancellationToken cancellationToken)
     {
+        LacksTeam = !await AllTeamsAnswerAsync(cancellationToken);
         await ChangeAsync(
             record =>
             {
                 var now = NewMoment();
                 var (byTimer, byDay) = Between(_counted ?? now, now);
-                (_counted, _count) = (now, ExpiryClock.Count(_count, byTimer, byDay, record.Now, settings.Step));
+
+                // Nobody can use or renew the states of a silent team, so they must not age.
+                _count = LacksTeam ? record.Now : ExpiryClock.Count(_count, byTimer, byDay, record.Now, settings.Step);
+                _counted = now;
                 _hasJumped |= Math.Abs(byDay - byTimer) > ExpiryClock.Jump;
                 return ExpiryClock.Look(record, new(silo.Self, silo.ListLive(), settings, _count, _hasJumped, now.Day));
             },
@@ -69,6 +80,20 @@ internal sealed class ExpiryKeeper(ExpirySettings settings, UpdateExpiry update,
 
     /// <summary>Says why this silo must not sweep by a record; null if it may.</summary>
     public string? FindRest(ExpiryRecord record) => ExpiryClock.FindRest(record, settings, silo.ListLive());
+
+    /// <summary>The clock is on team 0 alone, but a listing needs a quorum of each team that has states.</summary>
+    private async Task<bool> AllTeamsAnswerAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await registers.ListAsync(new ListQuery(settings.DataPrefix) { Limit = 1 }, cancellationToken);
+            return true;
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure) || failure is AcceptorUnavailableException)
+        {
+            return false;
+        }
+    }
 
     private Moment NewMoment() => new(time.GetTimestamp(), time.GetUtcNow());
 

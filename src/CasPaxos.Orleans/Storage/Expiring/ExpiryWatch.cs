@@ -12,7 +12,7 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
 
     private static readonly TimeSpan LogAgain = TimeSpan.FromMinutes(10);
 
-    private long? _strangersSince;
+    private long? _restsSince;
     private volatile string? _rest;
     private volatile string? _sweepProblem;
 
@@ -41,12 +41,13 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
     {
         await expiry.Keeper.LookAsync(stop);
         var record = expiry.Keeper.Last!;
-        var rest = expiry.Keeper.FindRest(record);
-        _strangersSince = rest is null ? null : _strangersSince ?? time.GetTimestamp();
+        var rest = expiry.Keeper.FindRest(record)
+            ?? (expiry.Keeper.LacksTeam ? "The states cannot be listed. A team may have no quorum." : null);
+        _restsSince = rest is null ? null : _restsSince ?? time.GetTimestamp();
 
         // A move is planned, and has a status of its own.
         var isNews = record.Pause != ExpiryPause.None
-            || (!record.Settings.IsMoving && _strangersSince is { } since && time.GetElapsedTime(since) >= Tolerance);
+            || (!record.Settings.IsMoving && _restsSince is { } since && time.GetElapsedTime(since) >= Tolerance);
         var (before, now) = (_rest, _rest = isNews ? rest : null);
         if (now is not null && now != before)
         {

@@ -14,7 +14,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
     {
         var place = run.Random.Next(run.Silos.Count);
         var silo = run.Silos[place];
-        return run.Random.Next(13) switch
+        return run.Random.Next(14) switch
         {
             0 => RestAsync(() => run.Restart(place), end: null),
             1 => SuspendAsync(place),
@@ -28,6 +28,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
             9 => PauseOftenAsync(),
             10 => UndoAsync(),
             11 => ChangeAgeAsync(),
+            12 => SilenceTeamAsync(silo),
             _ => RestoreWithStampsAsync(),
         };
     }
@@ -78,6 +79,20 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
         await run.WaitAsync(NextLength());
         (isOutage ? run.Judge.EndOutage : default(Action))?.Invoke();
         silos.ForEach(silo => (silo.Process.IsCutOff, silo.HealthySince) = (false, run.Events.Now));
+    }
+
+    /// <summary>A team without the clock has no quorum, for longer than a state lives. No state may age.</summary>
+    private async Task SilenceTeamAsync(SimulatedSilo holder)
+    {
+        await holder.HoldAsync("far");
+        run.Silos.ForEach(static silo => silo.Process.LacksTeam = true);
+        await run.WaitAsync(0.2); // The clock may have counted this far ahead.
+        run.Judge.BeginOutage();
+        await run.WaitAsync(1.5);
+        run.Judge.EndOutage();
+        run.Silos.ForEach(static silo => silo.Process.LacksTeam = false);
+        await run.WaitAsync(1); // The last lost renewal still waits for its deadline.
+        holder.Release();
     }
 
     private async Task LoseClockAsync(SimulatedSilo silo)

@@ -16,6 +16,9 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(0.2);
 
+    /// <summary>How long an operation waits for a silent team.</summary>
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
+
     private readonly EventQueue _events;
     private readonly ExpiryStore _store;
     private readonly ExpiryJudge _judge;
@@ -52,8 +55,13 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     /// <summary>It reaches the states, but not the clock, which is on another team.</summary>
     public bool LacksClock { get; set; }
 
+    /// <summary>It does not reach team 1.</summary>
+    public bool LacksTeam { get; set; }
+
     /// <summary>The ETag in its last answer.</summary>
     public ETag LastSeen { get; private set; }
+
+    public static int TeamOf(RegisterKey key) => key.Text.Contains("/far", StringComparison.Ordinal) ? 1 : 0;
 
     public async Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
@@ -64,9 +72,11 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
             _judge.Fail($"{key} is deleted by a listing that began while expiry must rest");
         }
 
-        var sentAt = _events.Now;
+        var (sentAt, isSilent) = (_events.Now, LacksTeam && TeamOf(key) == 1);
         var outcome = await CallAsync(
-            () => _store.Execute(this, key, operation, sentAt), isLost: LacksClock && key == ClockKey);
+            () => _store.Execute(this, key, operation, sentAt),
+            isLost: isSilent || (LacksClock && key == ClockKey),
+            isSilent ? Deadline : Patience);
         LastSeen = (outcome as Outcome.Applied)?.ETag ?? default;
         return outcome ?? (operation.Change.IsRead
             ? new Outcome.Unavailable("No answer.")
@@ -76,7 +86,10 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
     {
         _listedAt = query.WithValues ? _events.Now : _listedAt;
-        return await CallAsync(() => _store.List(query), isLost: false) ?? throw ToException(ClockKey, null);
+        var isSilent = LacksTeam && query.Prefix.StartsWith("grains/", StringComparison.Ordinal);
+        var page = await CallAsync(() => _store.List(query), isLost: isSilent && query.OnSilentTeam is null, Patience)
+            ?? throw ToException(ClockKey, null);
+        return isSilent ? page with { Registers = [.. page.Registers.Where(one => TeamOf(one.Key) == 0)] } : page;
     }
 
     public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default) =>
@@ -107,11 +120,11 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     public static ExpiryRecords? Decode(Snapshot register) =>
         register.Exists ? Documents.Read<ExpiryRecords>(register.Payload.Span) : null;
 
-    private async Task<T?> CallAsync<T>(Func<T?> serve, bool isLost)
+    private async Task<T?> CallAsync<T>(Func<T?> serve, bool isLost, TimeSpan patience)
         where T : class
     {
         var answer = new TaskCompletionSource<T?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var timer = Time.CreateTimer(_ => answer.TrySetResult(null), null, Patience, Timeout.InfiniteTimeSpan);
+        using var timer = Time.CreateTimer(_ => answer.TrySetResult(null), null, patience, Timeout.InfiniteTimeSpan);
         if (!IsCutOff && !isLost)
         {
             _store.Inner.Transmit(() => Answer(serve()));

@@ -37,6 +37,7 @@ internal sealed class SimulatedSilo : IExpirySilo
     private readonly ExpiryRun _run;
     private readonly SimulationRandom _random;
     private readonly Dictionary<GrainId, GrainState<Cart>> _active = [];
+    private readonly List<GrainId> _held = [];
     private readonly SiloKind _kind;
     private readonly CasPaxosGrainStorage _storage;
 
@@ -92,6 +93,22 @@ internal sealed class SimulatedSilo : IExpirySilo
         await TryAsync(NewStorage("Plain", []).ReadStateAsync, moved, new());
     });
 
+    /// <summary>Writes a basket that nobody else uses, and keeps its grain active until it is released.</summary>
+    /// <param name="name">"far" for a basket on team 1.</param>
+    public Task HoldAsync(string name) => Process.Threads.Start(() =>
+    {
+        var (basket, state) = (NewBasket(name), new GrainState<Cart>(new()));
+        _active[basket] = state;
+        _held.Add(basket);
+        return RetryAsync(_storage.WriteStateAsync, basket, state);
+    });
+
+    public void Release()
+    {
+        _held.ForEach(basket => _active.Remove(basket));
+        _held.Clear();
+    }
+
     /// <summary>Holding a state is a use. A renewal may need some tries, so it has a quarter of the age.</summary>
     public void ReportHolds()
     {
@@ -102,6 +119,8 @@ internal sealed class SimulatedSilo : IExpirySilo
             _run.Judge.Hold(state.ETag, _run.Judge.Now - allowed);
         }
     }
+
+    private GrainId NewBasket(string name) => GrainId.Create("basket", $"{name}{_run.Events.Executed}");
 
     private void Start(Func<Task> work) => _run.Watch(Process.Threads.Start(work));
 
@@ -150,6 +169,15 @@ internal sealed class SimulatedSilo : IExpirySilo
         }
     }
 
+    private async Task RetryAsync(
+        Func<string, GrainId, IGrainState<Cart>, Task> call, GrainId grain, GrainState<Cart> state)
+    {
+        while (!await TryAsync(call, grain, state))
+        {
+            await PauseAsync(0.01);
+        }
+    }
+
     private async Task<bool> TryAsync(
         Func<string, GrainId, IGrainState<Cart>, Task> call, GrainId grain, GrainState<Cart> state)
     {
@@ -187,7 +215,7 @@ internal sealed class SimulatedSilo : IExpirySilo
             Timeout = TimeSpan.FromSeconds(1),
         };
         var settings = new ExpirySettings("shop", name, "grains", IsMoving: _kind == SiloKind.Moving, rules);
-        var keeper = new ExpiryKeeper(settings, Process.UpdateAsync, this, Process.Time);
+        var keeper = new ExpiryKeeper(settings, Process.UpdateAsync, Process, this, Process.Time);
         return new(
             name,
             "shop",
