@@ -34,7 +34,10 @@ internal sealed class StorageParts : SiloMove
             new(expiring, ExpiryHosting.Connect(registers), registers, new ExpirySilo(services), TimeProvider.System),
             Registers,
             new(Registers, () => options.TimeLimit.TimeoutFor(Registers)),
-            expiring.IsOn ? ExemptStates.Of(services) : ExemptStates.None);
+            expiring.IsOn ? ExemptStates.Of(services) : ExemptStates.None)
+        {
+            TeamOf = key => ExpiryHosting.TeamOf(registers, key),
+        };
         var plain = new CasPaxosGrainStorage(
             name,
             serviceId,

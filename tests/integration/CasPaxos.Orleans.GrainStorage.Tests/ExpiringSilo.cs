@@ -22,7 +22,10 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IExpirySilo
     {
         var settings = new ExpirySettings(Storages.ServiceName, "test", "grains", IsMoving: false, rules);
         var keeper = new ExpiryKeeper(settings, UpdateAsync, this, this, _time);
-        Expiry = new(keeper, this, new(this, static () => null), exempt ?? ExemptStates.None);
+        Expiry = new(keeper, this, new(this, static () => null), exempt ?? ExemptStates.None)
+        {
+            TeamOf = static key => key.Text.Contains("/far", StringComparison.Ordinal) ? 1 : 0,
+        };
         Storage = Storages.Make(this, expiry: Expiry);
     }
 

@@ -126,5 +126,9 @@ internal static class ExpiryMutants
             "expiry-counts-silent-teams",
             "States age while their team has no quorum.",
             new Patch("ExpiryKeeper.cs", "LacksTeam ? record.Now : ", "")),
+        new(
+            "expiry-renews-behind-silent-teams",
+            "The renewals on all teams wait for those on a silent one.",
+            new Patch(States, "TeamOf(KeyOf(one.Grain, one.Hold.State))", "0")),
     ];
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -48,6 +49,11 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             $"Expiry needs a client of this library. Derive a decorator from {nameof(DelegatingRegisterClient)}.");
         await ExpiryRecords.In(client).UpdateAsync(change, cancellationToken);
     };
+
+    /// <summary>Returns the team that has a register. The clock must have been read, which opens the host.</summary>
+    public static int TeamOf(IRegisterClient registers, RegisterKey key) =>
+        (registers.Find<HostedRegisters>()?.Client ?? registers.Find<RegisterClient>())
+            ?.Configuration.For(key).Holder.Team ?? 0;
 
     public void Participate(ISiloLifecycle lifecycle)
     {

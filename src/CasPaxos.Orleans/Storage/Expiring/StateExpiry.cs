@@ -21,6 +21,12 @@ internal sealed class StateExpiry(
     private readonly ConcurrentDictionary<GrainType, string> _typeNames = [];
     private readonly Lazy<IFormatGate?> _formats = new(() => PartStore.Find(registers)?.Formats);
 
+    /// <summary>The latest pass of renewals, by team.</summary>
+    private readonly Dictionary<int, Task<string?>> _passes = [];
+
+    /// <summary>Returns the number of the team that has a register.</summary>
+    public Func<RegisterKey, int> TeamOf { get; init; } = static _ => 0;
+
     public ExpiryKeeper Keeper => keeper;
 
     public bool IsOn { get; } = keeper.Settings.IsOn;
@@ -100,33 +106,62 @@ internal sealed class StateExpiry(
         return read;
     }
 
-    /// <summary>Renews the states of this silo's activations. Returns the first failure; null for none.</summary>
+    /// <summary>
+    /// Begins to renew the states of this silo's activations, and does not wait for that. Each team has a pass of its
+    /// own, so that a silent one delays no states of the others. Calls must not overlap.
+    /// </summary>
+    /// <returns>The first failure of the passes that have ended since the last call; null for none.</returns>
     public async Task<string?> RenewHeldAsync(CancellationToken cancellationToken)
     {
-        var problem = (await PrepareAsync(cancellationToken))?.Reason;
-        foreach (var some in (problem is null ? Held.FindStale(keeper.Estimate()) : []).Chunk(RenewalsAtOnce))
+        if (await PrepareAsync(cancellationToken) is { } failure)
         {
-            var problems = await Task.WhenAll(some.Select(one => RenewAsync(one.Grain, one.Hold, cancellationToken)));
-            problem ??= problems.OfType<string>().FirstOrDefault();
+            return failure.Reason;
+        }
+
+        var ended = _passes.Where(static one => one.Value.IsCompleted).ToList();
+        ended.ForEach(one => _passes.Remove(one.Key));
+        var teams = Held.FindStale(keeper.Estimate()).GroupBy(one => TeamOf(KeyOf(one.Grain, one.Hold.State)));
+        foreach (var team in teams.Where(one => !_passes.ContainsKey(one.Key)))
+        {
+            _passes[team.Key] = RenewAllAsync(team, cancellationToken);
+        }
+
+        return (await Task.WhenAll(ended.Select(static one => one.Value))).OfType<string>().FirstOrDefault();
+    }
+
+    /// <summary>Reads a state, and renews it if its stamp is old. Returns the read, or else the failure.</summary>
+    public async Task<Outcome> RenewAsync(
+        GrainId grain, string state, AgeRule rule, CancellationToken cancellationToken)
+    {
+        var key = KeyOf(grain, state);
+        try
+        {
+            var read = await changes.ReadAsync(key, cancellationToken);
+            return await UseAsync(grain, state, rule, key, read, cancellationToken);
+        }
+        catch (Exception failure)
+            when (failure is InvalidDataException or ArgumentException or OperationCanceledException)
+        {
+            // One damaged state must not keep the others from their renewal.
+            return new Outcome.Unavailable(failure.Message);
+        }
+    }
+
+    private async Task<string?> RenewAllAsync(IEnumerable<(GrainId Grain, Hold Hold)> stale, CancellationToken stop)
+    {
+        string? problem = null;
+        foreach (var some in stale.Chunk(RenewalsAtOnce).TakeWhile(_ => !stop.IsCancellationRequested))
+        {
+            var reads = await Task.WhenAll(
+                some.Select(one => RenewAsync(one.Grain, one.Hold.State, one.Hold.Rule, stop)));
+            problem ??= reads.OfType<Outcome.Unavailable>().FirstOrDefault()?.Reason;
         }
 
         return problem;
     }
 
-    private async Task<string?> RenewAsync(GrainId grain, Hold hold, CancellationToken cancellationToken)
-    {
-        var key = GrainStateKey.Of(keeper.Settings.KeyPrefix, keeper.Settings.Service, grain, hold.State).Register;
-        try
-        {
-            var read = await changes.ReadAsync(key, cancellationToken);
-            return (await UseAsync(grain, hold.State, hold.Rule, key, read, cancellationToken) as Outcome.Unavailable)
-                ?.Reason;
-        }
-        catch (Exception failure) when (failure is InvalidDataException or ArgumentException)
-        {
-            return failure.Message; // One damaged state must not keep the others from their renewal.
-        }
-    }
+    private RegisterKey KeyOf(GrainId grain, string state) =>
+        GrainStateKey.Of(keeper.Settings.KeyPrefix, keeper.Settings.Service, grain, state).Register;
 
     private async ValueTask<ExpiryMark?> FindRenewalAsync(
         StoredValue stored, AgeRule? rule, CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
     {
         var place = run.Random.Next(run.Silos.Count);
         var silo = run.Silos[place];
-        return run.Random.Next(14) switch
+        return run.Random.Next(15) switch
         {
             0 => RestAsync(() => run.Restart(place), end: null),
             1 => SuspendAsync(place),
@@ -29,6 +29,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
             10 => UndoAsync(),
             11 => ChangeAgeAsync(),
             12 => SilenceTeamAsync(silo),
+            13 => CutFromTeamAsync(silo),
             _ => RestoreWithStampsAsync(),
         };
     }
@@ -93,6 +94,17 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
         run.Silos.ForEach(static silo => silo.Process.LacksTeam = false);
         await run.WaitAsync(1); // The last lost renewal still waits for its deadline.
         holder.Release();
+    }
+
+    /// <summary>The other silos advance the clock. This one must go on renewing the states that it reaches.</summary>
+    private async Task CutFromTeamAsync(SimulatedSilo silo)
+    {
+        await silo.HoldAsync("near");
+        silo.Process.LacksTeam = true;
+        silo.HoldCrowd();
+        await run.WaitAsync(2);
+        silo.Process.LacksTeam = false;
+        silo.Release();
     }
 
     private async Task LoseClockAsync(SimulatedSilo silo)

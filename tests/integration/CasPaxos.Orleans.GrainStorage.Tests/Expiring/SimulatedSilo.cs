@@ -103,6 +103,18 @@ internal sealed class SimulatedSilo : IExpirySilo
         return RetryAsync(_storage.WriteStateAsync, basket, state);
     });
 
+    /// <summary>Activates so many grains on team 1 that their renewals need five rounds.</summary>
+    public void HoldCrowd()
+    {
+        var expiry = _storage.Expiry!;
+        foreach (var basket in Enumerable.Range(0, 260).Select(number => NewBasket($"far{number}x")))
+        {
+            _active[basket] = new();
+            _held.Add(basket);
+            expiry.Held.Add(basket, new(State, expiry.FindRule(basket.Type, State)!, Stamp: 0), keepsStamp: false);
+        }
+    }
+
     public void Release()
     {
         _held.ForEach(basket => _active.Remove(basket));
@@ -225,7 +237,10 @@ internal sealed class SimulatedSilo : IExpirySilo
             Services.GetRequiredService<IActivatorProvider>(),
             NullLogger<CasPaxosGrainStorage>.Instance)
         {
-            Expiry = new(keeper, Process, new(Process, static () => null), ExemptStates.None),
+            Expiry = new(keeper, Process, new(Process, static () => null), ExemptStates.None)
+            {
+                TeamOf = ExpiryProcess.TeamOf,
+            },
             Background = new(Process.Threads),
         };
     }
