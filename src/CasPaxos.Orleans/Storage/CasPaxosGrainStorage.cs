@@ -110,13 +110,13 @@ internal sealed partial class CasPaxosGrainStorage(
         var progress = await ProgressAsync(call);
         if (progress.InDoubt is { } earlier)
         {
-            (progress, var isApplied) = await FinalizeAsync(call, progress, earlier);
-
-            // The earlier write has the stamp of its first request, however long ago that was (rule E2).
-            if (isApplied && AreSame(earlier.Value, value) && (value is null || call.Expiry is null))
+            (progress, var isApplied) = earlier.IsApplied
+                ? (progress with { InDoubt = null }, true)
+                : await FinalizeAsync(call, progress, earlier);
+            if (isApplied && earlier.Writes(value))
             {
-                _progress.Remove(call.Owner);
-                return progress.Reached;
+                await RenewAsync(call, progress, earlier);
+                return Done(call, progress.Reached);
             }
         }
 
@@ -156,6 +156,24 @@ internal sealed partial class CasPaxosGrainStorage(
                 throw InDoubt(call, unknown.Reason);
             case var other:
                 throw Unavailable(call, other);
+        }
+    }
+
+    /// <summary>A repeated write has the stamp of its first request, however long ago that was (rule E2).</summary>
+    private async Task RenewAsync(StateCall call, Progress progress, Try applied)
+    {
+        if (applied.Value is null || call.Expiry is not { } rule)
+        {
+            return;
+        }
+
+        _progress.AddOrUpdate(call.Owner, progress with { InDoubt = applied with { IsApplied = true } });
+        var outcome = await Expiry!.RenewAsync(call.Grain, call.StateName, rule, call.CancellationToken);
+        var found = (outcome as Outcome.Applied)?.Current
+            ?? throw InDoubt(call, $"Its time of expiry was not renewed. {(outcome as Outcome.Unavailable)?.Reason}");
+        if (found.ETag.CreationId != progress.Reached.CreationId)
+        {
+            throw Conflict(call, found); // It may have expired, so a success would promise a state that is gone.
         }
     }
 
@@ -359,9 +377,6 @@ internal sealed partial class CasPaxosGrainStorage(
 
     private T New<T>() => activators.GetActivator<T>().Create();
 
-    private static bool AreSame(byte[]? left, byte[]? right) =>
-        left is null || right is null ? left == right : left.AsSpan().SequenceEqual(right);
-
     [LoggerMessage(4001, LogLevel.Information,
         "Storage {Name}: another activation has changed state {State} of grain {Grain}. The ETag is {Held} here, and " +
         "{Stored} in the register.")]
@@ -374,18 +389,4 @@ internal sealed partial class CasPaxosGrainStorage(
     [LoggerMessage(4003, LogLevel.Information,
         "Storage {Name}: the unknown write of state {State} of grain {Grain} is finalized. Applied before: {Before}.")]
     private partial void LogFinalized(string name, string state, GrainId grain, bool before);
-
-    /// <summary>What an activation knows about a register.</summary>
-    /// <param name="Register">The register.</param>
-    /// <param name="Held">
-    /// The ETag of the state object. If the object has another one now, this record is outdated.
-    /// </param>
-    /// <param name="Reached">The register's position after the finished operations of this activation.</param>
-    /// <param name="InDoubt">A later operation that may have been applied; null for none.</param>
-    private sealed record Progress(RegisterKey Register, string? Held, ETag Reached, Try? InDoubt);
-
-    /// <summary>An operation of unknown outcome.</summary>
-    /// <param name="Operation">The operation, ready to be sent again.</param>
-    /// <param name="Value">The new value; null to delete the register.</param>
-    private sealed record Try(Operation Operation, byte[]? Value);
 }

@@ -39,4 +39,25 @@ internal sealed record StateCall(
     public Exception CancelledOr(OrleansException failure) => CancellationToken.IsCancellationRequested
         ? new OperationCanceledException(failure.Message, failure, CancellationToken)
         : failure;
+
+    /// <summary>What an activation knows about a register.</summary>
+    /// <param name="Register">The register.</param>
+    /// <param name="Held">
+    /// The ETag of the state object. If the object has another one now, this record is outdated.
+    /// </param>
+    /// <param name="Reached">The register's position after the finished operations of this activation.</param>
+    /// <param name="InDoubt">A later operation that may have been applied; null for none.</param>
+    public sealed record Progress(RegisterKey Register, string? Held, ETag Reached, Try? InDoubt);
+
+    /// <summary>An operation of unknown outcome.</summary>
+    /// <param name="Operation">The operation, ready to be sent again.</param>
+    /// <param name="Value">The new value; null to delete the register.</param>
+    public sealed record Try(Operation Operation, byte[]? Value)
+    {
+        /// <summary>True if it is known to be applied, but its stamp of expiry has yet to be renewed.</summary>
+        public bool IsApplied { get; init; }
+
+        public bool Writes(byte[]? value) =>
+            Value is null || value is null ? Value == value : Value.AsSpan().SequenceEqual(value);
+    }
 }

@@ -1,5 +1,7 @@
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Testing;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
@@ -43,6 +45,46 @@ public sealed class ExpiryGuardTests
         Assert.Equal(1, (await _silo.FindAsync(ExpiringSilo.KeyOf(far))).Mark.Stamp);
     }
 
+    [Fact]
+    public async Task A_repeated_write_that_was_applied_has_no_conflict_with_a_later_writer()
+    {
+        var (state, stored) = await LoseAnswerAsync();
+        await _silo.Storage.WriteAsync(_grain, await _silo.Storage.ActivateAsync(_grain), "later");
+
+        await _silo.Storage.WriteAsync(_grain, state);
+
+        Assert.Equal(stored, state.ETag);
+        Assert.Equal("later", (await _silo.Storage.ActivateAsync(_grain)).State!.Text);
+    }
+
+    [Fact]
+    public async Task A_repeated_write_stays_in_doubt_until_its_stamp_is_renewed()
+    {
+        var (state, stored) = await LoseAnswerAsync();
+        await _silo.SetClockAsync(50_000);
+
+        _silo.Send = static async (_, operation, send) =>
+            operation.Change.IsRead ? new Outcome.Unavailable("No quorum.") : await send();
+        await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(() => _silo.Storage.WriteAsync(_grain, state));
+        _silo.Send = null;
+        await _silo.Storage.WriteAsync(_grain, state);
+
+        Assert.Equal((stored, 50_000L), (state.ETag!, (await _silo.FindAsync(Key)).Mark.Stamp));
+    }
+
+    [Fact]
+    public async Task A_repeated_write_whose_state_has_expired_is_not_acknowledged()
+    {
+        var (state, _) = await LoseAnswerAsync();
+        await _silo.StepAsync();
+        await _silo.SetClockAsync(500_000);
+        var counts = await _silo.Expiry.Sweep.RunAsync(default);
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => _silo.Storage.WriteAsync(_grain, state));
+
+        Assert.Equal(1, counts!.Deleted);
+    }
+
     /// <summary>Sets the clock, and runs the renewals until the grain's state has that stamp.</summary>
     private async Task RenewAtAsync(long now)
     {
@@ -52,5 +94,22 @@ public sealed class ExpiryGuardTests
             await _silo.Expiry.RenewHeldAsync(default).WaitAsync(Storages.Ample);
             return (await _silo.FindAsync(Key)).Mark.Stamp == now;
         });
+    }
+
+    /// <summary>Applies a write whose answer is lost. Returns its state object, and the ETag that it made.</summary>
+    private async Task<(GrainState<TestState> State, string Stored)> LoseAnswerAsync()
+    {
+        var state = Storages.NewState();
+        await _silo.Storage.WriteAsync(_grain, state);
+        var before = (await _silo.FindAsync(Key)).ETag;
+        _silo.Send = async (_, operation, send) =>
+        {
+            await send();
+            return new Outcome.Unknown(operation.Id, before, "The answer is lost.");
+        };
+        await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(
+            () => _silo.Storage.WriteAsync(_grain, state, "lost"));
+        _silo.Send = null;
+        return (state, $"{(await _silo.FindAsync(Key)).ETag}");
     }
 }

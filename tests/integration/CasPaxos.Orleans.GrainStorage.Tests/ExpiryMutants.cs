@@ -9,6 +9,7 @@ internal static class ExpiryMutants
     private const string Clock = "ExpiryClock.cs";
     private const string Changes = "MarkChanges.cs";
     private const string States = "StateExpiry.cs";
+    private const string Storage = "CasPaxosGrainStorage.cs";
 
     public static IReadOnlyList<Mutant> All { get; } =
     [
@@ -53,7 +54,7 @@ internal static class ExpiryMutants
         new(
             "expiry-trusts-a-repeated-write",
             "A write that is applied at a late repetition keeps the stamp of its first request.",
-            new Patch("CasPaxosGrainStorage.cs", " && (value is null || call.Expiry is null)", "")),
+            new Patch(Storage, "await RenewAsync(call, progress, earlier);", "")),
         new(
             "expiry-deletes-blindly",
             "A deletion that arrives late removes a state that was used since.",
@@ -130,5 +131,13 @@ internal static class ExpiryMutants
             "expiry-renews-behind-silent-teams",
             "The renewals on all teams wait for those on a silent one.",
             new Patch(States, "TeamOf(KeyOf(one.Grain, one.Hold.State))", "0")),
+        new(
+            "expiry-repeats-an-applied-write",
+            "A repeated write that was applied is written again, and has a conflict with a later writer.",
+            new Patch(Storage, "isApplied && earlier.Writes(value)", "false")),
+        new(
+            "expiry-denies-an-applied-write",
+            "A repeated write whose renewal fails reports that nothing was changed.",
+            new Patch(Storage, "?? throw InDoubt(", "?? throw true ? Unavailable(call, outcome) : InDoubt(")),
     ];
 }

@@ -14,7 +14,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
     {
         var place = run.Random.Next(run.Silos.Count);
         var silo = run.Silos[place];
-        return run.Random.Next(15) switch
+        return run.Random.Next(16) switch
         {
             0 => RestAsync(() => run.Restart(place), end: null),
             1 => SuspendAsync(place),
@@ -30,6 +30,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
             11 => ChangeAgeAsync(),
             12 => SilenceTeamAsync(silo),
             13 => CutFromTeamAsync(silo),
+            14 => silo.RepeatWriteAsync(),
             _ => RestoreWithStampsAsync(),
         };
     }

@@ -58,6 +58,9 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     /// <summary>It does not reach team 1.</summary>
     public bool LacksTeam { get; set; }
 
+    /// <summary>Says which answers it does not get; null for none.</summary>
+    public Func<RegisterKey, Change, bool>? LosesAnswer { get; set; }
+
     /// <summary>The ETag in its last answer.</summary>
     public ETag LastSeen { get; private set; }
 
@@ -77,6 +80,7 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
             () => _store.Execute(this, key, operation, sentAt),
             isLost: isSilent || (LacksClock && key == ClockKey),
             isSilent ? Deadline : Patience);
+        outcome = LosesAnswer?.Invoke(key, operation.Change) == true ? null : outcome;
         LastSeen = (outcome as Outcome.Applied)?.ETag ?? default;
         return outcome ?? (operation.Change.IsRead
             ? new Outcome.Unavailable("No answer.")

@@ -121,6 +121,46 @@ internal sealed class SimulatedSilo : IExpirySilo
         _held.Clear();
     }
 
+    /// <summary>
+    /// Loses the answer to a write. Then another activation overwrites the state, or a read gets no answer. The
+    /// repetition must still report neither a conflict nor that nothing was changed.
+    /// </summary>
+    public Task RepeatWriteAsync() => Process.Threads.Start(async () =>
+    {
+        var (basket, state, other) = (NewBasket("lost"), new GrainState<Cart>(new()), new GrainState<Cart>(new()));
+        var key = KeyOf(basket);
+        Process.LosesAnswer = (one, _) => one == key;
+        await TryAsync(_storage.WriteStateAsync, basket, state);
+        Process.LosesAnswer = null;
+        if (!_run.Store.Inner.Registers.ContainsKey(key))
+        {
+            return;
+        }
+
+        if (_random.Chance(0.5))
+        {
+            await RetryAsync(_storage.ReadStateAsync, basket, other);
+            other.State!.Number++;
+            await RetryAsync(_storage.WriteStateAsync, basket, other);
+        }
+        else
+        {
+            Process.LosesAnswer = (one, change) => one == key && change.IsRead;
+        }
+
+        for (var isInDoubt = true; isInDoubt; Process.LosesAnswer = null)
+        {
+            var write = _storage.WriteStateAsync(State, basket, state);
+            await write.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            isInDoubt = write.Exception?.InnerException is GrainStateOutcomeUnknownException;
+            if (write.Exception?.InnerException is { } failure && !isInDoubt)
+            {
+                _run.Judge.Fail($"the write of {key} was applied, but its repetition says: {failure.Message}");
+            }
+        }
+    });
+
     /// <summary>Holding a state is a use. A renewal may need some tries, so it has a quarter of the age.</summary>
     public void ReportHolds()
     {
