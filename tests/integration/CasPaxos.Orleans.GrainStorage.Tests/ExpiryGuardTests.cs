@@ -85,6 +85,25 @@ public sealed class ExpiryGuardTests
         Assert.Equal(1, counts!.Deleted);
     }
 
+    [Fact]
+    public async Task A_held_state_is_renewed_after_the_clock_has_begun_again()
+    {
+        await _silo.StepAsync();
+        await _silo.SetClockAsync(1_000_000);
+        _silo.Active.Add(_grain);
+        await _silo.Storage.WriteAsync(_grain, Storages.NewState());
+
+        // The first sweep removes the stamp, and the second sets a new one.
+        for (var sweeps = 0; sweeps < 2; sweeps++)
+        {
+            await _silo.SetClockAsync(1);
+            await _silo.Expiry.Sweep.RunAsync(default);
+        }
+
+        Assert.Equal(1, (await _silo.FindAsync(Key)).Mark.Stamp);
+        await RenewAtAsync(20_000);
+    }
+
     /// <summary>Sets the clock, and runs the renewals until the grain's state has that stamp.</summary>
     private async Task RenewAtAsync(long now)
     {

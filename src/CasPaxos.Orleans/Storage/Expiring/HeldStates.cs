@@ -56,7 +56,8 @@ internal sealed class HeldStates(IExpirySilo silo)
 
         return stale;
 
-        bool IsStale(Hold hold) =>
-            hold.Stamp == 0 || now - hold.Stamp >= ExpiryRules.RenewalAge(hold.Rule.Milliseconds);
+        // A hold is ahead of a clock that was lost. A sweep then gives the state an earlier stamp (rule E6).
+        bool IsStale(Hold hold) => hold.Stamp == 0 || hold.Stamp > now
+            || now - hold.Stamp >= ExpiryRules.RenewalAge(hold.Rule.Milliseconds);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
     {
         var place = run.Random.Next(run.Silos.Count);
         var silo = run.Silos[place];
-        return run.Random.Next(16) switch
+        return run.Random.Next(17) switch
         {
             0 => RestAsync(() => run.Restart(place), end: null),
             1 => SuspendAsync(place),
@@ -31,6 +31,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
             12 => SilenceTeamAsync(silo),
             13 => CutFromTeamAsync(silo),
             14 => silo.RepeatWriteAsync(),
+            15 => DeleteClockAsync(silo),
             _ => RestoreWithStampsAsync(),
         };
     }
@@ -113,6 +114,16 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
         silo.Process.LacksClock = true;
         await run.WaitAsync(NextLength());
         silo.Process.LacksClock = false;
+    }
+
+    /// <summary>The clock begins again while silos run. It needs longer than an age to reach their holds.</summary>
+    private async Task DeleteClockAsync(SimulatedSilo holder)
+    {
+        await holder.HoldAsync("near");
+        await run.WaitAsync(2);
+        run.Store.Inner.Registers.Remove(ExpiryProcess.ClockKey);
+        await run.WaitAsync(2);
+        holder.Release();
     }
 
     private async Task JumpOneAsync()
