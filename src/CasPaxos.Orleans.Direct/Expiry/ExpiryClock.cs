@@ -8,7 +8,11 @@ namespace CasPaxos.Orleans.Direct.Expiry;
 /// <param name="HasJumped">True if its time of day has jumped since its last look.</param>
 /// <param name="At">Its time of day.</param>
 internal sealed record ClockLook(
-    string Self, IReadOnlySet<string> Live, ExpirySettings Settings, long Count, bool HasJumped, DateTimeOffset At);
+    string Self, IReadOnlySet<string> Live, ExpirySettings Settings, long Count, bool HasJumped, DateTimeOffset At)
+{
+    /// <summary>See <see cref="ExpiryRecord.MissingTypes"/>.</summary>
+    public IReadOnlyList<string> MissingTypes { get; init; } = [];
+}
 
 /// <summary>Advances the expiry clock, or lets it rest (rules E4 and E5). No I/O. Times are milliseconds.</summary>
 internal static class ExpiryClock
@@ -70,6 +74,9 @@ internal static class ExpiryClock
         { Settings.IsMoving: true } => "States are moving in from another storage. It goes on in MovePhase None.",
         _ when !record.Settings.IsSameAs(own) || live.Except(record.Agreed).Any() =>
             "Some silos have other settings of expiry, or none. Give all silos of the cluster the same ones.",
+        { MissingTypes: [var type, ..] } =>
+            $"A rule keeps the states of '{type}' longer than others, but no silo has that grain type. Correct the " +
+            "name in ExpiryRules, or start a silo with the grain.",
         _ => null,
     };
 
@@ -84,6 +91,11 @@ internal static class ExpiryClock
         {
             var dead = record.Agreed.Except(look.Live).SkipLast(DeadSilosMax);
             record = record with { Agreed = [.. record.Agreed.Except(dead), look.Self] };
+        }
+
+        if (!look.MissingTypes.SequenceEqual(record.MissingTypes))
+        {
+            record = record with { MissingTypes = look.MissingTypes };
         }
 
         var strangers = look.Live.Except(record.Agreed).Order(StringComparer.Ordinal).ToList();

@@ -39,6 +39,9 @@ internal sealed record ExpiryRecord(ExpirySettings Settings)
     /// <summary>The live silos that have not, only for people.</summary>
     public IReadOnlyList<string> Strangers { get; init; } = [];
 
+    /// <summary>Those of <see cref="ExpirySettings.ListProtectedTypes"/> that no live silo has.</summary>
+    public IReadOnlyList<string> MissingTypes { get; init; } = [];
+
     /// <summary>The silos whose time of day has jumped since the reading <see cref="JumpedAt"/>.</summary>
     public IReadOnlyList<string> Jumped { get; init; } = [];
 

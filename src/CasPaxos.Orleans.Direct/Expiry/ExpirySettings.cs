@@ -62,6 +62,15 @@ internal sealed record ExpirySettings(
         return best?.Age > TimeSpan.Zero ? best : null;
     }
 
+    /// <summary>
+    /// Returns the grain types of the rules that keep states longer than a wider rule does. If such a name is
+    /// misspelled, the wider rule deletes the states. That may be the rule of any type, for the same reason.
+    /// </summary>
+    public IEnumerable<string> ListProtectedTypes() => Rules
+        .Where(rule => Rules.Any(wider => !wider.NamesState && (wider.Type is null || rule.NamesState)
+            && wider.Age > TimeSpan.Zero && (rule.Age == TimeSpan.Zero || rule.Age > wider.Age)))
+        .Select(static rule => rule.Type).OfType<string>().Distinct().Order(StringComparer.Ordinal);
+
     public bool IsOfSameStorage(ExpirySettings other) => Service == other.Service && Storage == other.Storage;
 
     public bool IsSameAs(ExpirySettings other) => IsOfSameStorage(other)

@@ -50,6 +50,8 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IExpirySilo
 
     public IReadOnlySet<GrainId> ListActive() => Active;
 
+    public bool HasType(string type) => type == "test";
+
     public override Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
     {

@@ -104,6 +104,26 @@ public sealed class ExpiryGuardTests
         await RenewAtAsync(20_000);
     }
 
+    [Theory]
+    [InlineData("tset", null, 0, true)]
+    [InlineData("tset", null, 200, true)]
+    [InlineData("tset", "state", 200, true)]
+    [InlineData("tset", null, 100, false)] // It keeps nothing longer.
+    [InlineData("test", null, 0, false)]
+    public async Task Expiry_rests_while_a_protecting_rule_names_a_type_that_no_silo_has(
+        string type, string? state, int seconds, bool rests)
+    {
+        var silo = new ExpiringSilo([All, new(type, state, TimeSpan.FromSeconds(seconds))]);
+
+        await silo.StepAsync();
+        var now = await silo.StepAsync();
+        var counts = await silo.Expiry.Sweep.RunAsync(default);
+
+        var reason = silo.Expiry.Keeper.Last!.FindRest(DateTimeOffset.UnixEpoch) ?? "";
+        Assert.Equal((rests, rests), (now == 1, counts is null));
+        Assert.Equal(rests, reason.Contains("'tset'", StringComparison.Ordinal));
+    }
+
     /// <summary>Sets the clock, and runs the renewals until the grain's state has that stamp.</summary>
     private async Task RenewAtAsync(long now)
     {

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Roots;
@@ -77,6 +78,22 @@ public sealed class ExpirySettingsTests
                 "'balance' of 'account' is transactional", "'pubsubrendezvous' belongs to Orleans itself",
             ],
             text => Assert.True(failure.Message.Contains(text, StringComparison.Ordinal), failure.Message));
+    }
+
+    [Theory]
+    [InlineData("injected", "text", false)]
+    [InlineData("injected", "txet", true)]
+    [InlineData("InheritingGrain", "state", false)]
+    [InlineData("InheritingGrain", "text", true)]
+    [InlineData("account", "balance", false)]
+    [InlineData("of-other-silos", "any", false)]
+    public void A_state_name_is_unknown_if_the_class_does_not_declare_it(string type, string state, bool isUnknown)
+    {
+        using var host = Build([]);
+        var options = new CasPaxosGrainStorageOptions();
+        options.ExpiryRules.Add(new() { GrainType = type, StateName = state, ExpireAfter = TimeSpan.Zero });
+
+        Assert.Equal(isUnknown, ExpiryOptions.FindUnknownStates(options, host.Services).Any());
     }
 
     [Fact]

@@ -18,8 +18,14 @@ internal sealed class ExemptStates
     private const string Transactional = "Orleans.Transactions.Abstractions.TransactionalStateAttribute";
     private const string Journaled = "Orleans.EventSourcing.LogConsistentGrain`1";
 
+    /// <summary>Orleans' name for the state of a <see cref="Grain{TGrainState}"/>.</summary>
+    private const string InheritedState = "state";
+
     /// <summary>The reasons. A null in place of a state stands for all states of the type.</summary>
     private readonly Dictionary<(string Type, string? State), string> _reasons = [];
+
+    /// <summary>The names of the states that this silo's grain classes declare, by grain type.</summary>
+    private readonly Dictionary<string, HashSet<string?>> _declared = [];
 
     public static ExemptStates None { get; } = new();
 
@@ -41,6 +47,9 @@ internal sealed class ExemptStates
     public string? FindReason(string type, string? state) =>
         _reasons.GetValueOrDefault((type, null)) ?? _reasons.GetValueOrDefault((type, state));
 
+    /// <summary>True if this silo has the class of a grain type, and the class declares no such state.</summary>
+    public bool Lacks(string type, string state) => _declared.GetValueOrDefault(type)?.Contains(state) == false;
+
     private static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
         && (name is "CasPaxos.Orleans" or "CasPaxos.Orleans.Streams" or "CasPaxos.Orleans.EventSourcing"
             || (name.StartsWith("Orleans.", StringComparison.Ordinal)
@@ -48,6 +57,12 @@ internal sealed class ExemptStates
 
     private void Add(string type, Type grain)
     {
+        var parameters = grain.GetConstructors().SelectMany(static one => one.GetParameters()).ToList();
+        var declared = _declared[type] = _declared.GetValueOrDefault(type) ?? [];
+        declared.UnionWith(
+            from parameter in parameters
+            from attribute in parameter.GetCustomAttributes<PersistentStateAttribute>()
+            select string.IsNullOrEmpty(attribute.StateName) ? parameter.Name : attribute.StateName);
         if (IsOfOrleans(grain.Assembly))
         {
             _reasons[(type, null)] = "belongs to Orleans itself";
@@ -55,18 +70,24 @@ internal sealed class ExemptStates
 
         for (var parent = grain.BaseType; parent is not null; parent = parent.BaseType)
         {
-            if (parent.IsGenericType && parent.GetGenericTypeDefinition().FullName == Journaled)
+            var definition = parent.IsGenericType ? parent.GetGenericTypeDefinition() : null;
+            if (definition == typeof(Grain<>))
             {
+                declared.Add(InheritedState);
+            }
+            else if (definition?.FullName == Journaled)
+            {
+                declared.Add(grain.FullName);
                 _reasons[(type, grain.FullName)] = "is the journal of a journaled grain";
             }
         }
 
-        var names = grain.GetConstructors().SelectMany(static one => one.GetParameters())
-            .SelectMany(static parameter => parameter.CustomAttributes)
+        var names = parameters.SelectMany(static parameter => parameter.CustomAttributes)
             .Where(static attribute => attribute.AttributeType.FullName == Transactional)
             .Select(static attribute => attribute.ConstructorArguments[0].Value).OfType<string>();
         foreach (var name in names)
         {
+            declared.Add(name);
             _reasons[(type, name)] = "is transactional";
         }
     }

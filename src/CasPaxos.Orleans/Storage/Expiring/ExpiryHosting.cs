@@ -72,6 +72,8 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
         }
 
         ExpiryOptions.FindUnknown(options, services).ToList().ForEach(type => LogUnknownType(logger, type));
+        ExpiryOptions.FindUnknownStates(options, services).ToList()
+            .ForEach(rule => LogUnknownState(logger, rule.State, rule.Type));
         var parts = services.GetRequiredKeyedService<StorageParts>(name);
         if (parts.Expiry.IsOn)
         {
@@ -117,6 +119,11 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
     [LoggerMessage(4024, LogLevel.Warning,
         "ExpiryRules names '{Name}', but this silo has no grain of that type or class.")]
     private static partial void LogUnknownType(ILogger logger, string name);
+
+    [LoggerMessage(4025, LogLevel.Warning,
+        "ExpiryRules names the state '{State}' of '{Type}', but the grain's class declares no such state. Correct " +
+        "the name, unless the grain creates that state itself.")]
+    private static partial void LogUnknownState(ILogger logger, string? state, string? type);
 
     /// <summary>A grain that migrates takes its states along, and the next silo does not see it read them.</summary>
     private sealed class Migration(StateExpiry expiry, GrainId grain) : IGrainMigrationParticipant

@@ -51,7 +51,11 @@ internal sealed class ExpiryKeeper(
                 _count = LacksTeam ? record.Now : ExpiryClock.Count(_count, byTimer, byDay, record.Now, settings.Step);
                 _counted = now;
                 _hasJumped |= Math.Abs(byDay - byTimer) > ExpiryClock.Jump;
-                return ExpiryClock.Look(record, new(silo.Self, silo.ListLive(), settings, _count, _hasJumped, now.Day));
+                var look = new ClockLook(silo.Self, silo.ListLive(), settings, _count, _hasJumped, now.Day)
+                {
+                    MissingTypes = [.. settings.ListProtectedTypes().Where(type => !silo.HasType(type))],
+                };
+                return ExpiryClock.Look(record, look);
             },
             cancellationToken);
         _hasJumped = false;

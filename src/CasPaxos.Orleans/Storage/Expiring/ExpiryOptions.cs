@@ -63,6 +63,14 @@ internal static class ExpiryOptions
         options.ExpiryRules.Select(static item => item.GrainType?.Trim() ?? "")
             .Where(name => name is not "" && StateCodec.FindTypes(name, services) is []);
 
+    /// <summary>Returns the rules for states that their classes do not declare. A grain may make them itself.</summary>
+    public static IEnumerable<AgeRule> FindUnknownStates(CasPaxosGrainStorageOptions options, IServiceProvider services)
+    {
+        var classes = ExemptStates.Of(services);
+        return options.ExpiryRules.SelectMany(item => Resolve(item, services))
+            .Where(rule => rule is { Type: { } type, State: { } state } && classes.Lacks(type, state));
+    }
+
     private static IEnumerable<AgeRule> Resolve(StateExpiryRule item, IServiceProvider services)
     {
         var name = item.GrainType?.Trim() ?? "";

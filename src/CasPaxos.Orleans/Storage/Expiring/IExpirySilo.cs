@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct.Expiry;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
@@ -13,6 +14,9 @@ internal interface IExpirySilo
 
     /// <summary>The grains that have an activation on this silo.</summary>
     IReadOnlySet<GrainId> ListActive();
+
+    /// <summary>True if any live silo has a grain type. The name has no type arguments.</summary>
+    bool HasType(string type);
 }
 
 /// <summary>Resolves its services late, as providers come first.</summary>
@@ -32,4 +36,7 @@ internal sealed class ExpirySilo(IServiceProvider services) : IExpirySilo
         return ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)services.GetRequiredService(directory))
             .Select(static one => one.Key).ToHashSet();
     }
+
+    public bool HasType(string type) => services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values
+        .Any(silo => silo.Grains.Keys.Any(one => ScannedState.NameOf(one.ToString()) == type));
 }

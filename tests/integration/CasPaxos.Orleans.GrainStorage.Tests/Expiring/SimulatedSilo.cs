@@ -64,6 +64,8 @@ internal sealed class SimulatedSilo : IExpirySilo
 
     public IReadOnlySet<GrainId> ListActive() => _active.Keys.ToHashSet();
 
+    public bool HasType(string type) => true;
+
     public void Start(int place)
     {
         if (_kind != SiloKind.Stranger)
