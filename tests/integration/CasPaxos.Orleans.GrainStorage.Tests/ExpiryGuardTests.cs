@@ -9,9 +9,10 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 public sealed class ExpiryGuardTests
 {
     private static readonly AgeRule All = new(null, null, ExpiringSilo.Age);
+    private static readonly AgeRule Named = new("test", "state", ExpiringSilo.Age);
 
-    private readonly ExpiringSilo _silo = new([All]);
     private readonly GrainId _grain = Storages.NewGrain();
+    private ExpiringSilo _silo = new([All]);
 
     private RegisterKey Key => ExpiringSilo.KeyOf(_grain);
 
@@ -122,6 +123,19 @@ public sealed class ExpiryGuardTests
         var reason = silo.Expiry.Keeper.Last!.FindRest(DateTimeOffset.UnixEpoch) ?? "";
         Assert.Equal((rests, rests), (now == 1, counts is null));
         Assert.Equal(rests, reason.Contains("'tset'", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_grain_from_a_silo_without_the_setting_holds_the_states_that_a_rule_names()
+    {
+        _silo = new([Named]);
+        await Storages.Make(_silo).WriteAsync(_grain, Storages.NewState());
+        _silo.Active.Add(_grain);
+
+        _silo.Expiry.HoldMigrated(_grain, held: []);
+
+        Assert.Equal("state", Assert.Single(_silo.Expiry.Held.NamesOf(_grain)));
+        await RenewAtAsync(20_000);
     }
 
     /// <summary>Sets the clock, and runs the renewals until the grain's state has that stamp.</summary>

@@ -133,15 +133,7 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
         public void OnDehydrate(IDehydrationContext dehydrationContext) =>
             dehydrationContext.TryAddValue(Key, expiry.Held.NamesOf(grain));
 
-        public void OnRehydrate(IRehydrationContext rehydrationContext)
-        {
-            foreach (var state in rehydrationContext.TryGetValue(Key, out string[]? states) ? states ?? [] : [])
-            {
-                if (expiry.FindRule(grain.Type, state) is { } rule)
-                {
-                    expiry.Held.Add(grain, new(state, rule, Stamp: 0), keepsStamp: false);
-                }
-            }
-        }
+        public void OnRehydrate(IRehydrationContext rehydrationContext) =>
+            expiry.HoldMigrated(grain, rehydrationContext.TryGetValue(Key, out string[]? states) ? states ?? [] : []);
     }
 }

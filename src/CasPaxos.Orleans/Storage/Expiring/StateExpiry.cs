@@ -45,6 +45,23 @@ internal sealed class StateExpiry(
         return exempt.FindReason(name, state) is null ? keeper.Settings.Find(name, state) : null;
     }
 
+    /// <summary>Holds the states that a grain has brought along from another silo.</summary>
+    /// <param name="grain">The grain.</param>
+    /// <param name="held">What that silo has held. One without the setting names nothing.</param>
+    public void HoldMigrated(GrainId grain, IEnumerable<string> held)
+    {
+        // A sweep marks the states that a rule names, whoever has written them.
+        var type = ScannedState.NameOf(grain.Type.ToString());
+        var named = keeper.Settings.Rules.Where(one => one.Type == type).Select(static one => one.State);
+        foreach (var state in held.Union(named.OfType<string>()))
+        {
+            if (FindRule(grain.Type, state) is { } rule)
+            {
+                Held.Add(grain, new(state, rule, Stamp: 0), keepsStamp: false);
+            }
+        }
+    }
+
     /// <summary>Reads the clock if this silo has never done so. Returns the failure; null for none.</summary>
     public async ValueTask<Outcome.Unavailable?> PrepareAsync(CancellationToken cancellationToken)
     {
