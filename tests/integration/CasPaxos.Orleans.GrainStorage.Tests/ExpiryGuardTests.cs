@@ -1,5 +1,9 @@
+using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Storage.Expiring;
+using CasPaxos.Registers;
+using CasPaxos.Roots;
 using CasPaxos.Testing;
 using Orleans.Storage;
 
@@ -133,6 +137,51 @@ public sealed class ExpiryGuardTests
         _silo.Active.Add(_grain);
 
         _silo.Expiry.HoldMigrated(_grain, held: []);
+
+        Assert.Equal("state", Assert.Single(_silo.Expiry.Held.NamesOf(_grain)));
+        await RenewAtAsync(20_000);
+    }
+
+    [Fact]
+    public async Task A_sweep_removes_the_mark_of_a_transactional_record_that_is_due()
+    {
+        _silo = new([All], ExemptStates.Of([("account", typeof(AccountGrain))]));
+        var key = ExpiringSilo.KeyOf(GrainId.Create("account", "ada"), "balance");
+        var record = new GrainStateRecord(Cleared: false, FullName: null, "{}"u8.ToArray()).Encode();
+        var mark = ExpiryRules.MarkOf(_silo.Expiry.Keeper.Settings, All, now: 1);
+        await _silo.ExecuteAsync(key, new Change.Put(mark.Attach(record.AsMemory())));
+        var before = await _silo.FindAsync(key);
+        await _silo.StepAsync();
+        await _silo.SetClockAsync(500_000);
+
+        var counts = await _silo.Expiry.Sweep.RunAsync(default);
+
+        var after = await _silo.FindAsync(key);
+        Assert.Equal((before.ETag, default(ExpiryMark)), (after.ETag, after.Mark));
+        Assert.Equal((0L, 0L), (counts!.Deleted, counts.Expiring));
+    }
+
+    [Theory]
+    [InlineData("test", true)]
+    [InlineData("other", false)]
+    public async Task Only_a_silo_with_the_class_marks_an_older_state_in_its_sweep(string known, bool isMarked)
+    {
+        _silo = new([Named], ExemptStates.Of([(known, typeof(InheritingGrain))]));
+        await Storages.Make(_silo).WriteAsync(_grain, Storages.NewState());
+        await _silo.StepAsync();
+
+        await _silo.Expiry.Sweep.RunAsync(default);
+
+        Assert.Equal(isMarked, (await _silo.FindAsync(Key)).Mark.IsSet);
+    }
+
+    [Fact]
+    public async Task A_named_state_is_held_although_its_type_is_from_Orleans()
+    {
+        _silo = new([Named]);
+        _silo.Active.Add(_grain);
+
+        await _silo.Storage.WriteStateAsync("state", _grain, new GrainState<GrainId>(_grain));
 
         Assert.Equal("state", Assert.Single(_silo.Expiry.Held.NamesOf(_grain)));
         await RenewAtAsync(20_000);

@@ -31,11 +31,17 @@ internal sealed class ExemptStates
 
     public static ExemptStates Of(IServiceProvider services)
     {
-        var (found, resolver) = (new ExemptStates(), services.GetService<GrainTypeResolver>());
+        var resolver = services.GetService<GrainTypeResolver>();
         var classes = resolver is null ? null : services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes;
-        foreach (var grain in classes ?? [])
+        return Of((classes ?? []).Select(one => (ScannedState.NameOf(resolver!.GetGrainType(one).ToString()), one)));
+    }
+
+    public static ExemptStates Of(IEnumerable<(string Type, Type Class)> grains)
+    {
+        var found = new ExemptStates();
+        foreach (var (type, grain) in grains)
         {
-            found.Add(ScannedState.NameOf(resolver!.GetGrainType(grain).ToString()), grain);
+            found.Add(type, grain);
         }
 
         return found;
@@ -46,6 +52,9 @@ internal sealed class ExemptStates
     /// <summary>Says why a state never expires; null if it may.</summary>
     public string? FindReason(string type, string? state) =>
         _reasons.GetValueOrDefault((type, null)) ?? _reasons.GetValueOrDefault((type, state));
+
+    /// <summary>False if this silo lacks the class of a grain type, and so cannot tell what is exempt.</summary>
+    public bool Knows(string type) => _declared.ContainsKey(type);
 
     /// <summary>True if this silo has the class of a grain type, and the class declares no such state.</summary>
     public bool Lacks(string type, string state) => _declared.GetValueOrDefault(type)?.Contains(state) == false;

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 
@@ -7,7 +8,8 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 /// Lists the states of a storage, and deletes those that are due (rules E3 and E5). One silo does it, but several at a
 /// time are harmless. Times are milliseconds.
 /// </summary>
-internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes)
+internal sealed class ExpirySweep(
+    ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes, ExemptStates exempt)
 {
     private const int PageRows = 250;
     private const int ChangesAtOnce = 32;
@@ -78,7 +80,7 @@ internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers
         pass.Failed += page.Unreadable.Count;
         foreach (var register in page.Registers)
         {
-            if (await ReadAsync(pass, register, stop) is not { } state || state.FindFate(record) is not { } fate)
+            if (await ReadAsync(pass, register, stop) is not { } state || FindFate(state, record) is not { } fate)
             {
                 continue;
             }
@@ -103,6 +105,19 @@ internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers
                 pass.Count(outcome, fate);
             }
         }
+    }
+
+    /// <summary>Only a silo with the grain's class knows which of its states are exempt (rule E1).</summary>
+    private Fate? FindFate(ScannedState state, ExpiryRecord record)
+    {
+        var isMarked = state.Stored.Mark.IsSet;
+        if (exempt.FindReason(state.Type, state.State) is not null)
+        {
+            // A silo without the class would delete it by that mark.
+            return isMarked ? new Fate(Due: 0, NextMark: default(ExpiryMark)) : null;
+        }
+
+        return isMarked || exempt.Knows(state.Type) ? state.FindFate(record) : null;
     }
 
     private async ValueTask<ScannedState?> ReadAsync(Pass pass, ListedRegister register, CancellationToken stop)
@@ -154,7 +169,7 @@ internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers
             {
                 Deleted++;
             }
-            else
+            else if (outcome is not Outcome.Applied || fate.NextMark is { IsSet: true })
             {
                 // Unless it has got a stamp, the next sweep must look at it soon.
                 Keep(outcome is Outcome.Applied && fate.NextMark?.Stamp > 0 ? fate.Due : 0);

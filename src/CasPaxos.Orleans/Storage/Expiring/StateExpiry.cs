@@ -33,11 +33,16 @@ internal sealed class StateExpiry(
 
     public HeldStates Held { get; } = new(keeper.Silo);
 
-    public ExpirySweep Sweep { get; } = new(keeper, registers, changes);
+    public ExpirySweep Sweep { get; } = new(keeper, registers, changes, exempt);
 
-    /// <summary>Returns the rule for a state whose object has a type; null if the state does not expire.</summary>
+    /// <summary>
+    /// Returns the rule for a state whose object has a type; null if the state does not expire. A rule that names the
+    /// state applies to any type, because a sweep applies it without seeing the type.
+    /// </summary>
     public AgeRule? FindRule<T>(GrainType type, string state) =>
-        IsOn && !ExemptStates.IsRecordOfOrleans<T>() ? FindRule(type, state) : null;
+        IsOn && FindRule(type, state) is { } rule && (rule.NamesState || !ExemptStates.IsRecordOfOrleans<T>())
+            ? rule
+            : null;
 
     public AgeRule? FindRule(GrainType type, string state)
     {

@@ -34,6 +34,8 @@ internal sealed class SimulatedSilo : IExpirySilo
     private static readonly ServiceProvider Services =
         new ServiceCollection().AddLogging().AddSerializer().BuildServiceProvider();
 
+    private static readonly ExemptStates Classes = ExemptStates.Of([("basket", typeof(Cart)), ("kept", typeof(Cart))]);
+
     private readonly ExpiryRun _run;
     private readonly SimulationRandom _random;
     private readonly Dictionary<GrainId, GrainState<Cart>> _active = [];
@@ -279,7 +281,7 @@ internal sealed class SimulatedSilo : IExpirySilo
             Services.GetRequiredService<IActivatorProvider>(),
             NullLogger<CasPaxosGrainStorage>.Instance)
         {
-            Expiry = new(keeper, Process, new(Process, static () => null), ExemptStates.None)
+            Expiry = new(keeper, Process, new(Process, static () => null), Classes)
             {
                 TeamOf = ExpiryProcess.TeamOf,
             },
