@@ -1,6 +1,7 @@
 using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Registers;
+using CasPaxos.Roots;
 using Microsoft.AspNetCore.Http;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
@@ -19,8 +20,9 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
     {
         registers.DemandWrite(visit, visit.Key);
         var state = await registers.ReadAsync(visit);
-        var isText = IsText(state.Payload);
-        return Edit(visit, state.ETag, Format(state.Payload, isText), isText, notice: null);
+        var value = ExpiryMark.SkipHead(state.Payload); // With its head, an edited state would show its former ETag.
+        var isText = IsText(value);
+        return Edit(visit, state.ETag, Format(value, isText), isText, notice: null);
     }
 
     public async Task<IResult> ReviewAsync(Visit visit)

@@ -56,10 +56,15 @@ internal static class LargeValues
         return new Outcome.Unavailable($"The value was replaced {ReadsMax} times while its parts were read.");
     }
 
-    /// <summary>Returns the outcome of a read, with the whole value if it is in parts.</summary>
+    /// <summary>
+    /// Returns the outcome of a read, with the whole value if it is in parts. A value in one piece comes without its
+    /// head of expiry, which must not be written back. It keeps the register's own ETag, which plain changes expect.
+    /// </summary>
     public static async Task<Outcome> CompleteAsync(
         IRegisterClient registers, RegisterKey key, Outcome read, CancellationToken cancellationToken) =>
-        read is not Outcome.Applied applied || !Root.IsRoot(applied.Current.Payload.Span) ? read
+        read is not Outcome.Applied applied ? read
+        : !Root.IsRoot(applied.Current.Payload.Span)
+            ? applied with { Current = applied.Current with { Payload = ExpiryMark.SkipHead(applied.Current.Payload) } }
         : await TryReadAsync(registers, key, applied.Current, cancellationToken) switch
         {
             Outcome.Applied whole => applied with { ETag = whole.ETag, Current = whole.Current },
