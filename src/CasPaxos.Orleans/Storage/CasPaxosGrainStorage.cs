@@ -140,7 +140,8 @@ internal sealed partial class CasPaxosGrainStorage(
 
         if (outcome is null || LargeWrite.IsFalseConflict(call.Key.Register, outcome, progress.Reached))
         {
-            (outcome, operation) = await ChangeLargeAsync(call, progress.Reached, value, mark);
+            var found = (outcome as Outcome.Refused)?.Current;
+            (outcome, operation) = await ChangeLargeAsync(call, progress.Reached, value, mark, found);
         }
 
         switch (outcome)
@@ -183,13 +184,14 @@ internal sealed partial class CasPaxosGrainStorage(
         : await Expiry.MarkAsync(call.Grain, call.StateName, rule, value.Length, call.CancellationToken);
 
     private async Task<(Outcome, Operation?)> ChangeLargeAsync(
-        StateCall call, ETag expected, byte[]? value, ExpiryMark mark)
+        StateCall call, ETag expected, byte[]? value, ExpiryMark mark, Snapshot? found)
     {
         var write = new LargeWrite(registers, call.Key.Register, call.CancellationToken)
         {
             NewOperation = call.NewOperation,
             Timeout = options.TimeLimit.TimeoutFor(registers),
             Mark = mark,
+            Found = found,
         };
         try
         {

@@ -26,6 +26,9 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
     /// <summary>The mark of a value that may expire.</summary>
     public ExpiryMark Mark { get; init; }
 
+    /// <summary>The register, if the caller has already had a false conflict with it.</summary>
+    public Snapshot? Found { get; init; }
+
     /// <summary>True if a refusal came only from a change of the root that writers must not notice.</summary>
     public static bool IsFalseConflict(RegisterKey key, Outcome outcome, ETag expected) =>
         outcome is Outcome.Refused { Reason: RefusalReason.ETagMismatch } refused
@@ -38,7 +41,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
     public async Task<(Outcome Outcome, Operation? Commit)> RunAsync(ETag expected, ReadOnlyMemory<byte>? value)
     {
         var isLarge = value is { Length: > LargeValues.InlineBytes and var length } && await UsesPartsAsync(length);
-        var (own, hasParts) = (expected, isLarge);
+        var (own, hasParts) = (Found?.ETag ?? expected, isLarge || Root.IsRoot((Found ?? default).Payload.Span));
         for (var restarts = 0; restarts < RestartsMax; restarts++)
         {
             var (payload, upload) = (value is { } whole && !isLarge ? Mark.Attach(whole) : value, default(Guid?));

@@ -187,6 +187,24 @@ public sealed class ExpiryGuardTests
         await RenewAtAsync(20_000);
     }
 
+    [Fact]
+    public async Task The_write_after_a_renewal_is_refused_only_once()
+    {
+        var (state, swaps) = (Storages.NewState(), 0);
+        await _silo.Storage.WriteAsync(_grain, state);
+        await _silo.SetClockAsync(20_000);
+        await _silo.Storage.ActivateAsync(_grain);
+        _silo.Send = (_, operation, send) =>
+        {
+            swaps += operation.Change is Change.CompareAndSwap ? 1 : 0;
+            return send();
+        };
+
+        await _silo.Storage.WriteAsync(_grain, state, "next");
+
+        Assert.Equal(2, swaps);
+    }
+
     /// <summary>Sets the clock, and runs the renewals until the grain's state has that stamp.</summary>
     private async Task RenewAtAsync(long now)
     {
