@@ -94,7 +94,7 @@ internal sealed class DetailPage(
         var inParts = stored.Manifest is { Count: var count } ? $", in {count:N0} parts. Below is the beginning." : "";
         var edit = Root.IsRoot(state.Payload.Span) ? null : Link("Edit", Url("edit", key));
         var due = stored.Mark.IsSet || isState
-            ? await (await DueTimes.ReadAsync(registers.Client, visit.Aborted))
+            ? await (await DueTimes.ReadAsync(registers.Client, storages, visit.Aborted))
                 .DescribeAsync(new(visit.Key, state.ETag) { Value = state.Payload }, visit.Aborted)
             : null;
         var views = ValueView.Of(value, isState ? visit.Key : null);

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
 
@@ -9,8 +10,14 @@ internal sealed class DueTimes(RegisterClient registers, IReadOnlyList<ExpiryRec
     public bool HasAny => records.Count > 0;
 
     /// <summary>The clocks may be on a silent team, and the states on others must be shown all the same.</summary>
-    public static async Task<DueTimes> ReadAsync(RegisterClient registers, CancellationToken cancellationToken)
+    public static async Task<DueTimes> ReadAsync(
+        RegisterClient registers, IEnumerable<ReservedPrefix> storages, CancellationToken cancellationToken)
     {
+        if (!storages.Any(static one => one.Expires))
+        {
+            return new(registers, []);
+        }
+
         var reading = ExpiryRecords.ReadAsync(registers, cancellationToken);
         await ((Task)reading).WaitAsync(TimeSpan.FromSeconds(5), cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

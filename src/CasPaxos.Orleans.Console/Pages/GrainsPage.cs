@@ -93,7 +93,7 @@ internal sealed class GrainsPage(
             from name in SpellType(type)
             from key in SpellId(id)
             select $"{service}{Escape(name)}/{(key is "" ? "" : $"{Escape(key)}/")}";
-        var times = await DueTimes.ReadAsync(registers.Client, visit.Aborted);
+        var times = await DueTimes.ReadAsync(registers.Client, storages, visit.Aborted);
         var page = await ListAsync(visit, prefixes, withValues: times.HasAny);
         var due = await Task.WhenAll(page.Registers.Select(one => times.DescribeAsync(one, visit.Aborted)));
         var heads = StateHeads[..^(due.Any(static text => text is not null) ? 0 : 1)];

@@ -5,7 +5,11 @@ namespace CasPaxos.Orleans.Access;
 
 /// <summary>A key prefix that a component of this silo has reserved.</summary>
 /// <param name="Text">The prefix.</param>
-internal sealed record ReservedPrefix(string Text);
+internal sealed record ReservedPrefix(string Text)
+{
+    /// <summary>True if the storage has a setting of expiry.</summary>
+    public bool Expires { get; init; }
+}
 
 /// <summary>
 /// Decides which registers clients may use: all except <see cref="ReservedKeys"/> and the prefixes of this silo's grain

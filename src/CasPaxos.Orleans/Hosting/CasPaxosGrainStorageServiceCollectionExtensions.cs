@@ -43,8 +43,11 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         services.AddStorageMove(name);
         ExpiryHosting.AddTo(services, name);
         services.AddGrainStorage(name, StorageServices.StorageOf);
-        services.AddSingleton(provider => new ReservedPrefix(
-            $"{provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).KeyPrefix}/"));
+        services.AddSingleton(provider =>
+        {
+            var options = provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
+            return new ReservedPrefix($"{options.KeyPrefix}/") { Expires = ExpiryOptions.AreGiven(options) };
+        });
         return services;
     }
 

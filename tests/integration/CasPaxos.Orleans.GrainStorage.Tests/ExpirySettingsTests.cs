@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
@@ -94,6 +95,16 @@ public sealed class ExpirySettingsTests
         options.ExpiryRules.Add(new() { GrainType = type, StateName = state, ExpireAfter = TimeSpan.Zero });
 
         Assert.Equal(isUnknown, ExpiryOptions.FindUnknownStates(options, host.Services).Any());
+    }
+
+    [Theory]
+    [InlineData("0", false)]
+    [InlineData("01:00:00", true)]
+    public void The_console_learns_without_the_clock_whether_states_expire(string age, bool expires)
+    {
+        using var host = Build(new() { [$"{Section}:ExpireAfter"] = age });
+
+        Assert.Equal(expires, host.Services.GetServices<ReservedPrefix>().Any(static one => one.Expires));
     }
 
     [Fact]
