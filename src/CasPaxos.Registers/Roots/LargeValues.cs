@@ -56,10 +56,15 @@ internal static class LargeValues
         return new Outcome.Unavailable($"The value was replaced {ReadsMax} times while its parts were read.");
     }
 
-    /// <summary>Returns the outcome of a read, with the whole value if it is in parts.</summary>
+    /// <summary>
+    /// Returns the outcome of a read, with the whole value if it is in parts. A value in one piece comes without its
+    /// head of expiry, which must not be written back. It keeps the register's own ETag, which plain changes expect.
+    /// </summary>
     public static async Task<Outcome> CompleteAsync(
         IRegisterClient registers, RegisterKey key, Outcome read, CancellationToken cancellationToken) =>
-        read is not Outcome.Applied applied || !Root.IsRoot(applied.Current.Payload.Span) ? read
+        read is not Outcome.Applied applied ? read
+        : !Root.IsRoot(applied.Current.Payload.Span)
+            ? applied with { Current = applied.Current with { Payload = ExpiryMark.SkipHead(applied.Current.Payload) } }
         : await TryReadAsync(registers, key, applied.Current, cancellationToken) switch
         {
             Outcome.Applied whole => applied with { ETag = whole.ETag, Current = whole.Current },
@@ -84,7 +89,8 @@ internal static class LargeValues
     public static async Task<Change?> RenewAsync(
         PartStore parts, RegisterKey key, Snapshot register, CancellationToken cancellationToken)
     {
-        var (etag, inline, manifest) = Open(key, register);
+        var stored = Open(key, register);
+        var (etag, inline, manifest) = stored;
         if (etag.IsAbsent)
         {
             return new Change.Delete(register.ETag);
@@ -101,7 +107,7 @@ internal static class LargeValues
             }
         }
 
-        return new Change.CompareAndSwap(register.ETag, LargeValue.Encode(manifest, shown: etag));
+        return new Change.CompareAndSwap(register.ETag, LargeValue.Encode(manifest, shown: etag, stored.Mark));
     }
 
     /// <summary>

@@ -23,6 +23,12 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
     /// <summary>The time of each operation on the root. The upload as a whole has no limit.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>The mark of a value that may expire.</summary>
+    public ExpiryMark Mark { get; init; }
+
+    /// <summary>The register, if the caller has already had a false conflict with it.</summary>
+    public Snapshot? Found { get; init; }
+
     /// <summary>True if a refusal came only from a change of the root that writers must not notice.</summary>
     public static bool IsFalseConflict(RegisterKey key, Outcome outcome, ETag expected) =>
         outcome is Outcome.Refused { Reason: RefusalReason.ETagMismatch } refused
@@ -35,10 +41,10 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
     public async Task<(Outcome Outcome, Operation? Commit)> RunAsync(ETag expected, ReadOnlyMemory<byte>? value)
     {
         var isLarge = value is { Length: > LargeValues.InlineBytes and var length } && await UsesPartsAsync(length);
-        var (own, hasParts) = (expected, isLarge);
+        var (own, hasParts) = (Found?.ETag ?? expected, isLarge || Root.IsRoot((Found ?? default).Payload.Span));
         for (var restarts = 0; restarts < RestartsMax; restarts++)
         {
-            var (payload, upload) = (value, default(Guid?));
+            var (payload, upload) = (value is { } whole && !isLarge ? Mark.Attach(whole) : value, default(Guid?));
             if (isLarge)
             {
                 (own, var failure) = await FindRootAsync(expected);
@@ -49,7 +55,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
                     return (stopped, null);
                 }
 
-                payload = LargeValue.Encode(manifest);
+                payload = LargeValue.Encode(manifest, shown: null, Mark);
             }
 
             var commit = NewOperation(
@@ -66,7 +72,8 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
                 return (Shown(outcome), commit);
             }
 
-            (own, hasParts) = (((Outcome.Refused)outcome).Current.ETag, true);
+            var current = ((Outcome.Refused)outcome).Current;
+            (own, hasParts) = (current.ETag, hasParts || Root.IsRoot(current.Payload.Span));
         }
 
         return (new Outcome.Unavailable($"The register has changed {RestartsMax} times during the write."), null);

@@ -1,0 +1,212 @@
+using System.Collections.Concurrent;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
+using CasPaxos.Roots;
+
+namespace CasPaxos.Orleans.Storage.Expiring;
+
+/// <summary>Marks the states of one storage as they are written, and renews those in use (rules E1 and E2).</summary>
+/// <param name="keeper">The clock. It is not read if the settings are off.</param>
+/// <param name="registers">The registers of the states.</param>
+/// <param name="changes">Changes them.</param>
+/// <param name="exempt">The states that never expire.</param>
+internal sealed class StateExpiry(
+    ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes, ExemptStates exempt)
+{
+    private const int TriesMax = 8;
+    private const int RenewalsAtOnce = 64;
+
+    private readonly ConcurrentDictionary<GrainType, string> _typeNames = [];
+    private readonly Lazy<IFormatGate?> _formats = new(() => PartStore.Find(registers)?.Formats);
+
+    /// <summary>The latest pass of renewals, by team.</summary>
+    private readonly Dictionary<int, Task<string?>> _passes = [];
+
+    /// <summary>Returns the number of the team that has a register.</summary>
+    public Func<RegisterKey, int> TeamOf { get; init; } = static _ => 0;
+
+    public ExpiryKeeper Keeper => keeper;
+
+    public bool IsOn { get; } = keeper.Settings.IsOn;
+
+    public HeldStates Held { get; } = new(keeper.Silo);
+
+    public ExpirySweep Sweep { get; } = new(keeper, registers, changes, exempt);
+
+    /// <summary>
+    /// Returns the rule for a state whose object has a type; null if the state does not expire. A rule that names the
+    /// state applies to any type, because a sweep applies it without seeing the type.
+    /// </summary>
+    public AgeRule? FindRule<T>(GrainType type, string state) =>
+        IsOn && FindRule(type, state) is { } rule && (rule.NamesState || !ExemptStates.IsRecordOfOrleans<T>())
+            ? rule
+            : null;
+
+    public AgeRule? FindRule(GrainType type, string state)
+    {
+        var name = _typeNames.GetOrAdd(type, static type => ScannedState.NameOf(type.ToString()));
+        return exempt.FindReason(name, state) is null ? keeper.Settings.Find(name, state) : null;
+    }
+
+    /// <summary>Holds the states that a grain has brought along from another silo.</summary>
+    /// <param name="grain">The grain.</param>
+    /// <param name="held">What that silo has held. One without the setting names nothing.</param>
+    public void HoldMigrated(GrainId grain, IEnumerable<string> held)
+    {
+        // A sweep marks the states that a rule names, whoever has written them.
+        var type = ScannedState.NameOf(grain.Type.ToString());
+        var named = keeper.Settings.Rules.Where(one => one.Type == type).Select(static one => one.State);
+        foreach (var state in held.Union(named.OfType<string>()))
+        {
+            if (FindRule(grain.Type, state) is { } rule)
+            {
+                Held.Add(grain, new(state, rule, Stamp: 0), keepsStamp: false);
+            }
+        }
+    }
+
+    /// <summary>Reads the clock if this silo has never done so. Returns the failure; null for none.</summary>
+    public async ValueTask<Outcome.Unavailable?> PrepareAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            _ = keeper.Last ?? await keeper.ReadAsync(cancellationToken);
+            return null;
+        }
+        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        {
+            return new($"The clock of expiry cannot be read. {failure.Message}");
+        }
+    }
+
+    /// <summary>Returns the mark for a new value. Call <see cref="PrepareAsync"/> first.</summary>
+    public async ValueTask<ExpiryMark> MarkAsync(
+        GrainId grain, string state, AgeRule rule, int length, CancellationToken cancellationToken)
+    {
+        Held.Add(grain, new(state, rule, keeper.Last!.Now), keepsStamp: true);
+        return changes.HasRoom(length) && await AllSilosReadMarksAsync(cancellationToken)
+            ? ExpiryRules.MarkOf(keeper.Settings, rule, keeper.Estimate())
+            : default;
+    }
+
+    /// <summary>Makes sure that a state which was read stays for its whole age.</summary>
+    /// <param name="grain">The grain.</param>
+    /// <param name="state">The name of the state.</param>
+    /// <param name="rule">Its rule; null for none.</param>
+    /// <param name="key">Its register.</param>
+    /// <param name="read">What a read has returned.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>That read, or a later one if the register has changed meanwhile, or else the failure.</returns>
+    public async ValueTask<Outcome> UseAsync(
+        GrainId grain, string state, AgeRule? rule, RegisterKey key, Outcome read, CancellationToken cancellationToken)
+    {
+        if (rule is not null && await PrepareAsync(cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        for (var tries = 0; read is Outcome.Applied { Current: var found } applied; tries++)
+        {
+            var stored = LargeValues.Open(key, found);
+            var mark = await FindRenewalAsync(stored, rule, cancellationToken);
+            var register = new ListedRegister(key, found.ETag) { Fence = applied.Fence };
+            var outcome = mark is { } next ? await changes.RemarkAsync(register, stored, next, cancellationToken)
+                : read;
+            if (outcome is Outcome.Applied)
+            {
+                Remember(grain, state, rule, mark ?? stored.Mark);
+                return read;
+            }
+
+            read = outcome is Outcome.Unavailable ? outcome
+                : tries < TriesMax ? await changes.ReadAsync(key, cancellationToken)
+                : new Outcome.Unavailable($"Its time of expiry could not be renewed in {TriesMax} attempts.");
+        }
+
+        return read;
+    }
+
+    /// <summary>
+    /// Begins to renew the states of this silo's activations, and does not wait for that. Each team has a pass of its
+    /// own, so that a silent one delays no states of the others. Calls must not overlap.
+    /// </summary>
+    /// <returns>The first failure of the passes that have ended since the last call; null for none.</returns>
+    public async Task<string?> RenewHeldAsync(CancellationToken cancellationToken)
+    {
+        if (await PrepareAsync(cancellationToken) is { } failure)
+        {
+            return failure.Reason;
+        }
+
+        var ended = _passes.Where(static one => one.Value.IsCompleted).ToList();
+        ended.ForEach(one => _passes.Remove(one.Key));
+        var teams = Held.FindStale(keeper.Estimate()).GroupBy(one => TeamOf(KeyOf(one.Grain, one.Hold.State)));
+        foreach (var team in teams.Where(one => !_passes.ContainsKey(one.Key)))
+        {
+            _passes[team.Key] = RenewAllAsync(team, cancellationToken);
+        }
+
+        return (await Task.WhenAll(ended.Select(static one => one.Value))).OfType<string>().FirstOrDefault();
+    }
+
+    /// <summary>Reads a state, and renews it if its stamp is old. Returns the read, or else the failure.</summary>
+    public async Task<Outcome> RenewAsync(
+        GrainId grain, string state, AgeRule rule, CancellationToken cancellationToken)
+    {
+        var key = KeyOf(grain, state);
+        try
+        {
+            var read = await changes.ReadAsync(key, cancellationToken);
+            return await UseAsync(grain, state, rule, key, read, cancellationToken);
+        }
+        catch (Exception failure)
+            when (failure is InvalidDataException or ArgumentException or OperationCanceledException)
+        {
+            // One damaged state must not keep the others from their renewal.
+            return new Outcome.Unavailable(failure.Message);
+        }
+    }
+
+    private async Task<string?> RenewAllAsync(IEnumerable<(GrainId Grain, Hold Hold)> stale, CancellationToken stop)
+    {
+        string? problem = null;
+        foreach (var some in stale.Chunk(RenewalsAtOnce).TakeWhile(_ => !stop.IsCancellationRequested))
+        {
+            var reads = await Task.WhenAll(
+                some.Select(one => RenewAsync(one.Grain, one.Hold.State, one.Hold.Rule, stop)));
+            problem ??= reads.OfType<Outcome.Unavailable>().FirstOrDefault()?.Reason;
+        }
+
+        return problem;
+    }
+
+    private RegisterKey KeyOf(GrainId grain, string state) =>
+        GrainStateKey.Of(keeper.Settings.KeyPrefix, keeper.Settings.Service, grain, state).Register;
+
+    private async ValueTask<ExpiryMark?> FindRenewalAsync(
+        StoredValue stored, AgeRule? rule, CancellationToken cancellationToken)
+    {
+        var mark = stored.Exists
+            ? ExpiryRules.FindRenewal(stored.Mark, keeper.Settings, rule, rule is null ? 0 : keeper.Estimate())
+            : null;
+        return mark is null || stored.Mark.IsSet
+            || (changes.HasRoom(stored) && await AllSilosReadMarksAsync(cancellationToken))
+            ? mark
+            : null;
+    }
+
+    /// <summary>A sweep may remove a stamp that is ahead of the clock, so a hold relies on no such stamp.</summary>
+    private void Remember(GrainId grain, string state, AgeRule? rule, ExpiryMark mark)
+    {
+        if (rule is not null)
+        {
+            var now = keeper.Last!.Now;
+            Held.Add(grain, new(state, rule, mark.IsSet ? Math.Min(mark.Stamp, now) : now), keepsStamp: false);
+        }
+    }
+
+    private ValueTask<bool> AllSilosReadMarksAsync(CancellationToken cancellationToken) =>
+        _formats.Value?.IsOpenAsync(cancellationToken) ?? new(true);
+}
