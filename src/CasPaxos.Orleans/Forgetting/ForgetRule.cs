@@ -108,7 +108,7 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
         var isStorage = $"{storage}/" == ReservedKeys.Grains || moves.Any(move => move.Subject.KeyPrefix == storage);
         if (record is null && (isHashed || !isStorage))
         {
-            return Root.IsRoot(value.Span) || (isStorage && !value.IsEmpty)
+            return Root.IsRoot(value.Span) || ExpiryMark.HasHead(value.Span) || (isStorage && !value.IsEmpty)
                 ? new(ForgetAction.Keep, key, "unreadable register")
                 : null;
         }

@@ -57,6 +57,22 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
         Assert.Equal(action, $"{change?.Action}");
     }
 
+    [Theory]
+    [InlineData(ExpiryMark.Format, "Delete")]
+    [InlineData(ExpiryMark.Format + 1, "Keep")]
+    public void A_state_with_a_mark_of_expiry_is_deleted_or_else_reported(byte format, string action)
+    {
+        var grain = GrainId.Create("a", "b");
+        var state = new GrainStateRecord(Cleared: false, FullName: null, "{}"u8.ToArray()).Encode();
+        var marked = new ExpiryMark(Storage: 1, AgeSeconds: 60, Stamp: 1).Attach(state).ToArray();
+        marked[7] = format;
+
+        var change = new ForgetRule(new GrainKeys("shop", grain), [], Guid.Empty, default)
+            .Decide(GrainStateKey.Of("archive", "shop", grain, "state").Register, marked);
+
+        Assert.Equal(action, $"{change?.Action}");
+    }
+
     [Fact]
     public void A_few_seeds_have_no_violation() => Run(first: 0, count: 100);
 

@@ -92,12 +92,12 @@ public sealed class StateImportTests
         Assert.Equal(1, import.Count(RowResult.Same));
     }
 
-    private static Outcome Lose(Change change) =>
+    private static Outcome.Unknown Lose(Change change) =>
         new Outcome.Unknown(new OperationId(Guid.NewGuid()), ETag.Absent, "lost");
 
-    private static Outcome FindNoMarker(Change change) => new Outcome.Applied(ETag.Absent, default);
+    private static Outcome.Applied FindNoMarker(Change change) => new(ETag.Absent, default);
 
-    private static Outcome FindMarker(Change change)
+    private static Outcome.Applied FindMarker(Change change)
     {
         var marker = new Snapshot(new ETag(Guid.NewGuid(), 1), new byte[] { 1, 1 });
         return new Outcome.Applied(marker.ETag, marker);

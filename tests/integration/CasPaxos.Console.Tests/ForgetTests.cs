@@ -21,13 +21,16 @@ public sealed class ForgetTests : IDisposable
     private readonly TemporaryFolder _folder = new("caspaxos-forget-");
 
     [Fact]
-    public async Task A_silo_forgets_all_of_an_active_grain_and_no_file_has_its_data_after_a_purge()
+    public Task A_silo_forgets_all_of_an_active_grain_and_no_file_has_its_data_after_a_purge() =>
+        ForgetAndPurgeAsync(dataEnds: false);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public Task So_it_does_if_its_states_expire_and_its_journal_is_trimmed() => ForgetAndPurgeAsync(dataEnds: true);
+
+    private async Task ForgetAndPurgeAsync(bool dataEnds)
     {
-        using var silo = await new HostBuilder().UseOrleans(builder => builder
-            .UseCasPaxosLocalhostCluster(_folder.PathOf(), FreePorts.Next(), gatewayPort: 0)
-            .AddCasPaxosGrainStorage("archive", options => options.KeyPrefix = "archive")
-            .Configure<CasPaxosOptions>(options => options.Compress = false)
-            .AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage().UseTransactions()).StartAsync();
+        using var silo = await StartAsync(dataEnds);
         var grains = silo.Services.GetRequiredService<IGrainFactory>();
         var forgetter = silo.Services.GetRequiredService<IGrainForgetter>();
         string[] keys = ["a ü%", "a ü%/b", "a ü%b"];
@@ -36,6 +39,7 @@ public sealed class ForgetTests : IDisposable
         await Task.WhenAll(people.Select((one, i) => one.StoreAsync(i == 0 ? Secret : "public")));
         await Task.WhenAll(people.Select((one, i) => one.PayAsync(i == 0 ? Secret : "public")));
         await Task.WhenAll(shelves.Select((one, i) => one.AddAsync(i == 0 ? Secret : "public")));
+        await Eventually.HoldsAsync(async () => await people[0].IsTrimmedAsync() == dataEnds);
         var (before, id) = (await people[1].DescribeAsync(), people[0].GetGrainId());
 
         var preview = await forgetter.PreviewAsync(id);
@@ -111,6 +115,14 @@ public sealed class ForgetTests : IDisposable
     }
 
     public void Dispose() => _folder.Dispose();
+
+    private Task<IHost> StartAsync(bool dataEnds) => new HostBuilder().UseOrleans(builder => builder
+        .UseCasPaxosLocalhostCluster(_folder.PathOf(), FreePorts.Next(), gatewayPort: 0)
+        .AddCasPaxosGrainStorage("archive", options =>
+            (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(dataEnds ? 30 : 0)))
+        .Configure<CasPaxosOptions>(options => options.Compress = false)
+        .AddCasPaxosLogConsistencyProviderAsDefault(options => options.KeepEvents = dataEnds ? 10 : null)
+        .AddCasPaxosJournalStorage().UseTransactions()).StartAsync();
 }
 
 public interface IPersonGrain : IGrainWithStringKey
@@ -124,6 +136,8 @@ public interface IPersonGrain : IGrainWithStringKey
     Task<string> DescribeAsync();
 
     Task<string> ForgetItselfAsync();
+
+    Task<bool> IsTrimmedAsync();
 }
 
 public sealed class PersonGrain(
@@ -149,6 +163,9 @@ public sealed class PersonGrain(
 
     public async Task<string> ForgetItselfAsync() =>
         (await Assert.ThrowsAsync<InvalidOperationException>(() => forgetter.ForgetAsync(this.GetGrainId()))).Message;
+
+    public async Task<bool> IsTrimmedAsync() =>
+        await Record.ExceptionAsync(() => RetrieveConfirmedEvents(0, 1)) is EventsTrimmedException;
 
     public Task ReceiveReminder(string reminderName, TickStatus status) => Task.CompletedTask;
 

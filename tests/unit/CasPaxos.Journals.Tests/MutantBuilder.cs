@@ -20,9 +20,9 @@ internal static class MutantBuilder
         global using System.Linq;
         global using System.Threading;
         global using System.Threading.Tasks;
-        global using Orleans;
-        global using Orleans.Runtime;
         """;
+
+    private const string OrleansUsings = "global using Orleans; global using Orleans.Runtime;";
 
     private static readonly CSharpCompilation Unchanged = Compile();
 
@@ -57,10 +57,11 @@ internal static class MutantBuilder
             return Parse(name, Regex.Replace(reader.ReadToEnd(), @"partial (void Log\w+\([^)]*\));", "$1 { }"));
         });
         var libraries = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Except([own.Location]);
+            .Except([own.Location]).ToList();
+        var hasOrleans = libraries.Any(static path => Path.GetFileName(path) == "Orleans.Core.Abstractions.dll");
         return CSharpCompilation.Create(
             own.GetName().Name,
-            trees.Append(Parse("usings", Usings)),
+            trees.Append(Parse("usings", hasOrleans ? Usings + OrleansUsings : Usings)),
             libraries.Select(static path => MetadataReference.CreateFromFile(path)),
             new(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
     }
