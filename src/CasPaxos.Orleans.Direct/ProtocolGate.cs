@@ -5,7 +5,7 @@ using Orleans.Metadata;
 namespace CasPaxos.Orleans.Direct;
 
 /// <summary>
-/// Knows whether every active silo has a protocol version. Silos with databases of their own have no register service,
+/// Knows whether every running silo has a protocol version. Silos with databases of their own have no register service,
 /// so it asks Orleans' manifests itself.
 /// </summary>
 internal sealed class ProtocolGate(IServiceProvider services, int protocol)
@@ -58,13 +58,18 @@ internal sealed class ProtocolGate(IServiceProvider services, int protocol)
         }
 
         var own = services.GetService<ILocalSiloDetails>()?.SiloAddress;
-        var others = members.Members.Values.Where(static member => member.Status == SiloStatus.Active)
-            .Select(static member => member.SiloAddress).Where(silo => !silo.Equals(own)).ToList();
+        var others = members.Members.Values.Where(member => !member.SiloAddress.Equals(own)).ToList();
+
+        // A silo that is shutting down still runs its grains, and they write when they are deactivated.
+        var running = others.Where(static member => member.Status != SiloStatus.Dead);
+        var active = others.Where(static member => member.Status == SiloStatus.Active);
         return _last = new Verdict(
             members,
             manifest,
-            Old: others.Find(silo => manifest.Silos.TryGetValue(silo, out var its) && IsOld(its)),
-            Unknown: others.Find(silo => !manifest.Silos.ContainsKey(silo)));
+            Old: running.Select(static member => member.SiloAddress)
+                .FirstOrDefault(silo => manifest.Silos.TryGetValue(silo, out var its) && IsOld(its)),
+            Unknown: active.Select(static member => member.SiloAddress)
+                .FirstOrDefault(silo => !manifest.Silos.ContainsKey(silo)));
     }
 
     private bool IsOld(GrainManifest silo)
