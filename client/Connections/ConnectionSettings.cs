@@ -103,7 +103,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             Flag(GlobalOptions.TlsInsecure, "CASPAXOS_TLS_INSECURE"),
             Text(GlobalOptions.TlsHost, "CASPAXOS_TLS_HOST"));
         string[] addresses = kind == "--nodes" ? values
-            : kind == "--direct" ? [.. values.Where(NodeAccess.IsAddress)]
+            : kind == "--direct" ? [.. values.Where(ConnectionText.IsMeantAsAddress)]
             : [];
         var nodes = addresses.Length > 0
             ? NodeAccess.Read(

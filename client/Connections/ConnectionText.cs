@@ -21,6 +21,10 @@ internal static partial class ConnectionText
         _ => null,
     };
 
+    /// <summary>True also for an address without its scheme, so that the error says how to write one.</summary>
+    public static bool IsMeantAsAddress(string text) =>
+        NodeAccess.IsAddress(text) || (text.Contains(':') && !text.Contains('=') && !text.Contains("://"));
+
     /// <summary>A connection string without its passwords. A malformed one is masked completely.</summary>
     public static string Mask(string connectionString)
     {

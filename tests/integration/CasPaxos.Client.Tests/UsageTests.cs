@@ -84,6 +84,7 @@ public sealed class UsageTests
     [InlineData("Only one of --gateway and --direct", "get", "k", "--gateway", "a:1", "--direct", "Host=b")]
     [InlineData("Nodes require a secret", "get", "k", "--nodes", "http://a:1,http://b:1")]
     [InlineData("Address 1 of 1 is not like", "get", "k", "--nodes", "a:7070")]
+    [InlineData("is not like http://node0:7070", "get", "k", "--direct", "a:7070")]
     [InlineData("Set it with --tls-host", "get", "k", "--nodes", "https://a:1")]
     [InlineData("The secret file", "get", "k", "--nodes", "http://a:1", "--secret-file", "no/such/file")]
     [InlineData("exclude each other", "get", "k", "--tls-insecure", "--tls-ca", "a.pem")]
