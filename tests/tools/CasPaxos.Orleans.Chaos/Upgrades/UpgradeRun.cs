@@ -14,6 +14,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
 {
     private const int Slots = 3;
     private const int Grains = 10;
+    private const string Weigh = "cluster weights 2 1 1 --accept-risk --allow-shared-server";
 
     private static readonly string Present = AppContext.BaseDirectory;
 
@@ -53,6 +54,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
                 await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
                 await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);
+                await (programs == Present && slot < Slots - 1 ? ExpectNoWeightsAsync() : Task.CompletedTask);
                 Console.WriteLine(
                     $"Silo {slot} is {(isRefused ? "still new" : programs == older ? "old again" : "new")}. " +
                     $"Longest gap: {load.Meter.TakeGaps().OfOneKey.TotalMilliseconds:N0} ms.");
@@ -64,6 +66,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         await load.ReadAllAsync();
         await CommandAsync(Present, "verify --repair --prefix grains/ --allow-shared-server");
         await CommandAsync(older, "verify --repair --prefix grains/ --allow-shared-server");
+        await (store == StoreKind.Embedded ? CommandAsync(Present, Weigh) : Task.CompletedTask);
         var judge = new Judge();
         judge.Check(window: 1, load.Meter.History);
         var verdicts = await judge.EndAsync();
@@ -111,6 +114,18 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         Expect.That(refusal is not null, $"the silo has not named the formats: {silo.ReadLog()}");
         await silo.KillAsync();
         return refusal!.Trim();
+    }
+
+    /// <summary>An old node would count slots in place of votes.</summary>
+    private async Task ExpectNoWeightsAsync()
+    {
+        if (store == StoreKind.Embedded)
+        {
+            var command = StartCommand(Present, Weigh);
+            Expect.That(
+                await command.WaitForExitAsync() == 2 && command.ReadLog().Contains("knows no weights"),
+                $"weights were not refused beside an old node: {command.ReadLog()}");
+        }
     }
 
     /// <summary>Uses grain states and reminders, and the command lines of both versions through one silo.</summary>
@@ -169,10 +184,13 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             "run",
             Path.Combine(programs, program));
 
-    private Task<string> CommandAsync(string programs, string arguments) => OutputOfAsync(Start(
+    private Task<string> CommandAsync(string programs, string arguments) =>
+        OutputOfAsync(StartCommand(programs, arguments));
+
+    private SiloProcess StartCommand(string programs, string arguments) => Start(
         new() { ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret, ["CASPAXOS_DIRECT"] = string.Join('|', _stores) },
         $"{arguments} --timeout 60",
-        Path.Combine(programs, "caspaxos-cli.dll")));
+        Path.Combine(programs, "caspaxos-cli.dll"));
 
     private static async Task<string> OutputOfAsync(SiloProcess command)
     {
