@@ -16,6 +16,7 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     private const int ValueBytes = 1024;
     private const int RowsPerSecond = 200;
     private const int Writers = 128;
+    private const string Idle = "% of a core, idle";
 
     private readonly Dictionary<string, double> _atThree = [];
 
@@ -172,12 +173,13 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     {
         // Work that follows a growth, such as a verification, is no idle time. So wait until it has ended.
         var idle = await MeasureCoresAsync(() => Task.Delay(duration / 2));
-        for (var before = double.MaxValue; idle.Sum() < 0.9 * before;)
+        var usual = _atThree.GetValueOrDefault(Idle, 3) / 100;
+        for (var clock = Stopwatch.StartNew(); idle.Max() > 2 * usual && clock.Elapsed < TimeSpan.FromMinutes(3);)
         {
-            (before, idle) = (idle.Sum(), await MeasureCoresAsync(() => Task.Delay(duration / 2)));
+            idle = await MeasureCoresAsync(() => Task.Delay(duration / 2));
         }
 
-        Print("% of a core, idle", 100 * idle.Max());
+        Print(Idle, 100 * idle.Max());
         foreach (var rate in rates)
         {
             var busy = await MeasureCoresAsync(() => WriteSteadilyAsync(grains, rate, Task.Delay(duration)));
