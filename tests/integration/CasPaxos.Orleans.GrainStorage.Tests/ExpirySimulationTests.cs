@@ -38,6 +38,7 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
             .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
 
         Assert.NotNull(violation);
+        Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);
         Assert.Null(ExpiryRun.Run(seed).Violation);
         output.WriteLine($"Seed {seed}: {violation}");
     }

@@ -61,12 +61,12 @@ internal sealed class ExpiryRun
         {
             var run = new ExpiryRun(seed);
             var script = run.Operator.Threads.Start(run.PlayAsync);
-            run.Watch(script);
             while (!script.IsCompleted && run.Judge.Violation is null && run.Events.RunNext())
             {
             }
 
-            return (run.Judge.Violation, run.Judge.Deleted, run.Events.Executed);
+            var ending = script.IsCompletedSuccessfully ? null : $"it has not ended. {script.Exception?.InnerException}";
+            return (run.Judge.Violation ?? ending, run.Judge.Deleted, run.Events.Executed);
         }
         finally
         {
