@@ -121,6 +121,7 @@ internal sealed partial class EventReports(ILogger logger)
 
     [LoggerMessage(EventId = 4882, Message =
         "SnapshotVersion has changed, but trimmed journals such as log {Log} cannot be replayed. Their state {State} " +
-        "keeps the effect that the old events had. Raise an event that corrects it.")]
+        "keeps the effect that the old events had. If that effect is wrong, raise an event that corrects it. If you " +
+        "have only added a field, nothing needs to be done.")]
     private partial void LogNotReplayed(LogLevel level, string log, Type state);
 }
