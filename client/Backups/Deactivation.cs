@@ -12,14 +12,16 @@ internal sealed class Deactivation(RegisterClient registers)
         UndoNotices.AskAsync(
             registers,
             new UndoNotice(Guid.NewGuid(), owner.Service, owner.Type, isWholeType ? null : owner.Key, Done: []),
-            () => ListActiveAsync(owner.Service, stop),
+            () => ListRunningAsync(owner.Service, stop),
             stop);
 
-    private async Task<List<string>> ListActiveAsync(string service, CancellationToken stop) => await registers
+    /// <summary>A silo that is shutting down answers no more, but its grains may write until it is dead.</summary>
+    private async Task<List<string>> ListRunningAsync(string service, CancellationToken stop) => await registers
         .ListAllAsync(
             new ListQuery($"{ReservedKeys.Membership}{Uri.EscapeDataString(service)}/") { WithValues = true },
             stop)
         .Where(static one => MembershipKeys.IsTable(one.Key))
         .SelectMany(static one => MembershipRecord.Decode(one.Key, new Snapshot(one.ETag, one.Value)).Rows)
-        .Where(static row => row.Status == SiloStatus.Active).Select(static row => row.Silo).ToListAsync(stop);
+        .Where(static row => row.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping)
+        .Select(static row => row.Silo).ToListAsync(stop);
 }

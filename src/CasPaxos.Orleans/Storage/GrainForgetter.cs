@@ -43,7 +43,7 @@ internal sealed class GrainForgetter(RegisterHost service, IOptions<ClusterOptio
         Task<DeactivatedSilos> DeactivateAsync() => UndoNotices.AskAsync(
             service.Registers.Client,
             new(Guid.NewGuid(), cluster.Value.ServiceId, $"{grain.Type}", $"{grain.Key}", Done: []),
-            () => Task.FromResult(ListActiveSilos()),
+            () => Task.FromResult(ListRunningSilos()),
             cancellationToken);
     }
 
@@ -73,10 +73,11 @@ internal sealed class GrainForgetter(RegisterHost service, IOptions<ClusterOptio
         Remains = report.Remains,
     };
 
-    private List<string> ListActiveSilos() =>
+    /// <summary>A silo that is shutting down answers no more, but its grains may write until it is dead.</summary>
+    private List<string> ListRunningSilos() =>
     [
         .. from member in services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
-           where member.Status == SiloStatus.Active
+           where member.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping
            select member.SiloAddress.ToParsableString(),
     ];
 

@@ -33,13 +33,3 @@ public interface IGrainForgetter
     Task<IReadOnlyList<string>> PurgeAsync(
         IProgress<string>? progress = null, CancellationToken cancellationToken = default);
 }
-
-/// <summary>What <see cref="IGrainForgetter"/> has deleted of a grain, or would delete.</summary>
-public sealed class ForgetResult
-{
-    /// <summary>Names for people, such as <c>state basket</c>, <c>events</c> and <c>reminder pay</c>.</summary>
-    public IReadOnlyList<string> Deleted { get; init; } = [];
-
-    /// <summary>A sentence for each reason why data of the grain may be left; none if it is forgotten.</summary>
-    public IReadOnlyList<string> Remains { get; init; } = [];
-}

@@ -10,7 +10,7 @@ internal sealed record UndoNotice(Guid Id, string Service, string Type, string? 
 
 /// <summary>The answers to an <see cref="UndoNotice"/>.</summary>
 /// <param name="Confirmed">How many silos have deactivated the grains.</param>
-/// <param name="Silent">The active silos that have not answered.</param>
+/// <param name="Silent">The running silos that have not answered.</param>
 internal sealed record DeactivatedSilos(int Confirmed, IReadOnlyList<string> Silent)
 {
     public bool IsComplete() => Confirmed > 0 && Silent.Count == 0;
