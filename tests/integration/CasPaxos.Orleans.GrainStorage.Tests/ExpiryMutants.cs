@@ -138,7 +138,7 @@ internal static class ExpiryMutants
         new(
             "expiry-denies-an-applied-write",
             "A repeated write whose renewal fails reports that nothing was changed.",
-            new Patch(Storage, "?? throw InDoubt(", "?? throw true ? Unavailable(call, outcome) : InDoubt(")),
+            new Patch(Storage, "?? throw InDoubt(", "?? throw Unavailable(call, outcome) ?? InDoubt(")),
         new(
             "expiry-trusts-future-holds",
             "After the clock was lost, a held state is not renewed until the clock reaches its former stamp.",

@@ -5,7 +5,6 @@ using CasPaxos.Acceptors;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Purging;
 using CasPaxos.Sqlite.Storage;
-using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Sqlite.Tests;
 
@@ -88,7 +87,7 @@ internal sealed class PageRun(int seed)
     {
         var bytes = _random.GetItems(Sizes, 1)[0] * _random.Next(80, 120) / 100;
         var value = _values[key] = word is null ? null : string.Concat(Enumerable.Repeat(word, bytes / word.Length));
-        var ballot = B(1);
+        var ballot = new Ballot(1, new ProposerId(Guid.AllBitsSet));
         rows.Write(KeyOf(key), value is null ? null : new AcceptorRow(ballot, ballot, Encoding.UTF8.GetBytes(value)));
     }
 

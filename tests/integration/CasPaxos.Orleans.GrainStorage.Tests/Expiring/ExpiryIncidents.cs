@@ -193,6 +193,7 @@ internal sealed class ExpiryIncidents(ExpiryRun run)
 
     private async Task ChangeAgeAsync()
     {
+        await run.Silos[^1].UseWithLongAgeAsync();
         run.Age = run.Age == ExpiryRun.ShortAge ? 4 * run.Age : ExpiryRun.ShortAge;
         for (var place = 0; place < run.Silos.Count; place++)
         {

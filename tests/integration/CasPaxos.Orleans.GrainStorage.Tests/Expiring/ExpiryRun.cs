@@ -65,7 +65,7 @@ internal sealed class ExpiryRun
             {
             }
 
-            var ending = script.IsCompletedSuccessfully ? null : $"it has not ended. {script.Exception?.InnerException}";
+            var ending = script.IsCompletedSuccessfully ? null : $"it has not ended. {script.Exception}";
             return (run.Judge.Violation ?? ending, run.Judge.Deleted, run.Events.Executed);
         }
         finally

@@ -107,6 +107,15 @@ internal sealed class SimulatedSilo : IExpirySilo
         return RetryAsync(_storage.WriteStateAsync, basket, state);
     });
 
+    /// <summary>Writes a basket with a far longer age, and reads it shortly before that would renew it.</summary>
+    public Task UseWithLongAgeAsync() => Process.Threads.Start(async () =>
+    {
+        var (storage, basket) = (NewStorage("Default", [new(null, null, 8 * ExpiryRun.ShortAge)]), NewBasket("long"));
+        await RetryAsync(storage.WriteStateAsync, basket, new(new()));
+        await Task.Delay(0.7 * ExpiryRun.ShortAge, Process.Time);
+        await RetryAsync(storage.ReadStateAsync, basket, new());
+    });
+
     /// <summary>Activates so many grains on team 1 that their renewals need five rounds.</summary>
     public void HoldCrowd()
     {
