@@ -1,3 +1,4 @@
+using CasPaxos.Records;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Direct.Expiry;
@@ -68,6 +69,13 @@ internal static class ExpiryRules
             ? new(now + LifeOf(rule.Milliseconds, rule.Milliseconds), found.Unstamped)
             : new(found.Stamp + LifeOf(rule.Milliseconds, written), NextMark: null);
     }
+
+    /// <summary>True if a write can no longer be applied, and renewals may have hidden whether it was.</summary>
+    /// <param name="expected">The ETag on which the write is conditional.</param>
+    /// <param name="own">The register's own ETag.</param>
+    /// <param name="shown">The ETag of its last write.</param>
+    public static bool IsOvertaken(ETag? expected, ETag own, ETag shown) =>
+        own != expected && own.Version - shown.Version >= RecentOperations.IdsMin;
 
     private static long LifeOf(long age, long written) => age + RenewalAge(written) + SlackOf(age, written);
 

@@ -221,7 +221,8 @@ internal sealed partial class CasPaxosGrainStorage(
     private async Task<(Progress Progress, bool IsApplied)> FinalizeAsync(
         StateCall call, Progress progress, Try earlier)
     {
-        switch (await ExecuteAsync(call, earlier.Operation))
+        var outcome = await ExecuteAsync(call, earlier.Operation);
+        switch (call.Expiry is null ? outcome : await Expiry!.SettleAsync(call, earlier.Operation.Change, outcome))
         {
             // An absent ETag means that somebody else has deleted the register and created it again since that write.
             case Outcome.Applied { ETag: var etag } applied when earlier.Value is not null && etag.IsAbsent:

@@ -17,10 +17,10 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IExpirySilo
     private readonly ManualTime _time = new();
     private ExpiryRecords? _records;
 
-    public ExpiringSilo(AgeRule[] rules, ExemptStates? exempt = null)
+    public ExpiringSilo(AgeRule[] rules, ExemptStates? exempt = null, string storage = "test")
         : base(new MemoryCluster().Client())
     {
-        var settings = new ExpirySettings(Storages.ServiceName, "test", "grains", IsMoving: false, rules);
+        var settings = new ExpirySettings(Storages.ServiceName, storage, "grains", IsMoving: false, rules);
         var keeper = new ExpiryKeeper(settings, UpdateAsync, this, this, _time);
         Expiry = new(keeper, this, new(this, static () => null), exempt ?? ExemptStates.None)
         {

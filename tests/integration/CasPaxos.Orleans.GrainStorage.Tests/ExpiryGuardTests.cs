@@ -91,6 +91,52 @@ public sealed class ExpiryGuardTests
     }
 
     [Fact]
+    public async Task A_write_in_doubt_that_was_not_applied_does_not_block_its_grain_after_many_renewals()
+    {
+        var (state, _) = await LoseAnswerAsync(isApplied: false);
+        await RenewOftenAsync();
+
+        await _silo.Storage.WriteAsync(_grain, state, "next");
+
+        Assert.Equal("next", (await _silo.Storage.ActivateAsync(_grain)).State!.Text);
+    }
+
+    [Fact]
+    public async Task An_applied_write_in_doubt_ends_in_a_conflict_when_renewals_have_hidden_it()
+    {
+        var (state, _) = await LoseAnswerAsync();
+        await RenewOftenAsync();
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => _silo.Storage.WriteAsync(_grain, state, "next"));
+
+        Assert.Equal("lost", (await _silo.Storage.ActivateAsync(_grain)).State!.Text);
+    }
+
+    [Fact]
+    public async Task A_write_that_can_still_arrive_stays_in_doubt_however_often_the_state_was_renewed_before()
+    {
+        var state = Storages.NewState();
+        await _silo.Storage.WriteAsync(_grain, state);
+        await RenewOftenAsync();
+        var (own, delayed) = ((await _silo.GetAsync(Key) as Outcome.Applied)!.ETag, new HashSet<OperationId>());
+        _silo.Send = async (_, operation, send) =>
+        {
+            if (operation.Change is not Change.CompareAndSwap swap || swap.Expected != own)
+            {
+                return await send();
+            }
+
+            delayed.Add(operation.Id);
+            return new Outcome.Unknown(operation.Id, own, "It is on its way.");
+        };
+
+        await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(() => _silo.Storage.WriteAsync(_grain, state));
+        await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(() => _silo.Storage.WriteAsync(_grain, state));
+
+        Assert.Single(delayed);
+    }
+
+    [Fact]
     public async Task A_held_state_is_renewed_after_the_clock_has_begun_again()
     {
         await _silo.StepAsync();
@@ -140,6 +186,18 @@ public sealed class ExpiryGuardTests
 
         Assert.Equal("state", Assert.Single(_silo.Expiry.Held.NamesOf(_grain)));
         await RenewAtAsync(20_000);
+    }
+
+    [Theory]
+    [InlineData("Default", "state")]
+    [InlineData("another", "")]
+    public void It_also_holds_the_states_that_its_class_keeps_in_this_storage(string storage, string held)
+    {
+        _silo = new([All], ExemptStates.Of([("test", typeof(InheritingGrain))]), storage);
+
+        _silo.Expiry.HoldMigrated(_grain, held: []);
+
+        Assert.Equal(held, string.Concat(_silo.Expiry.Held.NamesOf(_grain)));
     }
 
     [Fact]
@@ -216,15 +274,25 @@ public sealed class ExpiryGuardTests
         });
     }
 
-    /// <summary>Applies a write whose answer is lost. Returns its state object, and the ETag that it made.</summary>
-    private async Task<(GrainState<TestState> State, string Stored)> LoseAnswerAsync()
+    /// <summary>A register remembers fewer operations than these.</summary>
+    private async Task RenewOftenAsync()
+    {
+        for (var renewals = 1; renewals <= 200; renewals++)
+        {
+            await _silo.SetClockAsync(renewals * 20_000);
+            await _silo.Storage.ActivateAsync(_grain);
+        }
+    }
+
+    /// <summary>Sends a write whose answer is lost. Returns its state object, and the ETag that it made.</summary>
+    private async Task<(GrainState<TestState> State, string Stored)> LoseAnswerAsync(bool isApplied = true)
     {
         var state = Storages.NewState();
         await _silo.Storage.WriteAsync(_grain, state);
         var before = (await _silo.FindAsync(Key)).ETag;
         _silo.Send = async (_, operation, send) =>
         {
-            await send();
+            await (isApplied ? send() : Task.CompletedTask);
             return new Outcome.Unknown(operation.Id, before, "The answer is lost.");
         };
         await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(

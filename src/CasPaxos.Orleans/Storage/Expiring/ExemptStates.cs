@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Providers;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 
@@ -26,6 +27,9 @@ internal sealed class ExemptStates
 
     /// <summary>The names of the states that this silo's grain classes declare, by grain type.</summary>
     private readonly Dictionary<string, HashSet<string?>> _declared = [];
+
+    /// <summary>The names of the ordinary ones among them, by grain type and storage.</summary>
+    private readonly Dictionary<(string Type, string Storage), List<string>> _stored = [];
 
     public static ExemptStates None { get; } = new();
 
@@ -59,6 +63,10 @@ internal sealed class ExemptStates
     /// <summary>True if this silo has the class of a grain type, and the class declares no such state.</summary>
     public bool Lacks(string type, string state) => _declared.GetValueOrDefault(type)?.Contains(state) == false;
 
+    /// <summary>Returns the ordinary states that the class of a grain type keeps in a storage.</summary>
+    public IEnumerable<string> ListDeclared(string type, string storage) =>
+        _stored.GetValueOrDefault((type, storage)) ?? [];
+
     private static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
         && (name is "CasPaxos.Orleans" or "CasPaxos.Orleans.Streams" or "CasPaxos.Orleans.EventSourcing"
             || (name.StartsWith("Orleans.", StringComparison.Ordinal)
@@ -68,10 +76,14 @@ internal sealed class ExemptStates
     {
         var parameters = grain.GetConstructors().SelectMany(static one => one.GetParameters()).ToList();
         var declared = _declared[type] = _declared.GetValueOrDefault(type) ?? [];
-        declared.UnionWith(
-            from parameter in parameters
-            from attribute in parameter.GetCustomAttributes<PersistentStateAttribute>()
-            select string.IsNullOrEmpty(attribute.StateName) ? parameter.Name : attribute.StateName);
+        foreach (var parameter in parameters)
+        {
+            if (parameter.GetCustomAttribute<PersistentStateAttribute>() is { } one)
+            {
+                Declare(type, string.IsNullOrEmpty(one.StateName) ? parameter.Name! : one.StateName, one.StorageName);
+            }
+        }
+
         if (IsOfOrleans(grain.Assembly))
         {
             _reasons[(type, null)] = "belongs to Orleans itself";
@@ -82,7 +94,7 @@ internal sealed class ExemptStates
             var definition = parent.IsGenericType ? parent.GetGenericTypeDefinition() : null;
             if (definition == typeof(Grain<>))
             {
-                declared.Add(InheritedState);
+                Declare(type, InheritedState, grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName);
             }
             else if (definition?.FullName == Journaled)
             {
@@ -99,6 +111,13 @@ internal sealed class ExemptStates
             declared.Add(name);
             _reasons[(type, name)] = "is transactional";
         }
+    }
+
+    private void Declare(string type, string state, string? storage)
+    {
+        storage = string.IsNullOrWhiteSpace(storage) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : storage;
+        _declared[type].Add(state);
+        _stored[(type, storage)] = [.. ListDeclared(type, storage), state];
     }
 
     private static class Origin<T>

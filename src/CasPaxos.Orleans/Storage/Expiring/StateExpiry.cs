@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
@@ -55,10 +56,10 @@ internal sealed class StateExpiry(
     /// <param name="held">What that silo has held. One without the setting names nothing.</param>
     public void HoldMigrated(GrainId grain, IEnumerable<string> held)
     {
-        // A sweep marks the states that a rule names, whoever has written them.
-        var type = ScannedState.NameOf(grain.Type.ToString());
+        // A sweep marks the states that a rule names, and a silo before the last one may have marked the others.
+        var (type, storage) = (ScannedState.NameOf(grain.Type.ToString()), keeper.Settings.Storage);
         var named = keeper.Settings.Rules.Where(one => one.Type == type).Select(static one => one.State);
-        foreach (var state in held.Union(named.OfType<string>()))
+        foreach (var state in held.Union(named.OfType<string>()).Union(exempt.ListDeclared(type, storage)))
         {
             if (FindRule(grain.Type, state) is { } rule)
             {
@@ -166,6 +167,32 @@ internal sealed class StateExpiry(
         {
             // One damaged state must not keep the others from their renewal.
             return new Outcome.Unavailable(failure.Message);
+        }
+    }
+
+    /// <summary>
+    /// Renewals push the id of a write in doubt out of its register, and each repetition would then stay unknown. So
+    /// this turns such an outcome into the refusal that the write would get now (rule E3).
+    /// </summary>
+    public async Task<Outcome> SettleAsync(StateCall call, Change repeated, Outcome outcome)
+    {
+        try
+        {
+            if (outcome is not Outcome.Unknown
+                || await changes.ReadAsync(call.Key.Register, call.CancellationToken) is not Outcome.Applied read)
+            {
+                return outcome;
+            }
+
+            var expected = (repeated as Change.CompareAndSwap)?.Expected ?? (repeated as Change.Delete)?.Expected;
+            var shown = LargeValues.Open(call.Key.Register, read.Current).ETag;
+            return read.Current.Exists && ExpiryRules.IsOvertaken(expected, read.Current.ETag, shown)
+                ? new Outcome.Refused(RefusalReason.ETagMismatch, read.Current)
+                : outcome;
+        }
+        catch (OperationCanceledException)
+        {
+            return outcome;
         }
     }
 
