@@ -48,7 +48,7 @@ fi
 read -r -a words <<<"${campaigns[$1]}"
 if [ "${words[0]}" != $simulator ]; then
     scripts/postgres-available.sh
-    scripts/install.sh ip=iproute2
+    scripts/install.sh ip=iproute2 '/usr/lib/*/faketime/libfaketimeMT.so.1=libfaketime'
 fi
 
 scripts/build.sh "${words[0]}"
