@@ -15,13 +15,10 @@ internal sealed class Deactivation(RegisterClient registers)
             () => ListRunningAsync(owner.Service, stop),
             stop);
 
-    /// <summary>A silo that is shutting down answers no more, but its grains may write until it is dead.</summary>
-    private async Task<List<string>> ListRunningAsync(string service, CancellationToken stop) => await registers
-        .ListAllAsync(
-            new ListQuery($"{ReservedKeys.Membership}{Uri.EscapeDataString(service)}/") { WithValues = true },
-            stop)
-        .Where(static one => MembershipKeys.IsTable(one.Key))
-        .SelectMany(static one => MembershipRecord.Decode(one.Key, new Snapshot(one.ETag, one.Value)).Rows)
-        .Where(static row => row.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping)
-        .Select(static row => row.Silo).ToListAsync(stop);
+    private async Task<List<string>> ListRunningAsync(string service, CancellationToken stop)
+    {
+        var query = new ListQuery($"{ReservedKeys.Membership}{Uri.EscapeDataString(service)}/") { WithValues = true };
+        return RunningSilos.In(
+            await registers.ListAllAsync(query, stop).ToListAsync(stop), registers.Time.GetUtcNow().UtcDateTime);
+    }
 }

@@ -54,7 +54,8 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
                     ["The grain has stored data again after each deletion. Stop its callers, and forget it again."]);
                 problems.AddRange(silos.IsComplete() ? [] :
                     [$"The grain may still be active, because {silos.NameSilent()} confirmed its deactivation. It " +
-                        "then has its data in memory, and can store parts of it again."]);
+                        "then has its data in memory, and can store parts of it again. If they still run, " +
+                        "forget it again."]);
                 var rest = found.Select(static one => one.Change).Where(static change => !change.IsDue);
                 return new([.. done.UnionBy(rest, static change => change.Key)], [.. remains.Union(problems)]);
             }

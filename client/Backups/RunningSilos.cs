@@ -1,0 +1,47 @@
+using System.Globalization;
+using System.Text;
+using CasPaxos.Orleans;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Client;
+
+/// <summary>
+/// Finds the silos of a service that may run grains. A silo that is shutting down counts, because its grains may write
+/// until it is dead. Nobody declares the silos of a killed cluster dead if the next one has another cluster id.
+/// </summary>
+internal static class RunningSilos
+{
+    /// <summary>A cluster has ended if all its heartbeats are so old. Orleans writes one every 30 s.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromMinutes(15);
+
+    /// <param name="membership">The tables and heartbeats of the service, with their values.</param>
+    /// <param name="now">The time of this machine. The newest heartbeat must confirm it.</param>
+    public static List<string> In(List<ListedRegister> membership, DateTime now)
+    {
+        var values = membership.ToDictionary(static one => one.Key.Text, static one => one.Value);
+        var silos = (
+            from table in membership
+            where MembershipKeys.IsTable(table.Key)
+            from row in MembershipRecord.Decode(table.Key, new Snapshot(table.ETag, table.Value)).Rows
+            where row.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping
+            let heartbeat = values.GetValueOrDefault($"{table.Key.Text}/alive/{row.Silo}")
+            select (Table: table.Key, row.Address, Seen: ReadTime(heartbeat) ?? row.AliveTime)).ToList();
+        var newest = silos.Select(static silo => silo.Seen).DefaultIfEmpty().Max();
+        var living = silos.Where(silo => now - silo.Seen < Silence || newest - silo.Seen < Silence)
+            .Select(static silo => silo.Table).ToHashSet();
+
+        // Only one process can have an address.
+        return
+        [
+            .. silos.Where(silo => living.Contains(silo.Table)).Select(static silo => silo.Address)
+                .GroupBy(static address => address.Endpoint)
+                .Select(static same => same.MaxBy(static address => address.Generation)!.ToParsableString()),
+        ];
+    }
+
+    private static DateTime? ReadTime(ReadOnlyMemory<byte> heartbeat) => DateTime.TryParseExact(
+        Encoding.ASCII.GetString(heartbeat.Span), "O", CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind,
+        out var time)
+        ? time
+        : null;
+}
