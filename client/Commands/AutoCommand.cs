@@ -1,6 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Healing;
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;

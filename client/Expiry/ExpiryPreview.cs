@@ -2,6 +2,7 @@ using System.CommandLine;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client;
@@ -9,6 +10,8 @@ namespace CasPaxos.Client;
 /// <summary>Says what a setting of expiry would delete, by the rules of the sweep. It changes nothing.</summary>
 internal sealed class ExpiryPreview(CommandContext context, IRegisterClient registers)
 {
+    private const string Check = "Check --grain-type, --state and --service-id.";
+
     private static readonly Option<string?> After = new("--after")
     {
         Description = "The age to try, such as 30d or 12h. It replaces the silos' rule for the same states. Default: " +
@@ -73,10 +76,11 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
 
         var preview = new ExpiryPreview(context, service.Registers);
         var (lines, storages) = (new List<string>(), new List<object>());
-        foreach (var record in records.DefaultIfEmpty(NewRecord(context)).Select(one => WithAge(context, one, age)))
+        foreach (var stored in records.DefaultIfEmpty(NewRecord(context)))
         {
+            var record = WithAge(context, stored, age);
             var counts = await preview.CountAsync(record);
-            lines.AddRange(Describe(record.Settings, counts));
+            lines.AddRange(Describe(record.Settings, counts).Concat(Warn(context, stored, counts)));
             storages.Add(new { record.Settings.Service, record.Settings.Storage, record.Settings.Rules, counts });
         }
 
@@ -131,10 +135,22 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
             $"{ExpiryCommand.NameOf(settings)}:",
             .. ExpiryCommand.Describe(settings with { Rules = [.. used] }),
             .. counts is []
-                ? [$"There are no such states under {ShellText.Quote(settings.DataPrefix)}. Check --service-id."]
+                ? [$"There are no such states under {ShellText.Quote(settings.DataPrefix)}. {Check}"]
                 : table.Lines(),
         ];
     }
+
+    /// <summary>A rule with a misspelled name leaves its states to a wider rule.</summary>
+    private static IEnumerable<string> Warn(CommandContext context, ExpiryRecord record, List<StateCount> counts) =>
+    [
+        .. from rule in context.Get(GrainType) is null ? record.Settings.Rules : []
+           where rule.Type is not null
+               && !counts.Exists(one => one.Type == rule.Type && (rule.State ?? one.State) == one.State)
+           select ShellText.Escape($"The rule for {rule.Type}, {rule.State ?? "all states"} matches no stored state.") +
+               " Check its names.",
+        .. ExpiryClock.FindRest(record, record.Settings, record.Strangers) is { } rest ? [$"Expiry rests. {rest}"]
+            : Array.Empty<string>(),
+    ];
 
     private async Task<List<StateCount>> CountAsync(ExpiryRecord record)
     {

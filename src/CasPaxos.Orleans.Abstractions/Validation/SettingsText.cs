@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
 
@@ -58,6 +59,10 @@ internal static class SettingsText
                 {
                     changes[one.Path] = Trim(text);
                 }
+                else if (setting.Name == "ExpireAfter" && !string.IsNullOrWhiteSpace(one.Value))
+                {
+                    changes[one.Path] = ReadAge(one.Path, Trim(one.Value)).ToString();
+                }
                 else if (type.IsClass && type != typeof(string) && one.GetChildren().Any())
                 {
                     Collect(one, type, changes);
@@ -99,6 +104,14 @@ internal static class SettingsText
                 key.Key.EndsWith("Secrets", StringComparison.Ordinal) ? text : Trim(text);
         }
     }
+
+    /// <summary>A wrong age deletes data, so it needs a unit. .NET takes 20 and 24:00:00 for days.</summary>
+    private static TimeSpan ReadAge(string path, string text) =>
+        text.ToUpperInvariant() is "0" or "NEVER" ? TimeSpan.Zero
+        : DurationText.Read(text) is { } age ? age
+        : text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out age) ? age
+        : throw new OrleansConfigurationException(
+            $"{path} is '{text}', but must be a time with its unit, such as 30d, 12h or 20m, or else never.");
 
     private static string Read(IConfigurationSection key)
     {

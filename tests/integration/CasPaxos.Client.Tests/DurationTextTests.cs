@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Validation;
 
 namespace CasPaxos.Client.Tests;
 

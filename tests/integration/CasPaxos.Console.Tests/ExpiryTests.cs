@@ -87,7 +87,7 @@ public sealed class ExpiryTests : IDisposable
             "expiry of Default: No state expires now.*expiry resume",
             report.Entries.Values.Single(static one => one.Status == HealthStatus.Degraded).Description);
         Assert.Contains("expiry rests. An operator has paused it", status, StringComparison.Ordinal);
-        Assert.Matches(@"basket +cart +0 +2 +0\n", imported);
+        Assert.Matches(@"basket +cart +0 +2 +0\nExpiry rests. An operator has paused it", imported);
         await Eventually.HoldsAsync(async () => await CountAsync(app) == 0);
         Assert.Contains("expiry works", await app.RunAsync(0, "expiry", "status"), StringComparison.Ordinal);
     }

@@ -47,6 +47,41 @@ public sealed class ExpirySettingsTests
         Assert.Equal([30 * 86_400, 1200, 0, 3600, 0, 0], ages);
     }
 
+    [Theory]
+    [InlineData("30d", 30 * 86_400)]
+    [InlineData(" 20 minutes ", 1200)]
+    [InlineData("48:00:00", 2 * 86_400)]
+    [InlineData("1.00:00:10", 86_410)]
+    [InlineData("Never", 0)]
+    public async Task An_age_is_read_as_people_write_it(string age, int seconds)
+    {
+        using var host = Build(new()
+        {
+            [$"{Section}:ExpireAfter"] = "1h",
+            [$"{Section}:ExpiryRules:0:GrainType"] = "injected",
+            [$"{Section}:ExpiryRules:0:StateName"] = "TEXT",
+            [$"{Section}:ExpiryRules:0:ExpireAfter"] = age,
+        });
+
+        Assert.Equal(seconds, await WriteAsync(host, "injected", "text"));
+        Assert.Equal(3600, await WriteAsync(host, "other", "text"));
+    }
+
+    [Theory]
+    [InlineData("20")]
+    [InlineData("20:00")]
+    [InlineData("2 months")]
+    public async Task An_age_without_a_clear_unit_is_refused(string age)
+    {
+        var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(async () =>
+        {
+            using var host = Build(new() { [$"{Section}:ExpireAfter"] = age });
+            await host.StartAsync();
+        });
+
+        Assert.Contains($"ExpireAfter is '{age}', but must be a time with its unit", failure.Message);
+    }
+
     [Fact]
     public async Task Without_a_setting_a_state_has_no_mark_and_there_is_no_clock()
     {
@@ -83,6 +118,7 @@ public sealed class ExpirySettingsTests
 
     [Theory]
     [InlineData("injected", "text", false)]
+    [InlineData("injected", "Text", false)]
     [InlineData("injected", "txet", true)]
     [InlineData("InheritingGrain", "state", false)]
     [InlineData("InheritingGrain", "text", true)]

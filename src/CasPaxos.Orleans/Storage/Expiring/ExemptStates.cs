@@ -63,6 +63,12 @@ internal sealed class ExemptStates
     /// <summary>True if this silo has the class of a grain type, and the class declares no such state.</summary>
     public bool Lacks(string type, string state) => _declared.GetValueOrDefault(type)?.Contains(state) == false;
 
+    /// <summary>Returns the name of a state as the class writes it, if it differs only in case.</summary>
+    public string? Spell(string type, string? state) => _declared.GetValueOrDefault(type)
+        ?.Where(one => string.Equals(one, state, StringComparison.OrdinalIgnoreCase)).ToList() is [var declared]
+        ? declared
+        : state;
+
     /// <summary>Returns the ordinary states that the class of a grain type keeps in a storage.</summary>
     public IEnumerable<string> ListDeclared(string type, string storage) =>
         _stored.GetValueOrDefault((type, storage)) ?? [];

@@ -76,7 +76,8 @@ internal static class ExpiryOptions
         var name = item.GrainType?.Trim() ?? "";
         var state = string.IsNullOrWhiteSpace(item.StateName) ? null : item.StateName.Trim();
         return (name is "" ? [] : StateCodec.FindTypes(name, services).Distinct().DefaultIfEmpty(name))
-            .Select(type => new AgeRule(type, state, RoundUp(item.ExpireAfter ?? TimeSpan.Zero)));
+            .Select(type => new AgeRule(
+                type, ExemptStates.Of(services).Spell(type, state), RoundUp(item.ExpireAfter ?? TimeSpan.Zero)));
     }
 
     private static TimeSpan RoundUp(TimeSpan age) =>
@@ -87,8 +88,8 @@ internal static class ExpiryOptions
         if (age != TimeSpan.Zero && !(age >= AgeRule.AgeMin && age <= AgeRule.AgeMax))
         {
             errors.AddError(
-                $"{(age is null ? "is missing" : $"{age} is outside 10 s to 10,000 days")}. Write 30 days as " +
-                "30.00:00:00, and never as 0.",
+                $"{(age is null ? "is missing" : $"{age} is outside 10 s to 10,000 days")}. Give a time such " +
+                "as 30d, or 0 for states that never expire.",
                 name);
         }
     }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace CasPaxos.Orleans.PointInTime;
+namespace CasPaxos.Orleans.Validation;
 
 /// <summary>Reads a length of time as people type it, such as 90s, 1h30m, "2 hours" or 02:00:00.</summary>
 internal static partial class DurationText
