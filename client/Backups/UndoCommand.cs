@@ -173,7 +173,7 @@ internal static class UndoCommand
                     : $"Registers: {numbers}",
                 applied is null
                     ? "The present values may be in no backup yet. To keep them, run 'caspaxos backup' before the undo."
-                    : "To take this back, wait for the next increment, and undo with --at " +
+                    : "To take this back with a continuous backup, wait for its next increment, and undo with --at " +
                         $"{BackupCatalog.Format(applied.Began)}. That gives the last moment before this time, so it " +
                         "lacks the writes of up to one backup interval.",
                 .. conflicts.Select(static key =>

@@ -146,7 +146,7 @@ internal static class ForgetCommand
         var isApplied = context.Get(Apply);
         List<string> remains = [.. report.Remains, .. purge ?? []];
         var numbers = $"{Count(ForgetAction.Delete):N0} deleted, {Count(ForgetAction.Mark):N0} replaced by a marker, " +
-            $"{Count(ForgetAction.None):N0} unchanged.";
+            $"{Count(ForgetAction.None):N0} had a marker already.";
         return context.Finish(
             isApplied && remains.Count > 0 ? ExitCodes.Problems : ExitCodes.Applied,
             new

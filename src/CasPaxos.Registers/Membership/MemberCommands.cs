@@ -269,7 +269,9 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         {
             throw new ClusterException(
                 $"Slots that are to stay do not answer: {string.Join(", ", missing)}. Bring them back first, or " +
-                "replace them first. If a quorum of the slots is enough, use --allow-degraded.",
+                "replace them first. " + (allowMissing
+                    ? "The others are no quorum before and after the change."
+                    : "If a quorum of the slots is enough, use --allow-degraded."),
                 mayPass: true);
         }
     }
