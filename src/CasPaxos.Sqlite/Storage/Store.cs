@@ -18,6 +18,7 @@ namespace CasPaxos.Sqlite.Storage;
 /// </summary>
 internal sealed class Store : IDisposable
 {
+    private const int SkippedRowsMax = 10_000;
     private const long ReaderCacheBytes = 2 * 1024 * 1024;
     private const int ReadersMax = 2;
 
@@ -226,7 +227,7 @@ internal sealed class Store : IDisposable
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
     public async Task<ScanPage> ScanAsync(ScanRequest request)
     {
-        while (true)
+        for (var limit = request.Limit; ;)
         {
             var recent = Recent.View(request);
             if (recent.State.Epoch != request.Epoch)
@@ -234,7 +235,7 @@ internal sealed class Store : IDisposable
                 throw new StoreException($"its configuration epoch is {recent.State.Epoch}, not {request.Epoch}.");
             }
 
-            var table = await ScanAsync(session => session.Registers.Scan(request));
+            var table = await ScanAsync(session => session.Registers.Scan(request with { Limit = limit }));
             if (!Recent.IsCurrent(recent))
             {
                 continue;
@@ -246,7 +247,8 @@ internal sealed class Store : IDisposable
                 return page;
             }
 
-            request = request with { After = table.Rows[^1].Key }; // All rows of this page were deleted recently.
+            // All rows of this page were erased recently. Each further page costs a look at all recent rows.
+            (request, limit) = (request with { After = table.Rows[^1].Key }, Math.Min(8 * limit, SkippedRowsMax));
         }
     }
 
