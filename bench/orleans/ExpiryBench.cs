@@ -102,9 +102,12 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         await SetPauseAsync(ExpiryPause.None);
         var sweep = await TimeAsync(() => WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2));
         var cpu = sweep.Cpu - (sweep.Seconds * idle.Cpu / idle.Seconds);
+        var swept = (await ExpiryRecords.ReadAsync(registers, default)).Storages[0];
+        var interval = (swept.Swept.Max(static scope => scope.Next) - swept.Now) / 1000.0;
         Console.WriteLine(
             $"A sweep of {states:N0} states with nothing due takes {sweep.Seconds:N1} s, and {cpu:N1} s of CPU " +
-            $"time on all nodes. Once in 30 minutes, that is {cpu / 1800:P2} of a core.");
+            $"time on all nodes. The half with the long age is swept again after {interval:N0} s. Both halves at " +
+            $"that interval take {cpu / interval:P2} of a core.");
 
         var mark = ExpiryRules.MarkOf(start.Settings, start.Settings.Find("basket", "")!, start.Now);
         var due = ExpiryRules.FindFate(mark, start.Settings, start.Settings.Find("basket", ""), start.Now)!.Value.Due;

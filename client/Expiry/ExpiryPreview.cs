@@ -161,7 +161,7 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
             Rules = [.. (types ?? new string?[] { null }).Select(static one => new AgeRule(one, null, AgeRule.AgeMin))],
         };
         var counts = new Dictionary<(string, string), StateCount>();
-        await foreach (var state in scope.ListPrefixes().ToAsyncEnumerable().SelectMany(ListAsync).Where(
+        await foreach (var state in scope.ListScopes().ToAsyncEnumerable().SelectMany(ListAsync).Where(
             one => types?.Contains(one.Type) != false && (context.Get(State) ?? one.State) == one.State))
         {
             var count = counts.GetValueOrDefault((state.Type, state.State)) ?? new(state.Type, state.State, 0, 0, 0);
@@ -190,9 +190,9 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
         }
     }
 
-    private async IAsyncEnumerable<ScannedState> ListAsync(string prefix)
+    private async IAsyncEnumerable<ScannedState> ListAsync(SweepScope scope)
     {
-        var query = new ListQuery(prefix) { WithValues = true };
+        var query = new ListQuery(scope.Prefix) { WithValues = true };
         var all = registers.ListReadableAsync(query, one => Skip(one.Key, one.Problem), context.Token);
         await foreach (var register in all)
         {

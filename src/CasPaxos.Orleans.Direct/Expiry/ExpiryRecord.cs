@@ -11,7 +11,7 @@ internal enum ExpiryPause
     ClocksJumped,
 }
 
-/// <summary>What a complete sweep has found.</summary>
+/// <summary>What a sweep has found. Scopes that were not its turn count as at their last sweep.</summary>
 /// <param name="At">Its end, only for people.</param>
 /// <param name="Expiring">The states that will expire unless they are used.</param>
 /// <param name="Deleted">The states that it has deleted.</param>
@@ -49,8 +49,10 @@ internal sealed record ExpiryRecord(ExpirySettings Settings)
 
     public ExpiryPause Pause { get; init; }
 
-    /// <summary>The reading at which the next sweep begins.</summary>
+    /// <summary>The reading at which the next sweep begins. With 0, it covers all scopes.</summary>
     public long NextSweep { get; init; }
+
+    public IReadOnlyList<SweptScope> Swept { get; init; } = [];
 
     public SweepCounts? LastSweep { get; init; }
 

@@ -76,15 +76,23 @@ internal sealed record ExpirySettings(
     public bool IsSameAs(ExpirySettings other) => IsOfSameStorage(other)
         && KeyPrefix == other.KeyPrefix && IsMoving == other.IsMoving && Rules.ToHashSet().SetEquals(other.Rules);
 
-    /// <summary>Returns prefixes that cover each key of the rules' states once.</summary>
-    public IEnumerable<string> ListPrefixes()
+    /// <summary>Returns scopes that cover each key of the rules' states once.</summary>
+    public List<SweepScope> ListScopes()
     {
-        var types = Rules.Where(static rule => rule.Age > TimeSpan.Zero).Select(static rule => rule.Type).ToHashSet();
+        var ages = Rules.Where(static rule => rule.Age > TimeSpan.Zero)
+            .ToLookup(static rule => rule.Type, static rule => rule.Milliseconds);
 
         // A generic type goes on with a backtick, and a very long name is a hash.
-        return types.Contains(null) ? [DataPrefix] : types.Order(StringComparer.Ordinal)
-            .SelectMany(static type => new[] { $"{Escape(type!)}/", $"{Escape(type!)}`" })
-            .Append("#").Select(rest => DataPrefix + rest);
+        List<SweepScope> named =
+        [
+            .. from type in ages.Select(static one => one.Key).OfType<string>().Order(StringComparer.Ordinal)
+               from end in "/`"
+               select new SweepScope($"{DataPrefix}{Escape(type)}{end}", ages[type].Concat(ages[null]).Min(), []),
+        ];
+        named.AddRange(named is [] ? [] : [new SweepScope($"{DataPrefix}#", ShortestAge, [])]);
+        return ages.Contains(null)
+            ? [.. named, new(DataPrefix, ages[null].Min(), named.ConvertAll(static scope => scope.Prefix))]
+            : named;
     }
 
     private static string Escape(string part)

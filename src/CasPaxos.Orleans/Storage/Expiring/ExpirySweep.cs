@@ -18,14 +18,14 @@ internal sealed class ExpirySweep(
     private const int PauseFactor = 4;
 
     /// <summary>While nothing is due, it waits so many times as long as a sweep has worked.</summary>
-    private const int IdleFactor = 200;
+    private const int IdleFactor = 1000;
 
     private const long IntervalMax = 30 * 60_000;
 
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
 
     /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
-    private Pass? _pass;
+    private List<Pass>? _passes;
 
     /// <summary>Sweeps if it is time, and the turn of this silo.</summary>
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
@@ -34,51 +34,80 @@ internal sealed class ExpirySweep(
         if (keeper.Last is not { } last || last.Now < last.NextSweep || keeper.FindRest(last) is not null
             || keeper.Silo.ListLive().Min(StringComparer.Ordinal) != keeper.Silo.Self)
         {
-            _pass = null;
+            _passes = null;
             return null;
         }
 
-        var pass = _pass ??= new(keeper.Settings);
-        while (pass.Queries.TryPeek(out var query))
+        var waiting = last.Swept.Where(one => last.NextSweep > 0 && one.Next > last.Now).ToList();
+        var passes = _passes ??=
+        [
+            .. from scope in keeper.Settings.ListScopes()
+               where !waiting.Exists(one => one.Prefix == scope.Prefix)
+               select new Pass(scope),
+        ];
+        foreach (var pass in passes)
+        {
+            if (!await FinishAsync(pass, cancellationToken))
+            {
+                return null;
+            }
+        }
+
+        _passes = null;
+        var ended = await keeper.ChangeAsync(
+            record => record.Settings.IsSameAs(keeper.Settings) ? Enter(record, passes) : record, cancellationToken);
+        return ended.Settings.IsSameAs(keeper.Settings) ? ended.LastSweep : null;
+    }
+
+    /// <summary>No state that was written since the sweep can be due before the shortest age is over.</summary>
+    private static long FindNext(Pass pass, long now)
+    {
+        var age = pass.Scope.ShortestAge;
+        var idle = Math.Min(Math.Min(age, IdleFactor * (long)pass.Work.TotalMilliseconds), pass.FirstDue - now);
+        return now + Math.Max(idle, Math.Min(ExpiryRules.RenewalAge(age), IntervalMax));
+    }
+
+    private ExpiryRecord Enter(ExpiryRecord record, List<Pass> passes)
+    {
+        var swept = passes
+            .Select(pass => new SweptScope(pass.Scope.Prefix, FindNext(pass, record.Now), pass.Expiring, pass.Failed))
+            .UnionBy(record.NextSweep > 0 ? record.Swept : [], static one => one.Prefix).ToList();
+        return record with
+        {
+            Swept = swept,
+            NextSweep = swept.Select(static one => one.Next).DefaultIfEmpty().Min(),
+            LastSweep = new(
+                registers.Time.GetUtcNow(),
+                swept.Sum(static one => one.Expiring),
+                passes.Sum(static pass => pass.Deleted),
+                swept.Sum(static one => one.Failed)),
+        };
+    }
+
+    /// <returns>False if expiry rests.</returns>
+    private async Task<bool> FinishAsync(Pass pass, CancellationToken cancellationToken)
+    {
+        while (pass.Query is { } query)
         {
             var page = await PaceAsync(pass, registers.ListAsync(query, cancellationToken), cancellationToken);
             var record = await keeper.ReadAsync(cancellationToken);
             if (keeper.FindRest(record) is not null)
             {
-                return null;
+                return false;
             }
 
             await SweepAsync(pass, page, record, cancellationToken);
-            pass.Queries.Pop();
-            if (page.Next is { } next)
-            {
-                pass.Queries.Push(query with { After = next });
-            }
+            pass.Query = page.Next is { } next ? query with { After = pass.Scope.Skip(next) } : null;
         }
 
-        _pass = null;
-        var counts = new SweepCounts(registers.Time.GetUtcNow(), pass.Expiring, pass.Deleted, pass.Failed);
-        await keeper.ChangeAsync(
-            record => record.Settings.IsSameAs(keeper.Settings)
-                ? record with { NextSweep = FindNext(pass, record.Now), LastSweep = counts }
-                : record,
-            cancellationToken);
-        return counts;
-    }
-
-    /// <summary>No state that was written since the sweep can be due before the shortest age is over.</summary>
-    private long FindNext(Pass pass, long now)
-    {
-        var age = keeper.Settings.ShortestAge;
-        var idle = Math.Min(Math.Min(age, IdleFactor * (long)pass.Work.TotalMilliseconds), pass.FirstDue - now);
-        return now + Math.Max(idle, Math.Min(ExpiryRules.RenewalAge(age), IntervalMax));
+        return true;
     }
 
     private async Task SweepAsync(Pass pass, RegisterPage page, ExpiryRecord record, CancellationToken stop)
     {
         var work = new List<(ScannedState State, Fate Fate)>();
-        pass.Failed += page.Unreadable.Count;
-        foreach (var register in page.Registers)
+        pass.Failed += page.Unreadable.Count(one => pass.Scope.Has(one.Key));
+        foreach (var register in page.Registers.Where(one => pass.Scope.Has(one.Key)))
         {
             if (await ReadAsync(pass, register, stop) is not { } state || FindFate(state, record) is not { } fate)
             {
@@ -144,11 +173,13 @@ internal sealed class ExpirySweep(
         return result;
     }
 
-    private sealed class Pass(ExpirySettings settings)
+    private sealed class Pass(SweepScope scope)
     {
-        /// <summary>A silent team keeps only its own states, until the next sweep.</summary>
-        public Stack<ListQuery> Queries { get; } = new(settings.ListPrefixes().Select(static prefix =>
-            new ListQuery(prefix) { WithValues = true, Limit = PageRows, OnSilentTeam = static _ => { } }));
+        public SweepScope Scope => scope;
+
+        /// <summary>The next page; null at the end. A silent team keeps only its own states.</summary>
+        public ListQuery? Query { get; set; } =
+            new ListQuery(scope.Prefix) { WithValues = true, Limit = PageRows, OnSilentTeam = static _ => { } };
 
         public long FirstDue { get; private set; } = long.MaxValue;
 

@@ -1,0 +1,35 @@
+using CasPaxos.Orleans.Direct.Expiry;
+
+namespace CasPaxos.Orleans.GrainStorage.Tests;
+
+/// <summary>Each state is in one scope, and each scope is swept at its own pace.</summary>
+public sealed class ExpirySweepTests
+{
+    private readonly ExpiringSilo _silo =
+        new([new(null, null, TimeSpan.FromDays(30)), new AgeRule("test", null, ExpiringSilo.Age)]);
+
+    [Fact]
+    public async Task A_type_with_a_short_age_is_swept_without_the_others()
+    {
+        // The types next to it show that a listing skips no more than the named one.
+        string[] others = ["a", "tes", "test-", "test0", "testa", "z"];
+        await Task.WhenAll(others.Select(type => WriteAsync(type, count: 2)));
+        await Task.WhenAll(WriteAsync("test", count: 600), WriteAsync("test`1[[int]]", count: 600));
+        await _silo.Storage.WriteAsync(GrainId.Create("test", new string('x', 2000)), Storages.NewState());
+        await _silo.StepAsync();
+        var first = await _silo.Expiry.Sweep.RunAsync(default);
+        await WriteAsync("unseen", count: 1);
+
+        await _silo.Expiry.Keeper.ChangeAsync(static record => record with { Now = 500_000 }, default);
+        var second = await _silo.Expiry.Sweep.RunAsync(default);
+        await _silo.Expiry.Keeper.ChangeAsync(static record => record with { Now = 2_000_000_000 }, default);
+        var third = await _silo.Expiry.Sweep.RunAsync(default);
+
+        Assert.Equal((1213, 0), (first!.Expiring, first.Deleted));
+        Assert.Equal((12, 1201), (second!.Expiring, second.Deleted));
+        Assert.Equal((13, 0), (third!.Expiring, third.Deleted));
+    }
+
+    private Task WriteAsync(string type, int count) => Task.WhenAll(Enumerable.Range(0, count)
+        .Select(number => _silo.Storage.WriteAsync(GrainId.Create(type, $"{number}"), Storages.NewState())));
+}
