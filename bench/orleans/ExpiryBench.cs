@@ -28,32 +28,40 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             Description = "The seconds after which half of them expire. One sweep must take less.",
             DefaultValueFactory = _ => 300,
         };
+        var onlySweep = new Option<bool>("--sweep")
+        {
+            Description = "Measures instead the CPU time of a sweep that finds nothing due. No tombstones are erased.",
+        };
         var command = new Command(
             "expiry",
-            "Measures a sweep that finds nothing due, the time until half of the states have expired, the latency of " +
-            "users meanwhile, and whether new states reuse the room.")
+            "Measures the time until half of the states have expired, the latency of users meanwhile, and whether " +
+            "new states reuse the room.")
         {
-            states, age,
+            states, age, onlySweep,
         };
         command.SetAction(parsed => RunAsync(
-            Math.Max(2 * UsedStates, parsed.GetValue(states)), TimeSpan.FromSeconds(parsed.GetValue(age))));
+            Math.Max(2 * UsedStates, parsed.GetValue(states)),
+            TimeSpan.FromSeconds(parsed.GetValue(age)),
+            parsed.GetValue(onlySweep)));
         return command;
     }
 
-    private static async Task RunAsync(int states, TimeSpan age)
+    private static async Task RunAsync(int states, TimeSpan age, bool onlySweep)
     {
         using var folder = new TemporaryFolder("caspaxos-bench-");
         Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
-        var hosts = Array.ConvertAll(nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age));
+        var hosts = Array.ConvertAll(
+            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, erases: !onlySweep));
         try
         {
             await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
             using var cluster = await TestNodes.OpenAsync(nodes);
-            await new ExpiryBench(
+            var bench = new ExpiryBench(
                 Array.ConvertAll(hosts, static host => host.Services.GetRequiredKeyedService<IGrainStorage>("Default")),
                 new RegisterClient(cluster.Configuration, cluster.Acceptors),
                 folder.PathOf($"{nodes[0].Port}"),
-                states).MeasureAsync(age);
+                states);
+            await (onlySweep ? bench.MeasureSweepAsync() : bench.MeasureAsync(age));
         }
         finally
         {
@@ -62,8 +70,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         }
     }
 
-    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age) => new HostBuilder()
-        .UseOrleans(silo => silo
+    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age, bool erases) =>
+        new HostBuilder().UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .UseCasPaxosCluster(options =>
             {
@@ -74,7 +82,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             })
 
             // By default, the room is free only after an hour.
-            .Configure<CasPaxosOptions>(options => (options.TombstoneAge, options.EraseInterval) = (age / 2, age / 4))
+            .Configure<CasPaxosOptions>(options =>
+                (options.TombstoneAge, options.EraseInterval) = (age / 2, erases ? age / 4 : TimeSpan.Zero))
             .AddCasPaxosGrainStorageAsDefault(options =>
             {
                 options.ExpireAfter = TimeSpan.FromDays(30);
@@ -89,16 +98,20 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         return (Stopwatch.GetElapsedTime(began).TotalSeconds, (Environment.CpuUsage.TotalTime - before).TotalSeconds);
     }
 
-    private async Task MeasureAsync(TimeSpan age)
+    /// <summary>Stores the states while expiry rests, so that all have the same stamp.</summary>
+    private async Task<ExpiryRecord> PrepareAsync()
     {
         await WaitAsync(static record => record.Agreed.Count == 3);
         var start = await SetPauseAsync(ExpiryPause.Operator);
         await Task.WhenAll(FillAsync("basket"), FillAsync("profile"));
-        var filled = Size();
-        await UseAsync(Task.Delay(Window)); // Compiles the code.
-        var before = await UseAsync(Task.Delay(Window));
-        var idle = await TimeAsync(() => Task.Delay(Window));
+        return start;
+    }
 
+    private async Task MeasureSweepAsync()
+    {
+        await PrepareAsync();
+        await Task.Delay(2 * Window); // The nodes compare their journals, and move their recent rows.
+        var idle = await TimeAsync(() => Task.Delay(Window));
         await SetPauseAsync(ExpiryPause.None);
         var sweep = await TimeAsync(() => WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2));
         var cpu = sweep.Cpu - (sweep.Seconds * idle.Cpu / idle.Seconds);
@@ -108,6 +121,15 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             $"A sweep of {states:N0} states with nothing due takes {sweep.Seconds:N1} s, and {cpu:N1} s of CPU " +
             $"time on all nodes. The half with the long age is swept again after {interval:N0} s. Both halves at " +
             $"that interval take {cpu / interval:P2} of a core.");
+    }
+
+    private async Task MeasureAsync(TimeSpan age)
+    {
+        var (start, filled) = (await PrepareAsync(), Size());
+        await UseAsync(Task.Delay(3 * Window)); // Compiles the code.
+        var before = await UseAsync(Task.Delay(age / 2)); // Two searches for tombstones fall into this time.
+        await SetPauseAsync(ExpiryPause.None);
+        await WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2);
 
         var mark = ExpiryRules.MarkOf(start.Settings, start.Settings.Find("basket", "")!, start.Now);
         var due = ExpiryRules.FindFate(mark, start.Settings, start.Settings.Find("basket", ""), start.Now)!.Value.Due;
