@@ -29,8 +29,8 @@ public sealed class RootFormatTests
         Assert.Equal(default, counts);
         foreach (var (key, version) in new[] { (new RegisterKey("short"), 1L), (new(new string('k', 1000)), 7L) })
         {
-            var read = await LargeValues.CompleteAsync(client, key, await client.GetAsync(key), default);
-            var value = Assert.IsType<Outcome.Applied>(read).Current;
+            var root = Assert.IsType<Outcome.Applied>(await client.GetAsync(key)).Current;
+            var value = await LargeValues.ReadAsync(client, key, root, default);
             Assert.Equal("a value in parts"u8, value.Payload.Span);
             Assert.Equal(version, value.ETag.Version);
         }
