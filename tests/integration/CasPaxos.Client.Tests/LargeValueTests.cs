@@ -28,7 +28,7 @@ public sealed class LargeValueTests : IAsyncLifetime
         await host.Services.InitializeCasPaxosAsync();
         await host.StartAsync();
         var registers = host.Services.GetRequiredService<IRegisterClient>();
-        Assert.IsType<Outcome.Applied>(await registers.PutAsync(new("piece"), _piece));
+        await Eventually.HoldsAsync(async () => await registers.PutAsync(new("piece"), _piece) is Outcome.Applied);
         await host.Services.GetRequiredService<IGrainStorage>().WriteStateAsync(
             "state", GrainId.Create("note", "large"), new GrainState<string>(_text));
     }

@@ -5,18 +5,27 @@ namespace CasPaxos.Testing;
 /// <summary>Searches the files of running stores.</summary>
 public static class FileSearch
 {
+    private const int TriesMax = 20;
+
     /// <summary>
     /// Returns the files in and below a folder that contain a text. Another process reads them: if this one closed a
     /// file, it would lose SQLite's locks on it.
     /// </summary>
     public static async Task<string[]> FindAsync(string folder, string text)
     {
-        using var grep = Process.Start(
-            new ProcessStartInfo("grep", ["-rlaF", "--", text, folder]) { RedirectStandardOutput = true })!;
-        var found = await grep.StandardOutput.ReadToEndAsync();
-        await grep.WaitForExitAsync();
-        return grep.ExitCode <= 1
-            ? found.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            : throw new IOException($"{folder} cannot be searched.");
+        // A search fails if a running store deletes a temporary file meanwhile.
+        for (var tries = 0; tries < TriesMax; tries++)
+        {
+            using var grep = Process.Start(
+                new ProcessStartInfo("grep", ["-rlaF", "--", text, folder]) { RedirectStandardOutput = true })!;
+            var found = await grep.StandardOutput.ReadToEndAsync();
+            await grep.WaitForExitAsync();
+            if (grep.ExitCode <= 1)
+            {
+                return found.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            }
+        }
+
+        throw new IOException($"{folder} cannot be searched.");
     }
 }
