@@ -4,9 +4,7 @@ using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
-using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
-using Orleans.Serialization;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
@@ -91,10 +89,10 @@ public sealed class CoordinatorForgetTests
             state.Metadata.CommitRecords[Guid.NewGuid()] = new CommitRecord { WriteParticipants = [] };
         }
 
-        await using var services = new ServiceCollection().AddLogging().AddSerializer().BuildServiceProvider();
+        using var silo = OptionsTests.Build(static _ => { }); // Only a silo can serialize references to grains.
         var withIds = new JsonSerializerSettings { PreserveReferencesHandling = PreserveReferencesHandling.Objects };
         var record = isBinary
-            ? new BinaryStates(Storages.Serializer, services).Write(state, null)
+            ? new BinaryStates(Storages.Serializer, silo.Services).Write(state, null)
             : new GrainStateRecord(false, null, Encoding.UTF8.GetBytes(JsonConvert.SerializeObject(state, withIds)));
         Assert.IsType<Outcome.Applied>(await _registers.PutAsync(Key, record.Encode(packs: true)));
     }

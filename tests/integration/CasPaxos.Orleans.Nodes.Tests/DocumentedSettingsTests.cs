@@ -83,7 +83,7 @@ public sealed partial class DocumentedSettingsTests
             .. from row in rows
                let name = row.Groups["name"].Value
                let type = row.Groups["type"].Value
-               where name is not ("Slots" or "Access" or "Coordination" or "GrainStorageSerializer")
+               where name is not ("Slots" or "Access" or "Coordination" or "GrainStorageSerializer" or "ExpiryRules")
                let value = type switch
                {
                    "number" => "37",
