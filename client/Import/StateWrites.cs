@@ -25,9 +25,9 @@ internal static class StateWrites
         }
 
         // A write in parts expects the ETag that a renewed state shows, and not that of its register.
-        outcome = outcome is Outcome.Applied { Current: var held } && ExpiryMark.HeadLength(held.Payload.Span) > 0
+        outcome = outcome is Outcome.Applied { Current: { Exists: true } held }
             ? await LargeValues.TryReadAsync(registers, key, held, cancellationToken)
-            : await LargeValues.CompleteAsync(registers, key, outcome, cancellationToken);
+            : outcome;
         if (isDryRun || outcome is not Outcome.Applied { Current: var present })
         {
             return outcome;

@@ -58,7 +58,7 @@ internal static class LargeValues
 
     /// <summary>
     /// Returns the outcome of a read, with the whole value if it is in parts. A value in one piece comes without its
-    /// head of expiry, which must not be written back. It keeps the register's own ETag, which plain changes expect.
+    /// head of expiry, which must not be written back. Both keep the register's own ETag, which plain changes expect.
     /// </summary>
     public static async Task<Outcome> CompleteAsync(
         IRegisterClient registers, RegisterKey key, Outcome read, CancellationToken cancellationToken) =>
@@ -67,6 +67,8 @@ internal static class LargeValues
             ? applied with { Current = applied.Current with { Payload = ExpiryMark.SkipHead(applied.Current.Payload) } }
         : await TryReadAsync(registers, key, applied.Current, cancellationToken) switch
         {
+            Outcome.Applied whole when whole.ETag == Open(key, applied.Current).ETag =>
+                applied with { Current = applied.Current with { Payload = whole.Current.Payload } },
             Outcome.Applied whole => applied with { ETag = whole.ETag, Current = whole.Current },
             var failure => failure,
         };

@@ -32,6 +32,21 @@ public sealed class RenewedStateTests
     }
 
     [Fact]
+    public async Task A_large_value_is_read_with_the_ETag_that_a_deletion_expects()
+    {
+        var large = new byte[LargeValues.InlineBytes + 1];
+        await LargeValues.WriteAsync(_registers, Key, ETag.Absent, large, default);
+        var stored = LargeValue.Open(await ApplyAsync(new Change.Read()));
+        await ApplyAsync(new Change.Put(new ExpiryMark(7, 3600, 123).Attach(stored, stored.ETag)));
+
+        var outcome = await LargeValues.CompleteAsync(_registers, Key, await _registers.GetAsync(Key), default);
+
+        var read = Assert.IsType<Outcome.Applied>(outcome).Current;
+        Assert.Equal(large.Length, read.Payload.Length);
+        await ApplyAsync(new Change.Delete(read.ETag));
+    }
+
+    [Fact]
     public async Task An_import_overwrites_it_with_a_value_in_parts()
     {
         await StoreRenewedAsync();

@@ -133,7 +133,8 @@ internal sealed class PartRun
 
     private async Task WriteAsync(Member member)
     {
-        var read = await LargeValues.CompleteAsync(member, _key, await member.GetAsync(_key), default);
+        var read = await member.GetAsync(_key);
+        read = read is Outcome.Applied got ? await LargeValues.TryReadAsync(member, _key, got.Current, default) : read;
         if (read is not Outcome.Applied { Current: var found })
         {
             return;
