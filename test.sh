@@ -15,7 +15,7 @@ Usage: ./test.sh [--all | --slow | --timing] [--no-build] [SUITE...]
   SUITE        runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
 
   SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
-  JOBS         how many suites run at the same time (default: one more than the cores)
+  JOBS         how many suites run at the same time (default: the cores, and one more without an option)
   TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 7200; 0: no limit)
 
 The last line is: N passed, N failed, N skipped.
@@ -43,10 +43,10 @@ for argument; do
     esac
 done
 
-seeds=10000 limit=7200 jobs=$(($(nproc) + 1)) filter=
+seeds=10000 limit=7200 jobs=$(nproc) filter=
 unset CASPAXOS_TIMING
 case $mode in
-    default) filter='Category!=Slow' seeds=500 limit=900 ;;
+    default) filter='Category!=Slow' seeds=500 limit=900 jobs=$((jobs + 1)) ;;
     slow) filter='Category=Slow' ;;
     timing) filter='Category=Timing' && export CASPAXOS_TIMING=1 ;;
 esac
@@ -183,7 +183,8 @@ for name in $(included "${simulations[@]}"); do
     run_program "$name"
 done &
 
-# Suites wait often, for servers to start and for timeouts. So more of them run than there are cores.
+# Suites wait often, for servers to start and for timeouts. So the default run starts more of them than there are cores.
+# The slow tests start many silos each, and more suites would only slow each other down.
 for name in $(included "${suites[@]}"); do
     start run_suite "$name"
 done
