@@ -54,17 +54,8 @@ internal sealed class ForgetRun
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
     public static (string? Violation, int Deleted, int Repeats) Run(long seed)
     {
-        var (run, context) = (new ForgetRun(seed), SynchronizationContext.Current);
-        SynchronizationContext.SetSynchronizationContext(null);
-        string? violation = null;
-        var work = run._client.Threads.Start(async () => violation = await run.RunAsync());
-        while (!work.IsCompleted && run._events.RunNext())
-        {
-        }
-
-        SynchronizationContext.SetSynchronizationContext(context);
-        violation = work.IsCompletedSuccessfully ? violation : $"it has not ended: {work.Exception}";
-        return (violation, run._counts.Deleted, run._counts.Repeats);
+        var run = new ForgetRun(seed);
+        return (run._client.Threads.Play(run.RunAsync), run._counts.Deleted, run._counts.Repeats);
     }
 
     private Snapshot Read(RegisterKey key) => _store.Registers.GetValueOrDefault(key);

@@ -55,23 +55,9 @@ internal sealed class ExpiryRun
     /// <returns>The violation, if any, and the numbers of deletions and of events.</returns>
     public static (string? Violation, int Deleted, long Events) Run(long seed)
     {
-        var context = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(null);
-        try
-        {
-            var run = new ExpiryRun(seed);
-            var script = run.Operator.Threads.Start(run.PlayAsync);
-            while (!script.IsCompleted && run.Judge.Violation is null && run.Events.RunNext())
-            {
-            }
-
-            var ending = script.IsCompletedSuccessfully ? null : $"it has not ended. {script.Exception}";
-            return (run.Judge.Violation ?? ending, run.Judge.Deleted, run.Events.Executed);
-        }
-        finally
-        {
-            SynchronizationContext.SetSynchronizationContext(context);
-        }
+        var run = new ExpiryRun(seed);
+        var violation = run.Operator.Threads.Play(run.PlayAsync, () => run.Judge.Violation);
+        return (violation, run.Judge.Deleted, run.Events.Executed);
     }
 
     public void Watch(Task task) => task.ContinueWith(
@@ -102,7 +88,7 @@ internal sealed class ExpiryRun
         }
     }
 
-    private async Task PlayAsync()
+    private async Task<string?> PlayAsync()
     {
         var older = new GrainStateRecord(Cleared: false, FullName: null, "{}"u8.ToArray()).Encode();
         Store.Seed(SimulatedSilo.KeyOf(GrainId.Create("kept", "from-before")), older, inParts: false);
@@ -129,6 +115,7 @@ internal sealed class ExpiryRun
         await WaitAsync(6, () => Keys("grains/shop/basket/").Count == 0);
         await WaitAsync(0.1);
         CheckEnd(hadLarge);
+        return Judge.Violation;
     }
 
     private void CheckEnd(bool hadLarge)

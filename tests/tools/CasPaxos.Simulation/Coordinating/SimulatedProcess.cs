@@ -31,6 +31,31 @@ internal sealed class SimulatedProcess(EventQueue events, double rate) : TaskSch
     public Task Start(Func<Task> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this).Unwrap();
 
+    /// <summary>Runs the events of all processes until a script on this one ends.</summary>
+    /// <param name="script">Returns the violation that it has found, if any.</param>
+    /// <param name="findViolation">Ends the run as soon as it returns one.</param>
+    /// <returns>The violation, if any. A script that fails or never ends is one too.</returns>
+    public string? Play(Func<Task<string?>> script, Func<string?>? findViolation = null)
+    {
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            string? found = null;
+            var work = Start(async () => found = await script());
+            while (!work.IsCompleted && findViolation?.Invoke() is null && events.RunNext())
+            {
+            }
+
+            return findViolation?.Invoke()
+                ?? (work.IsCompletedSuccessfully ? found : $"it has not ended: {work.Exception}");
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+
     protected override void QueueTask(Task task) => After(0, () => TryExecuteTask(task));
 
     protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
