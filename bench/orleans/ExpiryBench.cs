@@ -6,7 +6,6 @@ using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
-using CasPaxos.Testing.Load;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
@@ -162,28 +161,23 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             GrainId.Create(type, $"{number:00000000}"),
             new GrainState<byte[]>(Operations.Value(Random.Shared))));
 
-    /// <summary>Each user reads a state and writes it. They begin at fixed times, however long others take.</summary>
-    private async Task<long[]> UseAsync(Task meanwhile)
+    /// <summary>Each user reads a state and writes it. As with a grain, the users of a state take turns.</summary>
+    private Task<long[]> UseAsync(Task meanwhile)
     {
-        var users = new List<Task<long>>();
-        for (var due = LoadMeter.Now(); !meanwhile.IsCompleted; await Task.Delay(1))
+        var last = Enumerable.Repeat(Task.CompletedTask, UsedStates).ToArray();
+        return SteadyUsers.RepeatAsync(meanwhile, SteadyUsers.Rate / 2, user =>
         {
-            for (; due <= LoadMeter.Now(); due += 2_000_000_000 / SteadyUsers.Rate)
-            {
-                users.Add(UseOneAsync(users.Count % UsedStates * (states / 2 / UsedStates), due));
-            }
-        }
-
-        await meanwhile;
-        return await Task.WhenAll(users);
+            var place = user % UsedStates;
+            return last[place] = UseOneAsync(place * (states / 2 / UsedStates), after: last[place]);
+        });
     }
 
-    private async Task<long> UseOneAsync(int number, long due)
+    private async Task UseOneAsync(int number, Task after)
     {
+        await after;
         var (grain, state) = (GrainId.Create("profile", $"{number:00000000}"), new GrainState<byte[]>());
         await storages[number % 3].ReadStateAsync("state", grain, state);
         await storages[number % 3].WriteStateAsync("state", grain, state);
-        return LoadMeter.Now() - due;
     }
 
     private async Task WaitAsync(Func<ExpiryRecord, bool> holds)

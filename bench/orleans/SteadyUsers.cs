@@ -50,11 +50,12 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
             await Operations.AppliedAsync(client.PutAsync(KeyOf(key), NewValue(), stop)));
     }
 
-    /// <summary>
-    /// Reads and writes in turns until a task ends. Operations begin at fixed times, however long earlier ones take.
-    /// </summary>
+    /// <summary>Starts operations at fixed times until a task ends, however long earlier ones take.</summary>
+    /// <param name="meanwhile">The task.</param>
+    /// <param name="rate">The operations in a second.</param>
+    /// <param name="operate">Does the operation with a number.</param>
     /// <returns>Their latencies, in nanoseconds.</returns>
-    public async Task<long[]> UseAsync(Task meanwhile, int rate = Rate)
+    public static async Task<long[]> RepeatAsync(Task meanwhile, int rate, Func<int, Task> operate)
     {
         var operations = new List<Task<long>>();
         await Task.Factory.StartNew(
@@ -64,7 +65,7 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
                 {
                     for (; due <= LoadMeter.Now(); due += 1_000_000_000 / rate)
                     {
-                        operations.Add(OperateAsync(writes: operations.Count % 2 == 0, due));
+                        operations.Add(TimeAsync(operate(operations.Count), due));
                     }
                 }
             },
@@ -73,14 +74,23 @@ internal sealed class SteadyUsers(IRegisterClient users, int registers)
             TaskScheduler.Default);
         await meanwhile;
         return await Task.WhenAll(operations);
+
+        static async Task<long> TimeAsync(Task operation, long due)
+        {
+            await operation;
+            return LoadMeter.Now() - due;
+        }
     }
 
-    private async Task<long> OperateAsync(bool writes, long due)
+    /// <summary>Reads and writes in turns until a task ends; see <see cref="RepeatAsync"/>.</summary>
+    public Task<long[]> UseAsync(Task meanwhile, int rate = Rate) =>
+        RepeatAsync(meanwhile, rate, number => OperateAsync(writes: number % 2 == 0));
+
+    private async Task OperateAsync(bool writes)
     {
         var key = KeyOf(Random.Shared.Next(Keys) * (registers / Keys));
         var outcome = await (writes ? users.PutAsync(key, NewValue()) : users.GetAsync(key));
         Interlocked.Add(ref _failed, outcome is Outcome.Applied { Current.Exists: true } ? 0 : 1);
-        return LoadMeter.Now() - due;
     }
 
     private static RegisterKey KeyOf(int number) => new($"key/{number:00000000}");
