@@ -1,13 +1,11 @@
-using System.Globalization;
-using System.Text;
 using CasPaxos.Orleans;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client;
 
 /// <summary>
-/// Finds the silos of a service that may run grains. A silo that is shutting down counts, because its grains may write
-/// until it is dead. Nobody declares the silos of a killed cluster dead if the next one has another cluster id.
+/// Finds the silos of a service that may run grains. Nobody declares the silos of a killed cluster dead if the next one
+/// has another cluster id.
 /// </summary>
 internal static class RunningSilos
 {
@@ -23,9 +21,10 @@ internal static class RunningSilos
             from table in membership
             where MembershipKeys.IsTable(table.Key)
             from row in MembershipRecord.Decode(table.Key, new Snapshot(table.ETag, table.Value)).Rows
-            where row.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping
-            let heartbeat = values.GetValueOrDefault($"{table.Key.Text}/alive/{row.Silo}")
-            select (Table: table.Key, row.Address, Seen: ReadTime(heartbeat) ?? row.AliveTime)).ToList();
+            where row.Status.MayRunGrains()
+            let heartbeat = values.GetValueOrDefault(MembershipKeys.AlivePrefixOf(table.Key.Text) + row.Silo)
+            let seen = HeartbeatFormat.TryDecode(heartbeat) ?? row.AliveTime
+            select (Table: table.Key, row.Address, Seen: seen)).ToList();
         var newest = silos.Select(static silo => silo.Seen).DefaultIfEmpty().Max();
         var living = silos.Where(silo => now - silo.Seen < Silence || newest - silo.Seen < Silence)
             .Select(static silo => silo.Table).ToHashSet();
@@ -38,10 +37,4 @@ internal static class RunningSilos
                 .Select(static same => same.MaxBy(static address => address.Generation)!.ToParsableString()),
         ];
     }
-
-    private static DateTime? ReadTime(ReadOnlyMemory<byte> heartbeat) => DateTime.TryParseExact(
-        Encoding.ASCII.GetString(heartbeat.Span), "O", CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind,
-        out var time)
-        ? time
-        : null;
 }

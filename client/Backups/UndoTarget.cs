@@ -37,7 +37,7 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
 
     public static UndoTarget Read(CommandContext context)
     {
-        var service = ReadService(context);
+        var service = GlobalOptions.FindServiceId(context);
         return (context.Get(Grain)?.Split('/', 2), context.Get(GrainType)?.Trim(), context.Get(OneKey)) switch
         {
             ([[_, ..] type, [_, ..] key], null, null) => new(new(Types(type.Trim()), Keys(key)), null, service),
@@ -60,10 +60,6 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
     }
 
     /// <summary>Returns null if no service is named.</summary>
-    public static string? ReadService(CommandContext context) =>
-        (context.Get(GlobalOptions.ServiceId) ?? Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID"))
-            is [_, ..] service ? service : null;
-
     public bool Contains(string key, ReadOnlyMemory<byte> value) =>
         Grains is null ? key == Key : Contains(GrainOwner.Of(key, value));
 

@@ -95,7 +95,7 @@ internal static class ImportCommand
     {
         var mappings = StateMappings.Parse(context.Get(State) ?? [], context.Get(AnyHash));
         var settings = ReadSettings(context);
-        var serviceId = context.Get(GlobalOptions.ServiceId) ?? Variable("CASPAXOS_SERVICE_ID");
+        var serviceId = GlobalOptions.FindServiceId(context);
         if (context.Settings is not ConnectionSettings.Direct direct)
         {
             throw CommandFailedException.Usage(

@@ -44,10 +44,7 @@ internal static class MoveInCommand
 
     private static Task<List<(ListedRegister Register, MoveRecord Record)>> ReadAsync(
         CommandContext context, IRegisterClient registers) =>
-        MoveRecord.ListAsync(registers, ServiceIdOf(context), context.Token);
-
-    public static string? ServiceIdOf(CommandContext context) => context.Get(GlobalOptions.ServiceId)
-        ?? (Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null);
+        MoveRecord.ListAsync(registers, GlobalOptions.FindServiceId(context), context.Token);
 
     private static async Task<int> StatusAsync(CommandContext context)
     {

@@ -164,4 +164,8 @@ internal static class GlobalOptions
         TlsKey, TlsPassword, TlsAuthority, TlsInsecure, TlsHost, Direct, ExpectCluster, SharedServer, Timeout, Json,
         Verbose,
     ];
+
+    /// <summary>The service that the user has named, for commands that otherwise look at all services.</summary>
+    public static string? FindServiceId(CommandContext context) => context.Get(ServiceId)
+        ?? (Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null);
 }

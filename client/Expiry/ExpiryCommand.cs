@@ -42,7 +42,7 @@ internal static class ExpiryCommand
     public static List<ExpiryRecord> Select(CommandContext context, ExpiryRecords? all) =>
     [
         .. (all ?? ExpiryRecords.None).Storages
-            .Where(one => (MoveInCommand.ServiceIdOf(context) ?? one.Settings.Service) == one.Settings.Service
+            .Where(one => (GlobalOptions.FindServiceId(context) ?? one.Settings.Service) == one.Settings.Service
                 && (context.Get(Storage) ?? one.Settings.Storage) == one.Settings.Storage)
             .OrderBy(static one => NameOf(one.Settings), StringComparer.Ordinal),
     ];

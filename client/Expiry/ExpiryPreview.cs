@@ -97,7 +97,7 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
                 $"--after is {ShellText.Quote(text)}, but must be a time of 10 s to 10,000 days, such as 30d or 12h.");
 
     private static ExpiryRecord NewRecord(CommandContext context) => new(new(
-        MoveInCommand.ServiceIdOf(context) ?? "default",
+        GlobalOptions.FindServiceId(context) ?? "default",
         context.Get(ExpiryCommand.Storage) ?? "Default",
         (context.Get(KeyPrefix) ?? ReservedKeys.Grains).TrimEnd('/'),
         IsMoving: false,

@@ -94,7 +94,10 @@ internal static class ForgetCommand
                 $"Nothing was deleted, because '{ShellText.Escape(key)}' can mean two grains. Orleans writes an " +
                 $"integer key in hexadecimal digits, and the number {key} as {written}. Run the command without " +
                 $"{Apply.Name}, and take the grain with {UndoTarget.Exact.Name} from its last line.")
-            : new(new(isExact ? [type] : GrainScope.SpellType(type), keys), Key: null, UndoTarget.ReadService(context));
+            : new(
+                new(isExact ? [type] : GrainScope.SpellType(type), keys),
+                Key: null,
+                GlobalOptions.FindServiceId(context));
     }
 
     /// <summary>Tries each spelling in each service.</summary>

@@ -151,7 +151,7 @@ internal sealed class StateImport(
     /// <summary>Replaces the import's own copy by a marker. A refusal means that the copy is gone already.</summary>
     private async Task ClearAsync(GrainStateKey key, ETag copy, CancellationToken cancellationToken)
     {
-        var marker = new GrainStateRecord(Cleared: true, key.FullName, default).Encode();
+        var marker = GrainStateRecord.EncodeCleared(key.FullName);
         for (var tries = 1; ; tries++)
         {
             var outcome = await LargeValues.WriteAsync(registers, key.Register, copy, marker, cancellationToken);

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
@@ -127,7 +125,7 @@ internal partial class CasPaxosMembershipTable(
     public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
         registers.DecideAsync(
             _keys.AliveOf(entry.SiloAddress),
-            new Change.Put(Encoding.ASCII.GetBytes(entry.IAmAliveTime.ToString("O", CultureInfo.InvariantCulture))),
+            new Change.Put(HeartbeatFormat.Encode(entry.IAmAliveTime)),
             timeout,
             cancellationToken);
 
@@ -303,9 +301,7 @@ internal partial class CasPaxosMembershipTable(
             return row.AliveTime;
         }
 
-        var text = Encoding.ASCII.GetString(alive.Payload.Span);
-        if (DateTime.TryParseExact(
-            text, "O", CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var time))
+        if (HeartbeatFormat.TryDecode(alive.Payload) is { } time)
         {
             return row.AliveTimeAfter(alive.ETag.Version, time);
         }

@@ -20,7 +20,10 @@ internal sealed class MembershipKeys(string serviceId, string clusterId)
     public RegisterKey Table => new(_table);
 
     /// <summary>The prefix of the keys of <see cref="AliveOf"/>.</summary>
-    public string AlivePrefix => $"{_table}/alive/";
+    public string AlivePrefix => AlivePrefixOf(_table);
+
+    /// <summary>Returns the <see cref="AlivePrefix"/> that belongs to the table of any cluster.</summary>
+    public static string AlivePrefixOf(string table) => $"{table}/alive/";
 
     /// <summary>True for the <see cref="Table"/> of any cluster.</summary>
     public static bool IsTable(RegisterKey key) =>

@@ -56,7 +56,7 @@ internal sealed partial class SiloHeartbeat(
         while (!_end.IsCancellationRequested && status.CurrentStatus != SiloStatus.Dead)
         {
             // A silo that is leaving still has activations, so it must not look dead.
-            var isActive = status.CurrentStatus is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping;
+            var isActive = status.CurrentStatus.MayRunGrains();
             try
             {
                 if (isActive && (isOwed || demand is null || await demand.IsNeededAsync(_end.Token)))

@@ -40,6 +40,9 @@ internal readonly record struct GrainStateRecord(bool Cleared, string? FullName,
 
     private int NameBytes => FullName is null ? 0 : sizeof(int) + Encoding.UTF8.GetByteCount(FullName);
 
+    /// <summary>Returns the value that a clear leaves.</summary>
+    public static byte[] EncodeCleared(string? fullName) => new GrainStateRecord(true, fullName, default).Encode();
+
     /// <summary>Encodes the record.</summary>
     /// <param name="packs">True to pack the content if that is worth it.</param>
     public byte[] Encode(bool packs = false)

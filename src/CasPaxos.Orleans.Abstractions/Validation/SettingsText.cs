@@ -59,7 +59,7 @@ internal static class SettingsText
                 {
                     changes[one.Path] = Trim(text);
                 }
-                else if (setting.Name == "ExpireAfter" && !string.IsNullOrWhiteSpace(one.Value))
+                else if (setting.IsDefined(typeof(NeedsUnitAttribute)) && !string.IsNullOrWhiteSpace(one.Value))
                 {
                     changes[one.Path] = ReadAge(one.Path, Trim(one.Value)).ToString();
                 }

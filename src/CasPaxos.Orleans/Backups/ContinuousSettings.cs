@@ -33,7 +33,6 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
         services.AddSingleton<ContinuousWatch>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ContinuousSchedule>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, UndoWatch>();
-        services.AddSingleton<Storage.IGrainForgetter, Storage.GrainForgetter>();
         services.AddTransient<IConfigurationValidator, ContinuousSettings>();
     }
 

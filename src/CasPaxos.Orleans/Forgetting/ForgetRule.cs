@@ -64,7 +64,8 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
     public IEnumerable<ForgetChange> ListGrainMarkers() => Moving
         .Where(static move => move.Subject.KeyPrefix is not null)
         .Select(move => move.Subject.ForgottenKeyOf(keys.Grain)).Distinct()
-        .Select(static key => new ForgetChange(ForgetAction.Mark, key.Register, GrainMarker, MarkerOf(key.FullName)));
+        .Select(static key => new ForgetChange(
+            ForgetAction.Mark, key.Register, GrainMarker, GrainStateRecord.EncodeCleared(key.FullName)));
 
     /// <param name="key">Any register that exists.</param>
     /// <param name="value">Its value. For a large state the whole of it, or its root if the parts are damaged.</param>
@@ -83,8 +84,6 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
     };
 
     private static string NameIn(string key) => Uri.UnescapeDataString(key[(key.LastIndexOf('/') + 1)..]);
-
-    private static byte[] MarkerOf(string? fullName) => new GrainStateRecord(Cleared: true, fullName, default).Encode();
 
     private static GrainStateRecord? TryParse(RegisterKey key, ReadOnlyMemory<byte> value)
     {
@@ -117,7 +116,7 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
         var name = NameIn(fullName ?? key.Text);
         var what = name == MoveSubject.ForgottenState ? GrainMarker : $"state {name}";
         return fullName is null || keys.IsStateName(storage, fullName)
-            ? Remove(key, what, storage, record is { Cleared: true }, MarkerOf(fullName))
+            ? Remove(key, what, storage, record is { Cleared: true }, GrainStateRecord.EncodeCleared(fullName))
                 with { HasCommitRecords = CommitRecords.AreIn(key, value) }
             : null;
     }

@@ -11,6 +11,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
@@ -78,6 +79,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundVerifier>();
+        services.AddSingleton<IGrainForgetter, GrainForgetter>();
         services.AddSingleton<SiloCluster>();
         services.AddSingleton<IRegisterCluster>(provider => provider.GetRequiredService<SiloCluster>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

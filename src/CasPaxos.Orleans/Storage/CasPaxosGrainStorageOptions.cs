@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using Orleans.Storage;
 
@@ -77,6 +78,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// from now on, except those of transactions, subscriptions and journaled grains. Default 0, for never; otherwise
     /// 10 s to 10,000 days; the same on every silo.
     /// </summary>
+    [NeedsUnit]
     public TimeSpan ExpireAfter { get; set; }
 
     /// <summary>

@@ -73,11 +73,10 @@ internal sealed class GrainForgetter(RegisterHost service, IOptions<ClusterOptio
         Remains = report.Remains,
     };
 
-    /// <summary>A silo that is shutting down answers no more, but its grains may write until it is dead.</summary>
     private List<string> ListRunningSilos() =>
     [
         .. from member in services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
-           where member.Status is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping
+           where member.Status.MayRunGrains()
            select member.SiloAddress.ToParsableString(),
     ];
 

@@ -23,7 +23,7 @@ internal sealed record StateCall(
         new(new OperationId(Guid.NewGuid()), change) { Token = Fence?.Token, IsSoleWriter = true };
 
     /// <summary>Returns the value that a clear leaves.</summary>
-    public byte[] NewMarker() => new GrainStateRecord(Cleared: true, Key.FullName, default).Encode();
+    public byte[] NewMarker() => GrainStateRecord.EncodeCleared(Key.FullName);
 
     public Outcome Unfenced(Outcome outcome) =>
         outcome is not Outcome.Refused { Reason: RefusalReason.Fenced } fenced ? outcome

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using Microsoft.Extensions.DependencyInjection;
@@ -87,7 +88,7 @@ internal sealed partial class StateCodec
     }
 
     /// <summary>A generic grain type has the same setting for all its arguments.</summary>
-    private static string NameOf(GrainType type) => type.ToString().Split('`')[0];
+    private static string NameOf(GrainType type) => ScannedState.NameOf(type.ToString());
 
     private List<string> Resolve(string name, IServiceProvider services)
     {

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Validation;
+
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>After how long the states of one grain type expire; an item of <c>ExpiryRules</c>.</summary>
@@ -13,5 +15,6 @@ public sealed class StateExpiryRule
     public string? StateName { get; set; }
 
     /// <summary>How long a state may stay unused. Required; 10 s to 10,000 days, or 0 for never.</summary>
+    [NeedsUnit]
     public TimeSpan? ExpireAfter { get; set; }
 }

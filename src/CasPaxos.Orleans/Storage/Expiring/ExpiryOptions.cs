@@ -32,7 +32,7 @@ internal static class ExpiryOptions
                     $"{name}:{nameof(item.GrainType)}");
             }
 
-            foreach (var (type, state, age) in Resolve(item, services))
+            foreach (var (type, state, age) in Resolve(item, services, exempt))
             {
                 var subject = state is null ? $"The grain type '{type}'" : $"The state '{state}' of '{type}'";
                 var problem = !named.Add((type, state)) ? "has another rule too. Remove one."
@@ -48,15 +48,17 @@ internal static class ExpiryOptions
     }
 
     public static ExpirySettings ToSettings(
-        string name, string serviceId, CasPaxosGrainStorageOptions options, IServiceProvider services) => new(
-        serviceId,
-        name,
-        options.KeyPrefix,
-        IsMoving: options.MovePhase != MovePhase.None,
-        [
-            .. new[] { new AgeRule(null, null, RoundUp(options.ExpireAfter)) }.Where(all => all.Age > TimeSpan.Zero),
-            .. options.ExpiryRules.SelectMany(item => Resolve(item, services)),
-        ]);
+        string name, string serviceId, CasPaxosGrainStorageOptions options, IServiceProvider services)
+    {
+        var whole = new AgeRule(null, null, RoundUp(options.ExpireAfter));
+        var rules = options.ExpiryRules.Count == 0 ? [] : ResolveAll(options, services, ExemptStates.Of(services));
+        return new(
+            serviceId,
+            name,
+            options.KeyPrefix,
+            IsMoving: options.MovePhase != MovePhase.None,
+            [.. whole.Age > TimeSpan.Zero ? rules.Prepend(whole) : rules]);
+    }
 
     /// <summary>Returns the names in the rules for which this silo has no grain. Other silos may have one.</summary>
     public static IEnumerable<string> FindUnknown(CasPaxosGrainStorageOptions options, IServiceProvider services) =>
@@ -67,17 +69,20 @@ internal static class ExpiryOptions
     public static IEnumerable<AgeRule> FindUnknownStates(CasPaxosGrainStorageOptions options, IServiceProvider services)
     {
         var classes = ExemptStates.Of(services);
-        return options.ExpiryRules.SelectMany(item => Resolve(item, services))
+        return ResolveAll(options, services, classes)
             .Where(rule => rule is { Type: { } type, State: { } state } && classes.Lacks(type, state));
     }
 
-    private static IEnumerable<AgeRule> Resolve(StateExpiryRule item, IServiceProvider services)
+    private static IEnumerable<AgeRule> ResolveAll(
+        CasPaxosGrainStorageOptions options, IServiceProvider services, ExemptStates classes) =>
+        options.ExpiryRules.SelectMany(item => Resolve(item, services, classes));
+
+    private static IEnumerable<AgeRule> Resolve(StateExpiryRule item, IServiceProvider services, ExemptStates classes)
     {
         var name = item.GrainType?.Trim() ?? "";
         var state = string.IsNullOrWhiteSpace(item.StateName) ? null : item.StateName.Trim();
         return (name is "" ? [] : StateCodec.FindTypes(name, services).Distinct().DefaultIfEmpty(name))
-            .Select(type => new AgeRule(
-                type, ExemptStates.Of(services).Spell(type, state), RoundUp(item.ExpireAfter ?? TimeSpan.Zero)));
+            .Select(type => new AgeRule(type, classes.Spell(type, state), RoundUp(item.ExpireAfter ?? TimeSpan.Zero)));
     }
 
     private static TimeSpan RoundUp(TimeSpan age) =>
