@@ -38,8 +38,8 @@ internal static class ClusterCommand
 
     private static readonly Option<int?> Rate = new("--rate")
     {
-        Description = "Most registers that are copied in a second. Default: what the change began with. Otherwise " +
-            "what the application leaves between nodes, and 2000 for databases.",
+        Description = "Most registers that are copied in a second. Default: the last rate of this change. " +
+            "Otherwise what the application leaves between nodes, and 2000 for databases.",
     };
 
     private static readonly Option<string?> Reason = new("--reason") { Description = "Why, for the history." };

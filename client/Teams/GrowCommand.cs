@@ -19,7 +19,8 @@ internal static class GrowCommand
 
     public static Option<int?> Rate { get; } = new("--rate")
     {
-        Description = "Most registers that are copied in a second. Default: what the application leaves.",
+        Description = "Most registers that are copied in a second. Default: the last rate of a hand-over under way. " +
+            "Otherwise what the application leaves.",
     };
 
     public static Option<int> Wait { get; } = new("--wait")

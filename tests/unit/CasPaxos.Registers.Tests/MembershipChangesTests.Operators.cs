@@ -118,6 +118,32 @@ public sealed partial class MembershipChangesTests
         Assert.Equal(3, (await _acceptors[_first.Incarnations[0]].ConfigureAsync(_first, default))!.Epoch);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData(1000)]
+    public async Task A_rate_that_is_given_later_also_limits_the_others_that_work_on_the_change(int? first)
+    {
+        await new MembershipChanges(await FillAsync(), new MembershipOptions())
+            .Commands.BeginAsync(Shrink with { RegistersPerSecond = first }, null, onlyCheck: false, default);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => new MembershipChanges(NewClient(), new MembershipOptions { RegistersPerSecond = 30 })
+                .FinishAsync(new Immediately(KillAfterTheFirstStep), default));
+        var steps = new List<long?>();
+
+        await new MembershipChanges(NewClient(), new MembershipOptions())
+            .FinishAsync(new Immediately(record => steps.Add(record.Change?.Rewritten)), default);
+
+        Assert.Equal([1, 31, null], steps);
+
+        void KillAfterTheFirstStep(ConfigurationRecord record)
+        {
+            if (record.Change is { Rewritten: > 0 })
+            {
+                throw new OperationCanceledException();
+            }
+        }
+    }
+
     [Fact]
     public async Task A_member_that_hangs_does_not_keep_a_client_from_the_next_epoch() // T-M9
     {
