@@ -18,6 +18,18 @@ public sealed class MutantTests
         Assert.All(MutantCatalog.All, mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
     }
 
+    /// <summary>These folders hold only some files of a library, so a change elsewhere can break them.</summary>
+    [Theory]
+    [InlineData("roots/")]
+    [InlineData("slots/")]
+    [InlineData("streams/")]
+    public void The_first_mutant_of_a_folder_compiles(string folder)
+    {
+        var mutant = MutantCatalog.All.First(one => one.Patches[0].File.StartsWith(folder, StringComparison.Ordinal));
+
+        Assert.NotEmpty(MutantCompiler.Load(mutant).GetTypes());
+    }
+
     [Fact]
     public void A_patch_that_fits_nowhere_is_an_error_and_not_a_survivor()
     {
