@@ -67,7 +67,7 @@ internal static class LargeValues
             ? applied with { Current = applied.Current with { Payload = ExpiryMark.SkipHead(applied.Current.Payload) } }
         : await TryReadAsync(registers, key, applied.Current, cancellationToken) switch
         {
-            Outcome.Applied whole when whole.ETag == Open(key, applied.Current).ETag =>
+            Outcome.Applied { Current.Exists: true } whole when whole.ETag == Open(key, applied.Current).ETag =>
                 applied with { Current = applied.Current with { Payload = whole.Current.Payload } },
             Outcome.Applied whole => applied with { ETag = whole.ETag, Current = whole.Current },
             var failure => failure,

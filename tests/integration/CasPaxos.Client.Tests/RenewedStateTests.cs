@@ -47,6 +47,16 @@ public sealed class RenewedStateTests
     }
 
     [Fact]
+    public async Task A_first_value_whose_parts_are_still_uploaded_is_absent()
+    {
+        await ApplyAsync(new Change.Put(LargeValue.Placeholder));
+
+        var outcome = await LargeValues.CompleteAsync(_registers, Key, await _registers.GetAsync(Key), default);
+
+        Assert.False(Assert.IsType<Outcome.Applied>(outcome).Current.Exists);
+    }
+
+    [Fact]
     public async Task An_import_overwrites_it_with_a_value_in_parts()
     {
         await StoreRenewedAsync();
