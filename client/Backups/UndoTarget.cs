@@ -59,7 +59,6 @@ internal sealed record UndoTarget(GrainScope? Grains, string? Key, string? Servi
         string[] Keys(string key) => context.Get(Exact) ? [key] : GrainScope.SpellId(key);
     }
 
-    /// <summary>Returns null if no service is named.</summary>
     public bool Contains(string key, ReadOnlyMemory<byte> value) =>
         Grains is null ? key == Key : Contains(GrainOwner.Of(key, value));
 

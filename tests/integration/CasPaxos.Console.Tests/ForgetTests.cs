@@ -87,6 +87,7 @@ public sealed class ForgetTests : IDisposable
         Assert.Contains("can mean two grains", await app.RunAsync(1, "forget", "--grain", "shelf/10", "--apply"));
         Assert.Contains("a type, a slash and a key", await app.RunAsync(1, "forget", "--grain", "shelf"));
         await app.RunAsync(3, "forget", "--grain", "shelf/10", "--exact", "--service-id", "another");
+        Assert.Contains("is empty", await app.RunAsync(1, "forget", "--grain", "shelf/10", "--service-id", ""));
         Assert.Equal(1, await shelf.CountAsync());
         await app.RunAsync(0, "forget", "--grain", "shelf/10", "--exact", "--apply");
         Assert.Equal(0, await shelf.CountAsync());
