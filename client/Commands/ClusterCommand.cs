@@ -188,7 +188,7 @@ internal static class ClusterCommand
                 AllowDegraded = context.Get(AllowDegraded),
                 By = Job.Operator,
                 Reason = context.Get(Reason),
-                RegistersPerSecond = context.Get(Rate),
+                RegistersPerSecond = ReadRate(context),
                 IfEpoch = context.Get(IfEpoch),
                 Weights = weights,
                 Team = context.Get(WeightOptions.Team) ?? 0,
@@ -217,7 +217,16 @@ internal static class ClusterCommand
         });
 
     private static Task<int> ResumeAsync(CommandContext context) =>
-        RunAsync(context, (service, changes, report) => FinishAsync(context, service, changes, report));
+        RunAsync(context, async (service, changes, report) =>
+        {
+            if (ReadRate(context) is { } rate)
+            {
+                var seen = await changes.ReadAsync(context.Token);
+                await DecideAsync(changes.Commands.SetRateAsync(seen, rate, context.Token));
+            }
+
+            await FinishAsync(context, service, changes, report);
+        });
 
     private static Task<int> AbortAsync(CommandContext context) => RunAsync(context, async (_, changes, report) =>
         report.Members(await DecideAsync(
@@ -239,7 +248,8 @@ internal static class ClusterCommand
         CommandContext context, Func<DirectService, MembershipChanges, ClusterReport, Task> run)
     {
         var report = new ClusterReport(context.Printer);
-        var options = OptionsOf(context) with
+        ReadRate(context); // A wrong rate is refused before anything is connected.
+        var options = new MembershipOptions
         {
             AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null,
             AskSilosAsync = (address, stop) => AskSilosAsync(context, address, stop),
@@ -322,8 +332,8 @@ internal static class ClusterCommand
         await NewMemberWait.RunAsync(context, service, ended);
     }
 
-    private static MembershipOptions OptionsOf(CommandContext context) => context.Get(Rate) is not < 1 and var rate
-        ? new MembershipOptions { RegistersPerSecond = rate }
+    private static int? ReadRate(CommandContext context) => context.Get(Rate) is not < 1 and var rate
+        ? rate
         : throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.");
 
     private static int Required(CommandContext context, Option<int?> option) =>

@@ -23,11 +23,12 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    private readonly MembershipChanges _changes = new(service.Client, new() { RegistersPerSecond = rate });
+    private readonly MembershipChanges _changes = new(service.Client, new MembershipOptions());
     private readonly ClusterReport _report = new(context.Printer);
     private readonly Stopwatch _waiting = Stopwatch.StartNew();
     private (long Epoch, RegisterKey? Through) _progress;
     private Guid? _change;
+    private Guid? _limited;
     private string? _seen;
     private string? _said;
 
@@ -89,6 +90,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             Observe(view.Record);
             if (view.Record.Change is not null)
             {
+                await LimitAsync(view.Record);
                 await _changes.FinishAsync(new Observer(this), context.Token);
                 return (false, null);
             }
@@ -111,6 +113,19 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             or MemberRefusedException or InvalidOperationException)
         {
             return (false, CommandRunner.Sentence(failure));
+        }
+    }
+
+    /// <summary>
+    /// A silo or an earlier command may have begun the hand-over. It gets the rate once, so that a later command can
+    /// change it. The replacement of a lost node by self-healing must not be slowed down.
+    /// </summary>
+    private async Task LimitAsync(ConfigurationRecord record)
+    {
+        if (record.Configuration.IsHandingOver && record.Change!.Id != _limited)
+        {
+            await _changes.Commands.SetRateAsync(record, rate, context.Token);
+            _limited = record.Change.Id;
         }
     }
 

@@ -64,7 +64,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         IProgress<ConfigurationRecord>? progress, CancellationToken cancellationToken)
     {
         var (announced, before, failed) = (0L, Acceptors(), default(ETag?));
-        var (copier, rated) = (new StepCopier(registers, options), default(Guid?));
+        var copier = new StepCopier(registers, options);
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
@@ -81,16 +81,8 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
                 return record;
             }
 
-            if (rated != record.Change.Id && options.RegistersPerSecond is { } rate
-                && rate != record.Change.RegistersPerSecond)
-            {
-                // Only once, so that two commands with different rates do not overwrite each other for ever.
-                rated = await TryRecordRateAsync(record, read, rate, cancellationToken) ? record.Change.Id : null;
-                continue;
-            }
-
             var step = new ChangeStep(record, read, Ballot.CounterLimit(registers.Time.GetUtcNow()));
-            var chosenRate = options.RegistersPerSecond ?? record.Change.RegistersPerSecond;
+            var chosenRate = record.Change.RegistersPerSecond;
             try
             {
                 await copier.ListAndCopyAsync(step, chosenRate, cancellationToken);
@@ -111,15 +103,6 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
                 failed = read;
             }
         }
-    }
-
-    /// <summary>A silo may work on the same change, or even have begun it. It takes the rate from the record.</summary>
-    private async Task<bool> TryRecordRateAsync(
-        ConfigurationRecord record, ETag read, int rate, CancellationToken cancellationToken)
-    {
-        var next = record with { Change = record.Change! with { RegistersPerSecond = rate } };
-        var change = new Change.CompareAndSwap(read, ConfigurationCodec.Encode(next));
-        return (await ExecuteAsync(change, cancellationToken)).Refusal is null;
     }
 
     private async Task<(ConfigurationRecord Record, ETag Read)> FindAsync(CancellationToken cancellationToken)

@@ -9,9 +9,6 @@ internal sealed record MembershipOptions
     /// <summary>The rate of rewrites in a change that names none. Copies then take what the users leave.</summary>
     public const int RegistersPerSecondDefault = 2000;
 
-    /// <summary>Most registers that are rewritten in a second; 1 or more. Default null: as the change says.</summary>
-    public int? RegistersPerSecond { get; init; }
-
     /// <summary>Most registers that are rewritten at the same time. Default 256; 1 or more.</summary>
     public int Parallel { get; init; } = 256;
 

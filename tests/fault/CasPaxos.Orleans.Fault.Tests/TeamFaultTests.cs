@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Coordination;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Xunit.Abstractions;
@@ -195,6 +196,29 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
         Assert.Contains("No store of team 1 was named", lacking, StringComparison.Ordinal);
         Assert.DoesNotContain("kept/", await File.ReadAllTextAsync(both) + await File.ReadAllTextAsync(home));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_silo_that_goes_on_with_a_hand_over_keeps_the_rate_of_the_last_command()
+    {
+        await using var nodes = new GrowingNodes(6);
+        await CreateAsync(nodes, members: 3);
+        await nodes.StartAsync(6);
+        await BeginSlowlyAsync(nodes, "cluster grow --to 6");
+        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
+        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+
+        await using (nodes.StartCommand("cluster grow --to 6 --rate 2"))
+        {
+            await Eventually.ReachedAsync(ReadChangeAsync, static change => change?.RegistersPerSecond == 2);
+        }
+
+        var left = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
+        var later = await Eventually.ReachedAsync(ReadChangeAsync, change => change?.Rewritten > left!.Rewritten + 2);
+        Assert.Equal((left!.Id, 2), (later!.Id, later.RegistersPerSecond));
+
+        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
     }
 
     private static Dictionary<string, string> Quick(params (string, string)[] settings) =>

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Healing;
 using CasPaxos.Partitions;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
@@ -45,6 +46,19 @@ public sealed class HandOvers : IAsyncDisposable
 
     /// <summary>Waits until <see cref="Moved"/> is above a number.</summary>
     public Task WaitUntilMovedAsync(int moreThan) => WaitAsync(() => _moved > moreThan);
+
+    /// <summary>Returns the change under way; null if there is none, or if the nodes do not answer in time.</summary>
+    public static async Task<ChangeProgress?> ReadChangeAsync(RegisterClient registers)
+    {
+        try
+        {
+            return (await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(default)).Change;
+        }
+        catch (RegisterException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Ends the work. A hand-over may stay under way.</summary>
     public async ValueTask DisposeAsync()

@@ -121,27 +121,34 @@ public sealed partial class MembershipChangesTests
     [Theory]
     [InlineData(null)]
     [InlineData(1000)]
-    public async Task A_rate_that_is_given_later_also_limits_the_others_that_work_on_the_change(int? first)
+    public async Task A_change_that_is_repeated_with_a_rate_limits_all_who_work_on_it(int? first)
     {
-        await new MembershipChanges(await FillAsync(), new MembershipOptions())
-            .Commands.BeginAsync(Shrink with { RegistersPerSecond = first }, null, onlyCheck: false, default);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => new MembershipChanges(NewClient(), new MembershipOptions { RegistersPerSecond = 30 })
-                .FinishAsync(new Immediately(KillAfterTheFirstStep), default));
+        var commands = new MembershipChanges(await FillAsync(), new MembershipOptions()).Commands;
+        await commands.BeginAsync(Shrink with { RegistersPerSecond = first }, null, onlyCheck: false, default);
+        await commands.BeginAsync(Shrink with { RegistersPerSecond = 30 }, null, onlyCheck: false, default);
+        await commands.BeginAsync(Shrink with { RegistersPerSecond = 500 }, null, onlyCheck: true, default);
+        await commands.BeginAsync(Shrink, null, onlyCheck: false, default);
         var steps = new List<long?>();
 
         await new MembershipChanges(NewClient(), new MembershipOptions())
             .FinishAsync(new Immediately(record => steps.Add(record.Change?.Rewritten)), default);
 
-        Assert.Equal([1, 31, null], steps);
+        Assert.Equal([0, 1, 31, null], steps);
+    }
 
-        void KillAfterTheFirstStep(ConfigurationRecord record)
-        {
-            if (record.Change is { Rewritten: > 0 })
-            {
-                throw new OperationCanceledException();
-            }
-        }
+    [Fact]
+    public async Task A_rate_that_comes_too_late_neither_revives_its_change_nor_slows_the_next()
+    {
+        var changes = new MembershipChanges(await FillAsync(), new MembershipOptions());
+        var first = await changes.Commands.BeginAsync(Shrink, null, onlyCheck: false, default);
+        await changes.WriteAsync(static record => new(record.Configuration.Abort()), default);
+        var ended = await changes.Commands.SetRateAsync(first, 30, default);
+        var next = await changes.Commands.BeginAsync(Shrink, null, onlyCheck: false, default);
+
+        await changes.Commands.SetRateAsync(first, 30, default);
+
+        Assert.Null(ended.Change);
+        Assert.Equal(next.Change, (await changes.ReadAsync(default)).Change);
     }
 
     [Fact]
