@@ -94,18 +94,17 @@ public sealed class TwoClusterTests(SharedDatabases databases)
         await grain.SetAsync("two");
         await EventuallyRowsAsync(1);
 
-        // An operation waits only for a quorum, so this database may be late.
-        Task EventuallyRowsAsync(int rows) =>
-            Eventually.HoldsAsync(async () => await RowsAsync(cluster) == rows);
+        // All databases count: a write that meets an erasure under way may end in doubt (rule 12).
+        Task EventuallyRowsAsync(int rows) => Eventually.HoldsAsync(
+            async () => Array.TrueForAll(await CountRowsAsync(cluster), count => count == rows));
     }
 
-    /// <summary>Counts the rows for the grains of a cluster in one database, with those of deleted registers.</summary>
-    private async Task<int> RowsAsync(InProcessTestCluster cluster)
+    /// <summary>Counts the rows of a cluster's grains in each database, with those of deleted registers.</summary>
+    private Task<int[]> CountRowsAsync(InProcessTestCluster cluster)
     {
-        var acceptors = databases.Postgres.Cluster;
-        var page = await acceptors.Acceptors[0].ScanAsync(
-            new ScanRequest(acceptors.Configuration.Epoch, $"grains/{cluster.Options.ServiceId}/", null, 100), default);
-        return page.Rows.Count;
+        var stores = databases.Postgres.Cluster;
+        var request = new ScanRequest(stores.Configuration.Epoch, $"grains/{cluster.Options.ServiceId}/", null, 100);
+        return Task.WhenAll(stores.Acceptors.Select(async one => (await one.ScanAsync(request, default)).Rows.Count));
     }
 
     private static IInjectedGrain Grain(InProcessTestCluster cluster) =>
