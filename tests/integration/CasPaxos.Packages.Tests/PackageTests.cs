@@ -39,7 +39,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
 
-        var printed = await feed.RunAsync("Postgres", [.. postgres.ConnectionStrings]);
+        var printed = await feed.RunAsync("Postgres", [.. Patiently(postgres)]);
 
         Assert.Equal("visits 42, swapped True", printed);
     }
@@ -52,7 +52,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         await using var postgres = await PostgresTestCluster.StartAsync();
 
         var printed = await feed.RunAsync(
-            "Orleans", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. postgres.ConnectionStrings]);
+            "Orleans", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. Patiently(postgres)]);
 
         Assert.Equal("visits 42, swapped True", printed);
     }
@@ -66,7 +66,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         await using var postgres = await PostgresTestCluster.StartAsync();
 
         var printed = await feed.RunAsync(
-            "b524865", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. postgres.ConnectionStrings]);
+            "b524865", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. Patiently(postgres)]);
 
         Assert.Equal("row 2, stale False 2\n1 listed, TooYoung\nslots 0 1 2\nbasket apples", printed);
     }
@@ -78,7 +78,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
 
-        var printed = await feed.RunAsync("5e1264c", [.. postgres.ConnectionStrings]);
+        var printed = await feed.RunAsync("5e1264c", [.. Patiently(postgres)]);
 
         Assert.Equal("Fast, stale False False, 1 listed\ndeleted True, live False, 3 slots", printed);
     }
@@ -107,6 +107,10 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 
         Assert.Equal("account 11326, stock 301\nshelf apples+pears, text 2000000\nfirst second third", printed);
     }
+
+    /// <summary>A new process compiles the driver during its first connection, which may take seconds.</summary>
+    private static IEnumerable<string> Patiently(PostgresTestCluster postgres) =>
+        postgres.ConnectionStrings.Select(static database => $"{database};Timeout=60");
 
     private static string Value(XElement metadata, string name) =>
         metadata.Elements().SingleOrDefault(element => element.Name.LocalName == name)?.Value ?? "";
