@@ -49,8 +49,12 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     {
         using var folder = new TemporaryFolder("caspaxos-bench-");
         Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
+
+        // By default, tombstones are kept for an hour. So their erasing begins after the expiry, here only sooner.
+        var kept = TimeSpan.FromMilliseconds(states);
         var hosts = Array.ConvertAll(
-            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, erases: !onlySweep));
+            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, onlySweep ? null : kept));
+        double? seconds = null;
         try
         {
             await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
@@ -60,16 +64,43 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
                 new RegisterClient(cluster.Configuration, cluster.Acceptors),
                 folder.PathOf($"{nodes[0].Port}"),
                 states);
-            await (onlySweep ? bench.MeasureSweepAsync() : bench.MeasureAsync(age));
+            if (onlySweep)
+            {
+                await bench.MeasureSweepAsync();
+            }
+            else
+            {
+                seconds = await bench.MeasureAsync(age);
+            }
         }
         finally
         {
             await Task.WhenAll(hosts.Select(static host => host.StopAsync(Window)));
             Array.ForEach(hosts, static host => host.Dispose());
         }
+
+        if (seconds is { } ours)
+        {
+            var peer = await DeleteInPostgresAsync(states);
+            Console.WriteLine($"One DELETE in PostgreSQL takes {peer:N1} s. Expiry takes {ours / peer:N0} times that.");
+        }
     }
 
-    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age, bool erases) =>
+    /// <summary>Removes the same states from one server without users, as a team would do by a nightly job.</summary>
+    /// <returns>The seconds that this takes.</returns>
+    private static async Task<double> DeleteInPostgresAsync(int states)
+    {
+        await using var server = await PostgresServer.StartAsync();
+        await server.ExecuteAsync("CREATE TABLE states (key text PRIMARY KEY, modified timestamptz, value bytea)");
+        await server.ExecuteAsync(
+            "INSERT INTO states SELECT 'grains/default/' || n, now() - n % 2 * interval '2 days', " +
+            $"decode(repeat('00', {Operations.ValueBytes}), 'hex') FROM generate_series(1, {states}) AS n");
+        var (seconds, _) = await TimeAsync(
+            () => server.ExecuteAsync("DELETE FROM states WHERE modified < now() - interval '1 day'"));
+        return seconds;
+    }
+
+    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age, TimeSpan? kept) =>
         new HostBuilder().UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .UseCasPaxosCluster(options =>
@@ -79,10 +110,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
                 options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                 options.AllowSharedServer = options.AllowAnyFileSystem = true;
             })
-
-            // By default, the room is free only after an hour.
             .Configure<CasPaxosOptions>(options =>
-                (options.TombstoneAge, options.EraseInterval) = (age / 2, erases ? age / 4 : TimeSpan.Zero))
+                (options.TombstoneAge, options.EraseInterval) = (kept ?? age, kept is null ? TimeSpan.Zero : age / 4))
             .AddCasPaxosGrainStorageAsDefault(options =>
             {
                 options.ExpireAfter = TimeSpan.FromDays(30);
@@ -122,7 +151,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             $"that interval take {cpu / interval:P2} of a core.");
     }
 
-    private async Task MeasureAsync(TimeSpan age)
+    /// <returns>The seconds until the states were gone.</returns>
+    private async Task<double> MeasureAsync(TimeSpan age)
     {
         var (start, filled) = (await PrepareAsync(), Size());
         await UseAsync(Task.Delay(3 * Window)); // Compiles the code.
@@ -141,13 +171,19 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         var p99 = SteadyUsers.Print("expiry", states / 2 / seconds, during);
         Console.WriteLine($"{states / 2:N0} states are gone after {seconds:N0} s. The p99 is {p99 / usual:N2} times.");
 
-        while ((await registers.ListAsync(new ListQuery("grains/default/basket/") { Limit = 1 })).Next is not null)
-        {
-            await Task.Delay(1000); // Until the tombstones are erased.
-        }
+        SteadyUsers.Print("erasing", 0, await UseAsync(WaitUntilErasedAsync()));
 
         await FillAsync("order");
         Console.WriteLine($"A node's file had {filled:N0} bytes, and has {Size():N0} after as many new states.");
+        return seconds;
+    }
+
+    private async Task WaitUntilErasedAsync()
+    {
+        while ((await registers.ListAsync(new ListQuery("grains/default/basket/") { Limit = 1 })).Next is not null)
+        {
+            await Task.Delay(1000);
+        }
     }
 
     private long Size() => new FileInfo(Path.Combine(folder, "registers.db")).Length;
