@@ -153,11 +153,11 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
 
     private async Task MeasureStoresAsync()
     {
-        // Files give their room back in small steps.
+        // Files give their room back in small steps, and grow at first while they close their gaps.
         using var opened = await TestNodes.OpenAsync(cluster.Home);
         await Task.Delay(duration);
         IReadOnlyList<SlotStatus> stores = await opened.StatusAsync();
-        for (var bytes = long.MaxValue; stores.Sum(static store => store.Store!.FileBytes) < bytes;)
+        for (var bytes = 0L; Math.Abs(stores.Sum(static store => store.Store!.FileBytes) - bytes) > 1 << 20;)
         {
             bytes = stores.Sum(static store => store.Store!.FileBytes);
             await Task.Delay(TimeSpan.FromSeconds(20));
