@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,7 +38,9 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
         {
             await collection.RunAsync(Registers, stop);
             await erasure.RunAsync(
-                () => Registers.Client.EraseDeletedAsync(options.ErasePrefix, options.TombstoneAge, stop), stop);
+                () => Registers.Client.Sweeper.EraseDeletedAsync(
+                    options.ErasePrefix, options.TombstoneAge, SweepRests.Background, stop),
+                stop);
         });
     }
 

@@ -36,7 +36,6 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
     private readonly ChangeCatalog _catalog;
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly Sweeper _sweeper;
 
     /// <summary>Makes a client.</summary>
     /// <param name="configuration">The acceptors' configuration.</param>
@@ -89,7 +88,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
         Counter = new OperationCounter(_time);
-        (Lister, Slots, _sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
+        (Lister, Slots, Sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
         _configurations = new ConfigurationSource(configuration, shards, connect, _options, _time);
@@ -187,7 +186,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
     public async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
         SystemKeys.Refuse(key);
-        return (await _sweeper.EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
+        return (await Sweeper.EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
     }
 
     /// <summary>
@@ -207,10 +206,11 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
     /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
     public Task<ErasureCounts> EraseDeletedAsync(
         string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken = default) =>
-        _sweeper.EraseDeletedAsync(prefix, tombstoneAge, cancellationToken);
+        Sweeper.EraseDeletedAsync(prefix, tombstoneAge, yieldFor: TimeSpan.Zero, cancellationToken);
 
     /// <summary>
     /// Erases deleted registers repeatedly, until it is cancelled. After a failure, the next sweep tries again.
+    /// It rests between small batches, so that other operations go first.
     /// </summary>
     /// <param name="tombstoneAge">The minimum age of a tombstone; see <see cref="TombstoneAgeDefault"/>.</param>
     /// <param name="interval">The time from the end of one sweep to the start of the next; above 0.</param>
@@ -226,7 +226,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         Action<ErasureCounts>? swept,
         CancellationToken cancellationToken,
         Action<Exception>? failed = null) =>
-        _sweeper.EraseInBackgroundAsync(tombstoneAge, interval, swept, failed, cancellationToken);
+        Sweeper.EraseInBackgroundAsync(tombstoneAge, interval, swept, failed, cancellationToken);
 
     /// <inheritdoc/>
     public Exception ToException(RegisterKey key, Outcome outcome) => outcome switch
@@ -270,7 +270,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
 
     internal SlotAccess Slots { get; }
 
-    internal Sweeper Sweeper => _sweeper;
+    internal Sweeper Sweeper { get; }
 
     internal PartStore Parts { get; }
 

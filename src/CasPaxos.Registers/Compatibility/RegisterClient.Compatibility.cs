@@ -45,7 +45,7 @@ public sealed partial class RegisterClient
 
         var result = read.Current.Exists
             ? ErasureResult.Live
-            : (await _sweeper.EraseOneAsync(key, position, cancellationToken)).Result;
+            : (await Sweeper.EraseOneAsync(key, position, cancellationToken)).Result;
         if (result is ErasureResult.Erased or ErasureResult.Live)
         {
             seen.TryRemove(key, out _);

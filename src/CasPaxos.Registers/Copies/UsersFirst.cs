@@ -23,6 +23,9 @@ internal sealed class UsersFirst(TimeProvider time)
     private (long Position, long At)? _looked;
     private bool _areBusy;
 
+    /// <summary>Returns how long to rest after work that has taken so long.</summary>
+    public static TimeSpan RestAfter(TimeSpan worked) => RestFactor * worked < RestMax ? RestFactor * worked : RestMax;
+
     /// <summary>Returns the size of the next page.</summary>
     public int Limit(int pageSize) => _areBusy ? Math.Min(pageSize, BusyPageSize) : pageSize;
 
@@ -40,7 +43,7 @@ internal sealed class UsersFirst(TimeProvider time)
 
         if (_areBusy)
         {
-            await Task.Delay(RestFactor * worked < RestMax ? RestFactor * worked : RestMax, time, stop);
+            await Task.Delay(RestAfter(worked), time, stop);
         }
     }
 

@@ -7,7 +7,7 @@ namespace CasPaxos.Registers.Erasing;
 /// Decides how many registers a sweep erases next. Erasing needs every slot, so it stops while one is down. If a slot
 /// did not list its rows or failed recently, the sweep first erases one register to test it.
 /// </summary>
-/// <param name="slots">All slots.</param>
+/// <param name="slots">All slots. They are enumerated for each batch.</param>
 /// <param name="maySweep">
 /// False if the previous sweep was refused. One register then shows whether this sweep is allowed.
 /// </param>
@@ -16,7 +16,6 @@ internal sealed class ErasingPace(IEnumerable<SlotAvailability> slots, bool mayS
     /// <summary>Most registers that a sweep erases at once: one batch for each acceptor.</summary>
     public const int Batch = 256;
 
-    private readonly SlotAvailability[] _slots = [.. slots];
     private bool _allAnswer;
     private bool _oneIsDown;
     private bool _maySweep = maySweep;
@@ -28,8 +27,8 @@ internal sealed class ErasingPace(IEnumerable<SlotAvailability> slots, bool mayS
     public void AllListed(bool all) => _allAnswer |= all;
 
     /// <summary>Returns how many registers to erase next; 0 if the erasure would fail.</summary>
-    public int Next() => _oneIsDown || _isDenied || !Array.TrueForAll(_slots, slot => slot.MayBeAsked) ? 0
-        : _maySweep && _allAnswer && Array.TrueForAll(_slots, slot => slot.IsWell) ? Batch
+    public int Next() => _oneIsDown || _isDenied || !slots.All(slot => slot.MayBeAsked) ? 0
+        : _maySweep && _allAnswer && slots.All(slot => slot.IsWell) ? Batch
         : 1;
 
     /// <summary>Records the results of the last erasures.</summary>

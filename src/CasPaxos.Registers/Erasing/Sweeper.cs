@@ -31,18 +31,19 @@ internal sealed class Sweeper(RegisterClient client)
         return (((Effect.Erasure)await host.RunAsync().WaitAsync(cancellationToken)).Result, host.Denied);
     }
 
-    /// <inheritdoc cref="RegisterClient.EraseDeletedAsync"/>
+    /// <summary>Does one sweep, which lets users go first for a period; see <see cref="SweepRests"/>.</summary>
     public async Task<ErasureCounts> EraseDeletedAsync(
-        string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken)
+        string prefix, TimeSpan tombstoneAge, TimeSpan yieldFor, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         var (counts, failure) = (default(ErasureCounts), default(ExceptionDispatchInfo));
+        var rests = new SweepRests(client.Time, yieldFor);
         foreach (var team in client.Configuration.Teams)
         {
             try
             {
-                counts = await SweepAsync(team, prefix, tombstoneAge, counts, cancellationToken);
+                counts = await SweepAsync(team, prefix, tombstoneAge, rests, counts, cancellationToken);
             }
             catch (AcceptorUnavailableException outage)
             {
@@ -55,7 +56,7 @@ internal sealed class Sweeper(RegisterClient client)
     }
 
     private async Task<ErasureCounts> SweepAsync(
-        Configuration team, string prefix, TimeSpan tombstoneAge, ErasureCounts counts,
+        Configuration team, string prefix, TimeSpan tombstoneAge, SweepRests rests, ErasureCounts counts,
         CancellationToken cancellationToken)
     {
         var last = _last.GetValueOrDefault(team.Holder.Team);
@@ -63,10 +64,7 @@ internal sealed class Sweeper(RegisterClient client)
         var laggards = new RepairSweep(last?.Laggards);
         var tombstones = new TombstoneSweep(last?.Tombstones, tombstoneAge, client.Time);
         var awaited = client.Configuration.All;
-        var erasing = new ErasingPace(
-            client.Configurations.Shards.SelectMany(shard => shard.Queues).Where(queue => team.All.Contains(queue.Slot))
-                .Select(queue => queue.Health),
-            maySweep: last?.WasDenied != true);
+        var erasing = new ErasingPace(HealthOf(team), maySweep: last?.WasDenied != true);
         var query = new ListQuery(prefix) { Team = team.Holder.Team };
         do
         {
@@ -99,7 +97,7 @@ internal sealed class Sweeper(RegisterClient client)
             }
 
             erasing.AllListed(page.Answered == page.Asked);
-            counts = await EraseAllAsync(deleted, erasing, counts, cancellationToken);
+            counts = await EraseAllAsync(deleted, erasing, rests, counts, cancellationToken);
             counts = counts with
             {
                 Promises = counts.Promises + await sweep.SendAsync(
@@ -119,6 +117,11 @@ internal sealed class Sweeper(RegisterClient client)
         return counts;
     }
 
+    /// <summary>Each enumeration has the members of that moment, because one that has left never gets well.</summary>
+    private IEnumerable<SlotAvailability> HealthOf(Configuration team) =>
+        client.Configurations.Shards.SelectMany(shard => shard.Queues).Where(queue => team.All.Contains(queue.Slot))
+            .Select(queue => queue.Health);
+
     /// <summary>
     /// Erases registers in batches. The tombstone of one slot is enough to try it, unless another slot has accepted
     /// something since. The eraser asks all slots.
@@ -126,12 +129,13 @@ internal sealed class Sweeper(RegisterClient client)
     private async Task<ErasureCounts> EraseAllAsync(
         List<(RegisterKey Key, Position Tombstone)> deleted,
         ErasingPace pace,
+        SweepRests rests,
         ErasureCounts counts,
         CancellationToken cancellationToken)
     {
         for (var done = 0; done < deleted.Count;)
         {
-            var size = pace.Next();
+            var (size, began) = (rests.Limit(pace.Next()), client.Time.GetTimestamp());
             if (size == 0)
             {
                 return counts with { Incomplete = counts.Incomplete + deleted.Count - done };
@@ -146,6 +150,7 @@ internal sealed class Sweeper(RegisterClient client)
                 Denied = counts.Denied ?? Array.Find(erasures, one => one.Result == ErasureResult.Denied).Denied,
             };
             done += results.Length;
+            await Task.Delay(rests.After(client.Time.GetElapsedTime(began)), client.Time, cancellationToken);
         }
 
         return counts;
@@ -179,7 +184,8 @@ internal sealed class Sweeper(RegisterClient client)
         {
             try
             {
-                swept?.Invoke(await EraseDeletedAsync("", tombstoneAge, cancellationToken));
+                var counts = await EraseDeletedAsync("", tombstoneAge, SweepRests.Background, cancellationToken);
+                swept?.Invoke(counts);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)
             {

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
@@ -14,15 +15,10 @@ internal sealed class ExpirySweep(
     private const int PageRows = 250;
     private const int ChangesAtOnce = 32;
 
-    /// <summary>After each request, it waits so many times as long. So it slows down when the nodes are busy.</summary>
-    private const int PauseFactor = 4;
-
     /// <summary>While nothing is due, it waits so many times as long as a sweep has worked.</summary>
     private const int IdleFactor = 1000;
 
     private const long IntervalMax = 30 * 60_000;
-
-    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
 
     /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
     private List<Pass>? _passes;
@@ -168,8 +164,7 @@ internal sealed class ExpirySweep(
         var result = await request;
         var took = registers.Time.GetElapsedTime(began);
         pass.Work += took;
-        var pause = PauseFactor * took;
-        await Task.Delay(pause < PauseMax ? pause : PauseMax, registers.Time, cancellationToken);
+        await Task.Delay(UsersFirst.RestAfter(took), registers.Time, cancellationToken);
         return result;
     }
 
