@@ -188,7 +188,7 @@ internal static class ClusterCommand
                 AllowDegraded = context.Get(AllowDegraded),
                 By = Job.Operator,
                 Reason = context.Get(Reason),
-                RegistersPerSecond = ReadRate(context),
+                RegistersPerSecond = Job.ReadRate(context, Rate),
                 IfEpoch = context.Get(IfEpoch),
                 Weights = weights,
                 Team = context.Get(WeightOptions.Team) ?? 0,
@@ -219,7 +219,7 @@ internal static class ClusterCommand
     private static Task<int> ResumeAsync(CommandContext context) =>
         RunAsync(context, async (service, changes, report) =>
         {
-            if (ReadRate(context) is { } rate)
+            if (Job.ReadRate(context, Rate) is { } rate)
             {
                 var seen = await changes.ReadAsync(context.Token);
                 await DecideAsync(changes.Commands.SetRateAsync(seen, rate, context.Token));
@@ -248,7 +248,7 @@ internal static class ClusterCommand
         CommandContext context, Func<DirectService, MembershipChanges, ClusterReport, Task> run)
     {
         var report = new ClusterReport(context.Printer);
-        ReadRate(context); // A wrong rate is refused before anything is connected.
+        Job.ReadRate(context, Rate); // A wrong rate is refused before anything is connected.
         var options = new MembershipOptions
         {
             AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null,
@@ -331,10 +331,6 @@ internal static class ClusterCommand
         report.End(ended);
         await NewMemberWait.RunAsync(context, service, ended);
     }
-
-    private static int? ReadRate(CommandContext context) => context.Get(Rate) is not < 1 and var rate
-        ? rate
-        : throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.");
 
     private static int Required(CommandContext context, Option<int?> option) =>
         context.Get(option) ?? throw CommandFailedException.Usage($"{option.Name} is missing.");

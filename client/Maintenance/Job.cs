@@ -31,18 +31,21 @@ internal static class Job
     public static RegisterKey? ReadAfter(CommandContext context) =>
         context.Get(After) is { } text ? new RegisterKey(text) : null;
 
+    public static int? ReadRate(CommandContext context, Option<int?> option) =>
+        context.Get(option) is var rate && rate is not < 1
+            ? rate
+            : throw CommandFailedException.Usage($"{option.Name} is {rate}, but must be 1 or more.");
+
     /// <summary>Returns a pace that prints the progress on standard error.</summary>
     /// <param name="context">The command.</param>
     /// <param name="done">What happens to the registers, such as "verified".</param>
     /// <param name="option">The option with the rate; null for <see cref="Rate"/>.</param>
     public static Pace ReadPace(CommandContext context, string done, Option<int?>? option = null) =>
-        context.Get(option ?? Rate) is var rate && rate is not < 1
-            ? new Pace(TimeProvider.System, rate, progress =>
-            {
-                context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
-                return Task.CompletedTask;
-            })
-            : throw CommandFailedException.Usage($"--rate is {rate}, but must be 1 or more.");
+        new(TimeProvider.System, ReadRate(context, option ?? Rate), progress =>
+        {
+            context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
+            return Task.CompletedTask;
+        });
 
     /// <summary>Returns a line of progress.</summary>
     public static string Describe(JobProgress progress, string done) =>

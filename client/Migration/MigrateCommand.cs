@@ -29,7 +29,7 @@ internal static class MigrateCommand
     {
         var settings = context.Settings as ConnectionSettings.Direct ?? throw CommandFailedException.Usage(
             "This command talks to the databases themselves. Name each of them with --direct, or in CASPAXOS_DIRECT.");
-        _ = Job.ReadPace(context, ""); // Checks --rate before anything is changed.
+        Job.ReadRate(context, Job.Rate); // Checks --rate before anything is changed.
         List<MigratedDatabase> databases =
             [.. settings.Databases.Select((text, index) => new MigratedDatabase(text, index, settings.Timeout))];
         Migrator? migrator = null;

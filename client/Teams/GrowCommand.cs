@@ -47,11 +47,9 @@ internal static class GrowCommand
 
     /// <summary>Reads the options that growing and draining share.</summary>
     public static (int? Rate, TimeSpan Patience) ReadPace(CommandContext context) =>
-        context.Get(Rate) < 1
-            ? throw CommandFailedException.Usage($"--rate is {context.Get(Rate)}, but must be 1 or more.")
-        : context.Get(Wait) is < 0 or > WaitSecondsMax
+        context.Get(Wait) is < 0 or > WaitSecondsMax
             ? throw CommandFailedException.Usage($"--wait is {context.Get(Wait)}, but must be 0 to {WaitSecondsMax}.")
-        : (context.Get(Rate), TimeSpan.FromSeconds(context.Get(Wait)));
+            : (Job.ReadRate(context, Rate), TimeSpan.FromSeconds(context.Get(Wait)));
 
     public static CommandFailedException Refuse(string why) =>
         new(ExitCodes.Refused, $"Refused, nothing was changed. {why}");

@@ -90,7 +90,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             Observe(view.Record);
             if (view.Record.Change is not null)
             {
-                await LimitAsync(view.Record);
+                await LimitAsync(view.Record, healing);
                 await _changes.FinishAsync(new Observer(this), context.Token);
                 return (false, null);
             }
@@ -117,15 +117,17 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
     }
 
     /// <summary>
-    /// A silo or an earlier command may have begun the hand-over. It gets the rate once, so that a later command can
-    /// change it. The replacement of a lost node by self-healing must not be slowed down.
+    /// A silo or an earlier command may have begun the hand-over, or the replacement of a drained node. It gets the
+    /// rate once, so that a later command can change it. The replacement of a lost node must not be slowed down.
     /// </summary>
-    private async Task LimitAsync(ConfigurationRecord record)
+    private async Task LimitAsync(ConfigurationRecord record, HealingRecord healing)
     {
-        if (record.Configuration.IsHandingOver && record.Change!.Id != _limited)
+        var configuration = record.Configuration;
+        var drains = configuration.All.Except(configuration.After).ToList()
+            .Exists(slot => healing.Draining.Contains(configuration.Members[slot].Address));
+        if ((configuration.IsHandingOver || drains) && record.Change!.Id != _limited)
         {
-            await _changes.Commands.SetRateAsync(record, rate, context.Token);
-            _limited = record.Change.Id;
+            Observe(await _changes.Commands.SetRateAsync(record, rate, context.Token));
         }
     }
 
@@ -141,7 +143,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             RegistersPerSecond = rate,
             IfEpoch = team.Epoch,
         };
-        await _changes.Commands.BeginAsync(change, spare, onlyCheck: false, context.Token);
+        Observe(await _changes.Commands.BeginAsync(change, spare, onlyCheck: false, context.Token));
     }
 
     private void Observe(ConfigurationRecord record)
@@ -168,6 +170,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         }
 
         _change = record.Change?.Id;
+        _limited = record.Change?.RegistersPerSecond == rate ? _change : _limited;
         _report.Report(record);
     }
 

@@ -96,18 +96,25 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     }
 
     /// <summary>Records the rate of a change under way, so that all who work on it keep to it, silos too.</summary>
-    /// <param name="seen">Has the change. If that has ended since, nothing is changed.</param>
+    /// <param name="seen">Has the change. If that has ended since, no rate is set, and this is returned.</param>
     /// <param name="rate">The most registers in a second; null to leave it as it is.</param>
     /// <param name="cancellationToken">Stops waiting. The rate may still be recorded.</param>
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public async Task<ConfigurationRecord> SetRateAsync(
-        ConfigurationRecord seen, int? rate, CancellationToken cancellationToken) =>
-        rate is null || seen.Change is not { } change || change.RegistersPerSecond == rate ? seen
-        : await changes.WriteAsync(
+        ConfigurationRecord seen, int? rate, CancellationToken cancellationToken)
+    {
+        if (rate is null || seen.Change is not { } change || change.RegistersPerSecond == rate)
+        {
+            return seen;
+        }
+
+        var written = await changes.WriteAsync(
             record => record.Change?.Id == change.Id
                 ? record with { Change = record.Change with { RegistersPerSecond = rate } }
                 : record,
             cancellationToken);
+        return written.Change?.Id == change.Id ? written : seen;
+    }
 
     /// <summary>Records the new address of a slot, after checking that its store is there.</summary>
     /// <param name="slot">The slot.</param>

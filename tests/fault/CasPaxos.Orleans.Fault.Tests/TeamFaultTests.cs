@@ -221,6 +221,36 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
     }
 
+    [Theory]
+    [Trait("Category", "Slow")]
+    [InlineData("replace --slot 2 --with NODE3", "grow --to 6", 1)]
+    [InlineData("drain NODE2", "drain NODE2", 2)]
+    public async Task A_rate_applies_to_a_replacement_under_way_only_if_it_drains_a_node(
+        string first, string second, int rate)
+    {
+        await using var nodes = new GrowingNodes(4);
+        await CreateAsync(nodes, members: 3);
+        await nodes.StartAsync(4);
+        await Eventually.HoldsAsync(
+            async () => (await nodes.RunAsync("cluster grow", exitCode: 2)).Contains("1 spare"));
+        await BeginSlowlyAsync(nodes, Command(first));
+        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
+        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+
+        await using var next = nodes.StartCommand($"{Command(second)} --rate 2");
+        await Eventually.HoldsAsync(() => Task.FromResult(next.ReadLog().Contains("copied")));
+        var seen = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
+
+        // The command reports the change before it sets the rate, so let some steps pass.
+        var later = await Eventually.ReachedAsync(ReadChangeAsync, change => change?.Rewritten > seen!.Rewritten + 4);
+        Assert.Equal(rate, later!.RegistersPerSecond);
+
+        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
+
+        string Command(string text) =>
+            $"cluster {text}".Replace("NODE2", nodes.Addresses[2]).Replace("NODE3", nodes.Addresses[3]);
+    }
+
     private static Dictionary<string, string> Quick(params (string, string)[] settings) =>
         FaultCluster.QuickDetection.Concat(settings.ToDictionary()).ToDictionary();
 

@@ -147,7 +147,7 @@ public sealed partial class MembershipChangesTests
 
         await changes.Commands.SetRateAsync(first, 30, default);
 
-        Assert.Null(ended.Change);
+        Assert.Equal(first.Change, ended.Change);
         Assert.Equal(next.Change, (await changes.ReadAsync(default)).Change);
     }
 
