@@ -38,14 +38,27 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         {
             states, age, onlySweep,
         };
-        command.SetAction(parsed => RunAsync(
-            Math.Max(2 * UsedStates, parsed.GetValue(states)),
-            TimeSpan.FromSeconds(parsed.GetValue(age)),
-            parsed.GetValue(onlySweep)));
+        command.SetAction(parsed =>
+        {
+            var count = Math.Max(2 * UsedStates, parsed.GetValue(states));
+            var after = TimeSpan.FromSeconds(parsed.GetValue(age));
+            return parsed.GetValue(onlySweep)
+                ? RunAsync(count, after, eraseInterval: TimeSpan.Zero, static bench => bench.MeasureSweepAsync())
+                : CompareAsync(count, after);
+        });
         return command;
     }
 
-    private static async Task RunAsync(int states, TimeSpan age, bool onlySweep)
+    private static async Task CompareAsync(int states, TimeSpan age)
+    {
+        var ours = 0.0;
+        await RunAsync(states, age, eraseInterval: age / 4, async bench => ours = await bench.MeasureAsync(age));
+        var peer = await DeleteInPostgresAsync(states);
+        Console.WriteLine($"One DELETE in PostgreSQL takes {peer:N1} s. Expiry takes {ours / peer:N0} times that.");
+    }
+
+    private static async Task RunAsync(
+        int states, TimeSpan age, TimeSpan eraseInterval, Func<ExpiryBench, Task> measure)
     {
         using var folder = new TemporaryFolder("caspaxos-bench-");
         Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
@@ -53,36 +66,21 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         // By default, tombstones are kept for an hour. So their erasing begins after the expiry, here only sooner.
         var kept = TimeSpan.FromMilliseconds(states);
         var hosts = Array.ConvertAll(
-            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, onlySweep ? null : kept));
-        double? seconds = null;
+            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, kept, eraseInterval));
         try
         {
             await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
             using var cluster = await TestNodes.OpenAsync(nodes);
-            var bench = new ExpiryBench(
+            await measure(new ExpiryBench(
                 Array.ConvertAll(hosts, static host => host.Services.GetRequiredKeyedService<IGrainStorage>("Default")),
                 new RegisterClient(cluster.Configuration, cluster.Acceptors),
                 folder.PathOf($"{nodes[0].Port}"),
-                states);
-            if (onlySweep)
-            {
-                await bench.MeasureSweepAsync();
-            }
-            else
-            {
-                seconds = await bench.MeasureAsync(age);
-            }
+                states));
         }
         finally
         {
             await Task.WhenAll(hosts.Select(static host => host.StopAsync(Window)));
             Array.ForEach(hosts, static host => host.Dispose());
-        }
-
-        if (seconds is { } ours)
-        {
-            var peer = await DeleteInPostgresAsync(states);
-            Console.WriteLine($"One DELETE in PostgreSQL takes {peer:N1} s. Expiry takes {ours / peer:N0} times that.");
         }
     }
 
@@ -100,7 +98,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         return seconds;
     }
 
-    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age, TimeSpan? kept) =>
+    private static IHost NewHost(
+        Uri node, Uri[] nodes, string directory, TimeSpan age, TimeSpan kept, TimeSpan eraseInterval) =>
         new HostBuilder().UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .UseCasPaxosCluster(options =>
@@ -111,7 +110,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
                 options.AllowSharedServer = options.AllowAnyFileSystem = true;
             })
             .Configure<CasPaxosOptions>(options =>
-                (options.TombstoneAge, options.EraseInterval) = (kept ?? age, kept is null ? TimeSpan.Zero : age / 4))
+                (options.TombstoneAge, options.EraseInterval) = (kept, eraseInterval))
             .AddCasPaxosGrainStorageAsDefault(options =>
             {
                 options.ExpireAfter = TimeSpan.FromDays(30);

@@ -31,7 +31,7 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
         var rates = new Option<int[]>("--rates")
         {
             Description = "Grain writes a second in the whole cluster, for the CPU time.",
-            DefaultValueFactory = _ => [200, 600],
+            DefaultValueFactory = _ => [150, 600],
             AllowMultipleArgumentsPerToken = true,
         };
         var seconds =
@@ -61,34 +61,11 @@ internal sealed class TeamsBench(GrowingCluster cluster, int registers, int[] ra
     private static Task WriteAsync(IGrainFactory grains, int number) =>
         grains.GetGrain<ICustomerGrain>($"{number}").EditAsync(Orders, leaves: false);
 
-    /// <summary>Begins writes at fixed times, however long earlier ones take.</summary>
-    /// <returns>The time of the slowest write.</returns>
+    /// <returns>The time of the slowest write, from when it was due.</returns>
     private static async Task<TimeSpan> WriteSteadilyAsync(IGrainFactory grains, int rate, Task until)
     {
-        var (writes, clock) = (new List<Task<TimeSpan>>(), Stopwatch.StartNew());
-        await Task.Factory.StartNew(
-            () =>
-            {
-                for (; !until.IsCompleted; Thread.Sleep(1))
-                {
-                    while (writes.Count < clock.Elapsed.TotalSeconds * rate)
-                    {
-                        writes.Add(TimeAsync(writes.Count % Grains));
-                    }
-                }
-            },
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
-        await until;
-        return (await Task.WhenAll(writes)).DefaultIfEmpty().Max();
-
-        async Task<TimeSpan> TimeAsync(int grain)
-        {
-            var began = clock.Elapsed;
-            await WriteAsync(grains, grain);
-            return clock.Elapsed - began;
-        }
+        var nanoseconds = await SteadyUsers.RepeatAsync(until, rate, number => WriteAsync(grains, number % Grains));
+        return TimeSpan.FromMicroseconds(nanoseconds.DefaultIfEmpty().Max() / 1000);
     }
 
     private async Task RunAsync(int most)
