@@ -11,7 +11,7 @@ internal static class Versions
     public const int ProtocolMin = 1;
 
     /// <summary>The newest protocol version that this process can use.</summary>
-    public const int Protocol = ProtocolWithJournals;
+    public const int Protocol = 6;
 
     /// <summary>From this version on, processes hide the <see cref="SystemKeys"/> from applications.</summary>
     public const int ProtocolWithSystemKeys = 2;
@@ -30,6 +30,9 @@ internal static class Versions
 
     /// <summary>From this version on, processes know teams and weights.</summary>
     public const int ProtocolWithWeights = 5;
+
+    /// <summary>From this version on, silos read grain states that have a version.</summary>
+    public const int ProtocolWithStateVersions = 6;
 
     private const int CommitDigits = 7;
 
