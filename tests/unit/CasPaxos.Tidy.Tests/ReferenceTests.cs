@@ -25,11 +25,13 @@ public sealed class ReferenceTests
         [
             "CasPaxos.Logs",
             "CasPaxos.Orleans.Abstractions",
+            "CasPaxos.Orleans.Admin",
             "CasPaxos.Orleans.Direct",
             "CasPaxos.Postgres",
             "Microsoft.Orleans.Connections.Security",
             "Microsoft.Orleans.Server",
         ],
+        ["CasPaxos.Orleans.Admin"] = ["CasPaxos.Logs", "CasPaxos.Orleans.Direct", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Clustering"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
@@ -98,6 +100,17 @@ public sealed class ReferenceTests
         var drawn = File.ReadLines(Path.Combine(Repository.Root, "docs", "architecture.md"))
             .Select(line => line.Trim()).Where(line => line.Contains(" --> ", StringComparison.Ordinal));
         Assert.Equal(arrows.Order(), drawn.Order());
+    }
+
+    [Fact]
+    public void Only_the_context_file_is_compiled_into_two_products()
+    {
+        var linked = from project in Projects("src").Concat(Projects("silo")).Concat(Projects("client"))
+                     from element in XDocument.Load(project).Descendants("Compile")
+                     from path in element.Attribute("Include")?.Value.Split(';') ?? []
+                     select Path.GetFileName(path);
+
+        Assert.Equal(["ContextFile.cs", "LocalContext.cs"], linked);
     }
 
     [Fact]
