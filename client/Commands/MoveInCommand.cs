@@ -194,8 +194,10 @@ internal static class MoveInCommand
                 }
 
                 var record = GrainStateRecord.Parse(register.Key, whole.Payload, withContent: false);
-                if ((record.FullName ?? register.Key.Text).Split('/') is [_, _, var type, _, var state])
+                if (GrainStateKey.TryParse(record.FullName ?? register.Key.Text, out var name))
                 {
+                    var type = GrainStateKey.Escape(name.Grain.Type.AsSpan());
+                    var state = GrainStateKey.Escape(name.State);
                     var count = counts.GetValueOrDefault((type, state)) ?? new($"{query.Prefix}{type}/", state, 0, 0);
                     counts[(type, state)] = record.Cleared
                         ? count with { Empty = count.Empty + 1 }

@@ -29,14 +29,14 @@ internal sealed record ScannedState(ListedRegister Register, StoredValue Stored,
 
         // Only the value has the name of a hashed key.
         var name = key.Text;
-        if (name.Count('/') < 4
+        if (GrainStateKey.IsHashed(name)
             && await LargeValues.ReadAsync(registers, key, snapshot, cancellationToken) is { Exists: true } whole)
         {
             name = GrainStateRecord.Parse(key, whole.Payload, withContent: false).FullName ?? name;
         }
 
-        return name.Split('/') is [_, _, var type, _, var state]
-            ? new(register, stored, NameOf(Unescape(type)), Unescape(state))
+        return GrainStateKey.TryParse(name, out var parsed)
+            ? new(register, stored, NameOf($"{parsed.Grain.Type}"), parsed.State)
             : null;
     }
 
@@ -49,6 +49,4 @@ internal sealed record ScannedState(ListedRegister Register, StoredValue Stored,
     /// <summary>Returns the time until it is due, if nobody uses it; null if it does not expire.</summary>
     public TimeSpan? FindTimeLeft(ExpiryRecord record) =>
         FindFate(record) is { } fate ? TimeSpan.FromMilliseconds(Math.Max(0, fate.Due - record.Now)) : null;
-
-    private static string Unescape(string part) => Uri.UnescapeDataString(part);
 }

@@ -4,6 +4,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Jobs;
 using CasPaxos.Orleans.Journaling;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -71,11 +72,11 @@ public static class CasPaxosJournalExtensions
         var own = !options.HasDatabases
             ? null
             : options.ToHostOptions($"journal storage {name}") with { EraseInterval = TimeSpan.FromMinutes(10) };
-        var service = Uri.EscapeDataString(services.GetProviderClusterOptions(name).Value.ServiceId);
+        var service = services.GetProviderClusterOptions(name).Value.ServiceId;
         var clusterId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;
         var registers = services.GetRequiredService<ProviderHosts>().Connect(own);
         var journals = new JournalProvider(
-            $"orleans/journals/{service}/{Uri.EscapeDataString(name)}/",
+            GrainLogNames.JournalsPrefixOf(service, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             options,
             registers,
@@ -83,7 +84,7 @@ public static class CasPaxosJournalExtensions
             services.GetRequiredService<ILogger<JournalProvider>>());
 
         // Imports and restores leave out the keys of the membership. No escaped cluster id has a dollar sign.
-        var pulses = $"{ReservedKeys.Membership}{service}/$jobs/{Uri.EscapeDataString(name)}/";
+        var pulses = $"{ReservedKeys.Membership}{Uri.EscapeDataString(service)}/$jobs/{Uri.EscapeDataString(name)}/";
         var others = new OtherClusters(
             new ClusterPulse(registers, pulses, clusterId, options.TimeLimit),
             services,

@@ -1,36 +1,21 @@
 using System.Buffers.Text;
-using System.Globalization;
 using System.Text;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>
-/// The registers that may hold the states of a query, and the way from their keys back to grains. This is the inverse
-/// of <see cref="GrainStateKey"/>.
-/// </summary>
+/// <summary>The registers that may hold the states of a query.</summary>
 internal sealed class GrainStateRange
 {
-    private const int HashDigits = 64;
-
-    private static readonly UTF8Encoding Strict =
-        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
-    private readonly GrainType _type;
-    private readonly int _keyStart;
     private readonly string _beginning;
     private readonly string _ending;
 
     /// <exception cref="ArgumentException">A text is not valid Unicode.</exception>
     public GrainStateRange(string prefix, string serviceId, GrainType type, string keyPrefix, string stateName)
     {
-        var service = $"{prefix}/{Escape(Strict.GetBytes(serviceId))}";
-        var grains = $"{service}/{Escape(type.AsSpan())}/";
-        (_type, _keyStart) = (type, grains.Length);
-        _beginning = grains + Escape(Strict.GetBytes(keyPrefix));
-        _ending = $"/{Escape(Strict.GetBytes(stateName))}";
-        var fits = Strict.GetByteCount($"{service}/#") + HashDigits <= RegisterKey.BytesMax;
-        HashPrefix = $"{(fits ? service : prefix)}/#";
+        _beginning = GrainStateKey.PrefixOf(prefix, serviceId, type) + GrainStateKey.Escape(keyPrefix);
+        _ending = $"/{GrainStateKey.Escape(stateName)}";
+        HashPrefix = GrainStateKey.HashPrefixOf(prefix, serviceId);
     }
 
     /// <summary>The beginning of the keys of all states with very long names.</summary>
@@ -46,7 +31,7 @@ internal sealed class GrainStateRange
         var (plain, hashed) = (new ListQuery(_beginning), new ListQuery(HashPrefix));
         if (string.IsNullOrWhiteSpace(cursor))
         {
-            return Strict.GetByteCount(_beginning) <= RegisterKey.BytesMax ? [plain, hashed] : [hashed];
+            return Encoding.UTF8.GetByteCount(_beginning) <= RegisterKey.BytesMax ? [plain, hashed] : [hashed];
         }
 
         return Base64Url.IsValid(cursor) && RegisterKey.TryFromUtf8(Base64Url.DecodeFromChars(cursor), out var key)
@@ -57,45 +42,13 @@ internal sealed class GrainStateRange
                 "the same storage, grain type, state name and key prefix.");
     }
 
-    public bool IsHashed(RegisterKey key) => key.Text.Length == HashPrefix.Length + HashDigits
-        && key.Text.StartsWith(HashPrefix, StringComparison.Ordinal)
-        && !key.Text.AsSpan(HashPrefix.Length).Contains('/');
+    public bool IsHashed(RegisterKey key) =>
+        key.Text.StartsWith(HashPrefix, StringComparison.Ordinal) && GrainStateKey.IsHashed(key.Text);
 
     /// <summary>Returns the grain of a full name; null if the name is not of this range.</summary>
-    public GrainId? FindGrain(string name)
-    {
-        if (!name.StartsWith(_beginning, StringComparison.Ordinal)
-            || !name.AsSpan(_keyStart).EndsWith(_ending, StringComparison.Ordinal))
-        {
-            return null;
-        }
-
-        var key = name[_keyStart..^_ending.Length];
-        return Unescape(key) is var bytes && Escape(bytes) == key ? new GrainId(_type, new IdSpan(bytes)) : null;
-    }
-
-    private static string Escape(ReadOnlySpan<byte> bytes)
-    {
-        var text = new StringBuilder();
-        GrainStateKey.Escape(text, bytes);
-        return text.ToString();
-    }
-
-    private static byte[] Unescape(string text)
-    {
-        var (bytes, length) = (Encoding.UTF8.GetBytes(text), 0);
-        for (var i = 0; i < bytes.Length; i++)
-        {
-            var one = bytes[i];
-            if (one == '%' && i + 2 < bytes.Length && byte.TryParse(
-                bytes.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var escaped))
-            {
-                (one, i) = (escaped, i + 2);
-            }
-
-            bytes[length++] = one;
-        }
-
-        return bytes[..length];
-    }
+    public GrainId? FindGrain(string name) =>
+        name.StartsWith(_beginning, StringComparison.Ordinal) && name.EndsWith(_ending, StringComparison.Ordinal)
+        && GrainStateKey.TryParse(name, out var parsed)
+            ? parsed.Grain
+            : null;
 }
