@@ -70,7 +70,7 @@ internal sealed partial class CasPaxosGrainStorage(
         var exists = found.Exists && !record.Cleared;
         var state = exists ? codec.Read<T>(record, grainState) : default;
         grainState.State = exists && state is not null ? state : New<T>();
-        grainState.ETag = TextOf(found.ETag);
+        grainState.ETag = VersionedETag.Of<T>(TextOf(found.ETag), record.Version);
         grainState.RecordExists = exists;
         _progress.Remove(grainState);
     }
@@ -84,7 +84,7 @@ internal sealed partial class CasPaxosGrainStorage(
         var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
         var value = await codec.WriteAsync(grainState, stateName, grainId, call.Key.FullName, cancellationToken);
         var etag = await ChangeAsync(call, value);
-        grainState.ETag = TextOf(etag);
+        grainState.ETag = VersionedETag.Of<T>(TextOf(etag), codec.ChooseVersion(grainState));
         grainState.RecordExists = true;
     }
 
@@ -96,7 +96,7 @@ internal sealed partial class CasPaxosGrainStorage(
     {
         var call = CallOf(stateName, grainId, grainState, "cleared", cancellationToken);
         var etag = await ChangeAsync(call, options.DeletesOnClear ? null : call.NewMarker());
-        grainState.ETag = TextOf(etag);
+        grainState.ETag = VersionedETag.Of<T>(TextOf(etag), GrainStateRecord.FirstVersion);
         grainState.RecordExists = false;
         grainState.State = New<T>();
     }
@@ -369,7 +369,7 @@ internal sealed partial class CasPaxosGrainStorage(
             stateName,
             grain,
             GrainStateKey.Of(options.KeyPrefix, serviceId, grain, stateName),
-            grainState.ETag,
+            VersionedETag.ToRegister<T>(grainState.ETag),
             verb,
             ActivationFence.IsUsed && contexts?.Value?.GrainContext is { } own && own.GrainId == grain
                 ? own.GetComponent<ActivationFence>()

@@ -3,6 +3,7 @@ using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
@@ -57,6 +58,12 @@ internal sealed class CasPaxosGrainStorageOptionsValidator(
         {
             errors.AddError(
                 "has no effect without databases. Set CasPaxos:Compress instead.", nameof(options.Compress));
+        }
+
+        var grains = services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes ?? [];
+        foreach (var problem in grains.Select(StateClass.FindProblemOfGrain).OfType<string>())
+        {
+            errors.AddError(problem);
         }
 
         CheckMove(name, options, errors);

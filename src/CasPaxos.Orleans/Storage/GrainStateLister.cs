@@ -186,12 +186,14 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
 
     private static ListedGrainState<TState> Deserialize<TState>(StorageParts parts, Row row)
     {
-        var (state, failure) = (default(TState), row.Failure);
+        var (state, version, failure) = (default(TState), 0, row.Failure);
         try
         {
             if (failure is null)
             {
-                state = parts.Codec.Read<TState>(GrainStateRecord.Parse(row.Key, row.Value), owner: null)
+                var record = GrainStateRecord.Parse(row.Key, row.Value);
+                version = record.Version;
+                state = parts.Codec.Read<TState>(record, owner: null)
                     ?? parts.Activators.GetActivator<TState>().Create();
             }
         }
@@ -205,7 +207,8 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         return new ListedGrainState<TState>(state!)
         {
             GrainId = row.Grain,
-            ETag = row.ETag,
+            ETag = failure is null ? VersionedETag.Of<TState>(row.ETag, version) : row.ETag,
+            StoredVersion = version,
             Cursor = GrainStateRange.CursorOf(row.Key),
             Failure = failure,
             ExpiresAt = row.ExpiresAt,

@@ -10,4 +10,10 @@ public sealed class ListedGrainState<TState>(TState state) : ListedGrain
     public TState State => Failure is null
         ? state
         : throw new InvalidDataException($"The state of grain {GrainId} cannot be read: {Failure.Message}", Failure);
+
+    /// <summary>
+    /// The stored <see cref="StateVersionAttribute">version</see>, from which <see cref="State"/> was upgraded; 0 if
+    /// the register is damaged.
+    /// </summary>
+    public int StoredVersion { get; init; }
 }

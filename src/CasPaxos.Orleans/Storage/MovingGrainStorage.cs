@@ -46,6 +46,7 @@ internal sealed class MovingGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = new Call(stateName, grainId, cancellationToken);
+        RequireNoVersion<T>(call);
         if (!gate.HasMoved)
         {
             var seen = await ReadSourceAsync<T>(call);
@@ -118,6 +119,7 @@ internal sealed class MovingGrainStorage(
 
     private async Task ChangeAsync<T>(Call call, IGrainState<T> state, bool clear)
     {
+        RequireNoVersion<T>(call);
         if (await HasMovedAsync(call))
         {
             if (!ETag.TryParse(state.ETag, out var held) || held.IsAbsent)
@@ -261,6 +263,7 @@ internal sealed class MovingGrainStorage(
 
     private async Task<GrainState<T>> ReadSourceAsync<T>(Call call)
     {
+        RequireNoVersion<T>(call);
         var create = activators.GetActivator<T>().Create;
         var seen = await new SourceState<T>(create, serializer)
             .ReadAsync(state => source.Value.ReadStateAsync(call.StateName, call.Grain, state, call.Token));
@@ -272,6 +275,17 @@ internal sealed class MovingGrainStorage(
         var state = new GrainState<T>(activators.GetActivator<T>().Create());
         await target.ReadStateAsync(call.StateName, call.Grain, state, call.Token);
         return state;
+    }
+
+    /// <summary>The source stores no versions, and would read an old state as the new class.</summary>
+    private static void RequireNoVersion<T>(Call call)
+    {
+        if (StateClass.Of<T>() is not { IsFirst: true, Problem: null })
+        {
+            throw new OrleansException(
+                $"The class of {call} has a [StateVersion], which the source of a move cannot store. Reach phase " +
+                "Done with the former class first.");
+        }
     }
 
     private static Task ApplyAsync<T>(IGrainStorage storage, Call call, IGrainState<T> state, bool clear) => clear

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
@@ -12,8 +13,8 @@ using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>Turns the states of one storage into records and back. It chooses the serializer and the packing.</summary>
-internal sealed partial class StateCodec
+/// <summary>Turns a storage's states into records and back. It chooses version, serializer and packing.</summary>
+internal sealed partial class StateCodec : IStateChain
 {
     private readonly ConcurrentDictionary<GrainType, bool> _isBinary = [];
 
@@ -24,6 +25,7 @@ internal sealed partial class StateCodec
     private readonly Dictionary<string, StateSerializer> _byType = new(StringComparer.OrdinalIgnoreCase);
     private readonly Lazy<BinaryStates> _binary;
     private readonly Lazy<PartStore?> _parts;
+    private readonly ProtocolGate _versionGate;
     private readonly ILogger _logger;
     private int _hasToldOfOldSilo;
 
@@ -32,12 +34,16 @@ internal sealed partial class StateCodec
         (_options, _logger) = (options, services.GetRequiredService<ILogger<StateCodec>>());
         _binary = new(() => new BinaryStates(options.GrainStorageSerializer, services));
         _parts = new(() => PartStore.Find(registers));
+        _versionGate = new(services, Registers.Versions.ProtocolWithStateVersions);
+        Versions = new(services.GetServices<StateUpgrade>());
         Choose(options.BinaryGrainTypes, StateSerializer.Binary);
         Choose(options.DefaultGrainTypes, StateSerializer.Default);
 
         void Choose(IList<string> names, StateSerializer serializer) => names
             .SelectMany(name => Resolve(name.Trim(), services)).ToList().ForEach(type => _byType[type] = serializer);
     }
+
+    public StateVersions Versions { get; }
 
     /// <summary>Returns the grain types of this silo that have a name, or whose classes have it.</summary>
     public static List<string> FindTypes(string name, IServiceProvider services)
@@ -53,8 +59,22 @@ internal sealed partial class StateCodec
 
     /// <param name="record">A record that is not cleared.</param>
     /// <param name="owner">The grain's state object; null if the state will not be written.</param>
+    /// <exception cref="InvalidDataException">This build does not know the version, or an upgrade fails.</exception>
     public T? Read<T>(GrainStateRecord record, object? owner)
     {
+        var own = RequireClass<T>();
+        if (record.Version != own.Version)
+        {
+            return Versions.FindRefusal(typeof(T), record.Version) is { } refusal
+                ? throw new InvalidDataException(refusal)
+                : (T?)Versions.UpgradeTo(typeof(T)).Read(this, record, owner);
+        }
+
+        if (!record.IsBinary && own.Renaming is { } renaming)
+        {
+            record = record with { Payload = renaming.ToPresent(record.Payload) };
+        }
+
         if (record.IsBinary && owner is not null)
         {
             _binaryOwners.AddOrUpdate(owner, null);
@@ -64,6 +84,11 @@ internal sealed partial class StateCodec
             .Deserialize<T>(record.Payload);
     }
 
+    /// <summary>Returns the version that the next write of a state stores.</summary>
+    public int ChooseVersion<T>(IGrainState<T> owner) => StateClass.Of<T>().IsFirst
+        ? GrainStateRecord.FirstVersion
+        : Versions.ChooseWritten(typeof(T), VersionedETag.StoredVersionOf(owner.ETag));
+
     /// <summary>Returns the value for a state's register. It usually completes at once.</summary>
     /// <exception cref="ArgumentException">The state would lose a member.</exception>
     public async ValueTask<byte[]> WriteAsync<T>(
@@ -71,10 +96,20 @@ internal sealed partial class StateCodec
     {
         var (parts, wantsBinary) = (_parts.Value, IsBinary(grain.Type));
         var isBinary = wantsBinary && (parts?.Formats is not { } gate || await gate.IsOpenAsync(stop));
+        var write = new StateWrite(owner, ChooseVersion(owner), wantsBinary, isBinary);
+        if (write.Version > GrainStateRecord.FirstVersion && write.Version > VersionedETag.StoredVersionOf(owner.ETag)
+            && parts?.Formats is not null && await _versionGate.WaitAsync(stop) != true)
+        {
+            throw new GrainStateUnavailableException(
+                $"The state '{stateName}' of grain {grain} cannot get version {write.Version}, because a silo is " +
+                "older than release 0.5, or has not told its version. Nothing was changed. Finish the upgrade of all " +
+                "silos, or give AddCasPaxosStateUpgrade a downgrade until then.");
+        }
+
         GrainStateRecord record;
         try
         {
-            record = isBinary ? _binary.Value.Write(owner.State, fullName) : WriteUsual(owner, fullName, wantsBinary);
+            record = Write(owner.State, write) with { FullName = fullName };
         }
         catch (InvalidDataException loss)
         {
@@ -86,6 +121,33 @@ internal sealed partial class StateCodec
         return record.Encode(packs: parts is { Formats.MayPack: true } && record.Length <= parts.ValueBytesMax
             && (record.Length <= LargeValues.InlineBytes || await parts.FindRefusalAsync(stop) is null));
     }
+
+    /// <exception cref="InvalidDataException">The state would lose a member.</exception>
+    public GrainStateRecord Write<T>(T? state, StateWrite write)
+    {
+        var own = RequireClass<T>();
+        if (state?.GetType() is { } actual && actual != typeof(T)
+            && StateClass.Of(actual) is { IsDeclared: true } derived && derived.Version != own.Version)
+        {
+            throw new InvalidDataException(
+                $"It is a {actual.Name} of version {derived.Version}, but would be stored as a {typeof(T).Name} of " +
+                $"version {own.Version}. Only the [StateVersion] of the declared class counts.");
+        }
+
+        if (write.Version != own.Version)
+        {
+            return WriteDowngraded(state, write);
+        }
+
+        var record = write.IsBinary
+            ? _binary.Value.Write(state, fullName: null)
+            : WriteUsual(state, write.Owner, write.WantsBinary);
+        return record with { Version = own.Version };
+    }
+
+    private static StateClass RequireClass<T>() => StateClass.Of<T>() is var own && own.Problem is null
+        ? own
+        : throw new InvalidDataException(own.Problem);
 
     /// <summary>A generic grain type has the same setting for all its arguments.</summary>
     private static string NameOf(GrainType type) => ScannedState.NameOf(type.ToString());
@@ -109,10 +171,34 @@ internal sealed partial class StateCodec
                 codec._byType.GetValueOrDefault(NameOf(type), codec._options.Serializer) == StateSerializer.Binary,
             this);
 
+    /// <summary>The next read must give what it would give without the downgrade (rule V2).</summary>
+    private GrainStateRecord WriteDowngraded<T>(T? state, StateWrite write)
+    {
+        var step = Versions.UpgradeTo(typeof(T));
+        var record = step.Write(this, state, write);
+        var back = Read<T>(record, owner: null);
+        if (state is null || StateGraph.FindDifference(state, back) is null)
+        {
+            return record;
+        }
+
+        // A field that the new version does not store either, such as a cache, is no loss.
+        var kept = Read<T>(Write(state, write with { Version = StateClass.Of<T>().Version }), owner: null)!;
+        if (StateGraph.FindDifference(kept, back) is not null
+            && StateGraph.FindDifference(state, back, StateGraph.FindDifferences(state, kept)) is { } loss)
+        {
+            throw new InvalidDataException(
+                $"The downgrade to {step.From.Name} and the upgrade back would lose data. {loss} Correct them, or " +
+                $"remove the downgrade once all silos read {typeof(T).Name}.");
+        }
+
+        return record;
+    }
+
     /// <summary>
     /// The binary serializer keeps private members, which JSON does not. So the way back is checked too.
     /// </summary>
-    private GrainStateRecord WriteUsual<T>(IGrainState<T> owner, string? fullName, bool wantsBinary)
+    private GrainStateRecord WriteUsual<T>(T? state, object owner, bool wantsBinary)
     {
         if (wantsBinary && Interlocked.Exchange(ref _hasToldOfOldSilo, 1) == 0)
         {
@@ -121,7 +207,7 @@ internal sealed partial class StateCodec
 
         if (wantsBinary || (_binary.IsValueCreated && _binaryOwners.TryGetValue(owner, out _)))
         {
-            if (_binary.Value.FindLossOnWayBack(owner.State) is { } loss)
+            if (_binary.Value.FindLossOnWayBack(state) is { } loss)
             {
                 throw new InvalidDataException(
                     $"The Default serializer would lose data that the binary one keeps. {loss} Make it keep that, " +
@@ -132,7 +218,8 @@ internal sealed partial class StateCodec
             _binaryOwners.Remove(owner);
         }
 
-        return new(Cleared: false, fullName, _options.GrainStorageSerializer.Serialize(owner.State).ToMemory());
+        var payload = _options.GrainStorageSerializer.Serialize(state).ToMemory();
+        return new(Cleared: false, FullName: null, StateClass.Of<T>().Renaming?.ToStored(payload) ?? payload);
     }
 
     [LoggerMessage(4005, LogLevel.Warning,

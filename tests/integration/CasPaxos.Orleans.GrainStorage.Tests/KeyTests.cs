@@ -106,7 +106,11 @@ public sealed class KeyTests
     [Theory]
     [InlineData("")]
     [InlineData("01")]
-    [InlineData("0300AA")] // A newer format.
+    [InlineData("0400AA")] // A newer format.
+    [InlineData("0300AA")]
+    [InlineData("03100200")] // The version is cut off.
+    [InlineData("031001000000")]
+    [InlineData("0310FFFFFFFF")]
     [InlineData("0210AA")]
     [InlineData("0208FFFFFF7F00")] // It would unpack to 2 GiB.
     [InlineData("020400000000")] // An empty shape.

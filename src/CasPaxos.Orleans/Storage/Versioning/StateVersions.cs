@@ -1,0 +1,50 @@
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>Decides which versions of a state a build reads and writes (rules V1 and V2). Pure.</summary>
+internal sealed class StateVersions(IEnumerable<StateUpgrade> upgrades)
+{
+    private readonly Dictionary<Type, StateUpgrade> _byTarget = upgrades.ToDictionary(static one => one.To);
+
+    public StateUpgrade UpgradeTo(Type type) => _byTarget[type];
+
+    /// <summary>Returns the class that reads a stored version for a grain's class; null if there is none.</summary>
+    public Type? FindClass(Type type, int version) =>
+        ListChain(type).FirstOrDefault(one => StateClass.Of(one).Version == version);
+
+    /// <summary>Says why a stored version cannot be read as a class; null if it can.</summary>
+    public string? FindRefusal(Type type, int version)
+    {
+        if (FindClass(type, version) is not null)
+        {
+            return null;
+        }
+
+        var known = ListChain(type).Reverse().Select(static one => $"{StateClass.Of(one).Version} ({one.Name})");
+        var remedy = version > StateClass.Of(type).Version
+            ? $"Deploy a build whose class has [StateVersion({version})] or a later one."
+            : $"Register an upgrade from version {version} with AddCasPaxosStateUpgrade.";
+        return $"The stored state has version {version}, but this build reads only version " +
+            $"{string.Join(" and ", known)}. The state is unchanged. {remedy}";
+    }
+
+    /// <summary>Returns the lowest version that the downgrades reach, but never one below the stored version.</summary>
+    public int ChooseWritten(Type type, int stored)
+    {
+        while (_byTarget.GetValueOrDefault(type) is { HasDowngrade: true } step
+            && StateClass.Of(step.From).Version >= stored)
+        {
+            type = step.From;
+        }
+
+        return StateClass.Of(type).Version;
+    }
+
+    /// <summary>It ends, because each upgrade raises the version.</summary>
+    private IEnumerable<Type> ListChain(Type newest)
+    {
+        for (var type = newest; type is not null; type = _byTarget.GetValueOrDefault(type)?.From)
+        {
+            yield return type;
+        }
+    }
+}
