@@ -2,7 +2,6 @@ using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Roots;
 
 namespace CasPaxos.Client;
 
@@ -84,7 +83,7 @@ internal static class OperationCommand
                 var read = await (context.Get(stale)
                     ? service.Registers.ReadPossiblyStaleAsync(key, token)
                     : service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token));
-                var whole = await LargeValues.CompleteAsync(service.Registers, key, read, token);
+                var whole = await PackedState.CompleteAsync(service.Registers, key, read, token);
                 return context.Get(state) ? ShowState(key, whole) : whole;
             });
         });

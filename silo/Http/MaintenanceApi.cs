@@ -2,6 +2,7 @@ using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
@@ -30,6 +31,7 @@ internal sealed partial class MaintenanceApi(
     {
         routes.MapGet("/cluster/status", access.ForAdmins(ShowAsync));
         routes.MapGet("/cluster/inspect", access.ForAdmins(InspectAsync));
+        routes.MapGet("/cluster/state", access.ForAdmins(ShowStateAsync));
         routes.MapPost("/cluster/verify", access.ForAdmins(VerifyAsync));
         routes.MapGet("/cluster/export", access.ForAdmins(ExportAsync));
         routes.MapGet("/cluster/backup", access.ForAdmins(BackUpAsync));
@@ -45,12 +47,37 @@ internal sealed partial class MaintenanceApi(
         await Answers.WriteAsync(context, StatusCodes.Status200OK, survey.ToDocument(status.Slots, status.Silos));
     }
 
-    private async Task InspectAsync(HttpContext context)
+    private static RegisterKey AdmitKey(HttpContext context)
     {
         QueryReader.Allow(context.Request, "key");
         var key = ReadKey(context, "key") ?? throw new BadRequestException("The parameter key is missing.");
         HttpAccess.CallerOf(context).Demand(AccessRights.Read, key.Text);
-        var inspection = await Inspection.TakeAsync(Client, key, context.RequestAborted);
+        return key;
+    }
+
+    private async Task ShowStateAsync(HttpContext context)
+    {
+        try
+        {
+            if (await Client.GetStateAsJsonAsync(AdmitKey(context), context.RequestAborted) is not { } json)
+            {
+                await Answers.NotFoundAsync(context);
+                return;
+            }
+
+            context.Response.ContentType = "application/json; charset=utf-8";
+            context.Response.Headers.XContentTypeOptions = "nosniff";
+            await context.Response.WriteAsync(json, context.RequestAborted);
+        }
+        catch (Exception wrong) when (wrong is InvalidDataException or ArgumentException)
+        {
+            throw new BadRequestException(wrong.Message);
+        }
+    }
+
+    private async Task InspectAsync(HttpContext context)
+    {
+        var inspection = await Inspection.TakeAsync(Client, AdmitKey(context), context.RequestAborted);
         await Answers.WriteAsync(context, StatusCodes.Status200OK, Documents.Join(inspection));
     }
 

@@ -2,7 +2,6 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Roots;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Silo;
@@ -54,7 +53,7 @@ internal sealed class RegisterApi(
     {
         QueryReader.Allow(context.Request, "read", "stale");
         var conditions = Preconditions.Of(context.Request);
-        var outcome = await LargeValues.CompleteAsync(
+        var outcome = await PackedState.CompleteAsync(
             registers, key, await ReadAsync(context, key), context.RequestAborted);
         if (outcome is not Outcome.Applied { Current: var current } read)
         {

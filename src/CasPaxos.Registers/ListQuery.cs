@@ -24,6 +24,9 @@ public sealed record ListQuery(string Prefix)
     /// <summary>True to list deleted registers too, if they have a fence. Needs the values.</summary>
     internal bool WithFences { get; init; }
 
+    /// <summary>True to leave compressed states as they are.</summary>
+    internal bool KeepsPacked { get; init; }
+
     /// <summary>True to list the parts of roots, and no other registers.</summary>
     internal bool OfParts { get; init; }
 

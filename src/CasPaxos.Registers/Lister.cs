@@ -37,7 +37,10 @@ internal sealed class Lister(RegisterClient client)
         var longest = RegisterClientOptions.TimeoutMax;
         await ReadAgainAsync(page, time < longest ? time : longest, cancellationToken);
         var isAmongParts = !query.OfParts && scan.Next is { } next && PartKeys.Contains(next.Text);
-        return page.ToPage(isAmongParts ? PartKeys.End : scan.Next);
+        var stored = page.ToPage(isAmongParts ? PartKeys.End : scan.Next);
+        return query is { WithValues: true, KeepsPacked: false }
+            ? PackedState.Unpack(stored, ScanRequest.ValueBytesMax)
+            : stored;
     }
 
     /// <summary>
@@ -52,8 +55,11 @@ internal sealed class Lister(RegisterClient client)
             return;
         }
 
-        var outcomes = await Task.WhenAll(page.Disputed.Select(
-            found => client.ExecuteAnyAsync(found.Key, new Change.Read(), time, cancellationToken)));
+        var outcomes = await Task.WhenAll(page.Disputed.Select(found => client.ExecuteAnyAsync(
+            found.Key,
+            RegisterClient.NewOperation(new Change.Read()) with { KeepsPacked = true },
+            time,
+            cancellationToken)));
         var lagging = new List<RegisterKey>();
         for (var i = 0; i < outcomes.Length; i++)
         {

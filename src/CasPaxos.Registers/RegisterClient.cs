@@ -158,7 +158,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         Counter.Add(key, outcome, duration);
         return cancellationToken.IsCancellationRequested && outcome is Outcome.Unknown or Outcome.Unavailable
             ? throw new RegisterCanceledException(key, outcome, cancellationToken)
-            : outcome;
+            : operation.KeepsPacked ? outcome : PackedState.Unpack(key, outcome);
     }
 
     /// <inheritdoc/>
@@ -167,7 +167,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         SystemKeys.Refuse(key);
         var host = _hosts.Find(key);
         return host?.LastSeen is { } seen
-            ? new Outcome.Applied(seen.ETag, seen) { Position = host.Position }
+            ? PackedState.Unpack(key, new Outcome.Applied(seen.ETag, seen) { Position = host.Position })
             : await this.GetAsync(key, cancellationToken);
     }
 

@@ -44,6 +44,9 @@ public sealed partial record Operation(
     /// </summary>
     public bool IsSoleWriter { get; init; }
 
+    /// <summary>True to leave a compressed state in the outcome as it is, for a caller that writes it back.</summary>
+    internal bool KeepsPacked { get; init; }
+
     /// <summary>
     /// The same operation for a further request, after one whose outcome is not known. However many requests there are,
     /// the operation is applied at most once (rule 12).

@@ -14,7 +14,7 @@ internal sealed record ExportContent(ExportHeader Header, IAsyncEnumerable<IRead
     public async Task<ExportTrailer> WriteAsync(Stream target, Pace pace, CancellationToken cancellationToken)
     {
         using var tally = new ExportTally();
-        var writer = new ExportWriter(target, tally);
+        var writer = new ExportWriter(target, tally) { KeepsPacked = true };
         await writer.BeginAsync(Header, cancellationToken);
         await writer.FinishAsync(Pages, pace, cancellationToken, Header.OneMoment);
         return tally.Trailer;

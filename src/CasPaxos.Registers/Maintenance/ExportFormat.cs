@@ -99,6 +99,13 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public ReadOnlyMemory<byte>? Part { get; init; }
 
+    /// <summary>
+    /// True if the cluster holds the <see cref="Value"/> compressed. Earlier releases ignore this, and import the value
+    /// as it is in the file.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool StoredCompressed { get; init; }
+
     /// <summary>The fence of the register. A deleted register has a line only if it has one (rule 26).</summary>
     [JsonIgnore(Condition = IfSet)]
     public string? Fence { get; init; }
@@ -137,6 +144,17 @@ internal sealed record ExportLine
         var line = new ExportLine { Key = key.Text, Etag = etag.ToString(), Fence = fence?.ToString() };
         return etag.IsAbsent ? line : line with { Version = etag.Version, Value = value };
     }
+
+    /// <summary>Returns the line for the readers of a file, which know nothing of compression.</summary>
+    public ExportLine Unpacked() => Value is { } value && PackedState.TryUnpack(Key!, value.Span) is { } plain
+        ? this with { Value = plain, StoredCompressed = true }
+        : this;
+
+    /// <summary>Undoes <see cref="Unpacked"/>, so that a restored cluster needs no more room.</summary>
+    public ExportLine Packed() =>
+        StoredCompressed && Value is { } value && PackedState.TryPack(value.Span) is { } packed
+            ? this with { Value = packed, StoredCompressed = false }
+            : this;
 }
 
 /// <summary>The end of an export. A file without it is not complete.</summary>

@@ -86,7 +86,15 @@ internal sealed class ExportSurvey
 
         Wanted++;
         HasRoots |= line.IsOfPart || Root.IsRoot(line.Value.GetValueOrDefault().Span);
-        Largest = line.Value is { Length: var bytes } && bytes > Largest.Bytes ? (line.Key, bytes) : Largest;
+
+        // A state that has fitted a limit only by its compression has done so without its mark of expiry.
+        var inline = line.Value.GetValueOrDefault();
+        var bytes = (line.StoredCompressed ? ExpiryMark.SkipHead(inline) : inline).Length;
+        if (bytes > Largest.Bytes)
+        {
+            Largest = (line.Key, bytes);
+        }
+
         if (line.Unreadable is { } problem)
         {
             AddUnreadable(key, problem);

@@ -8,11 +8,16 @@ namespace CasPaxos.Registers.Maintenance;
 /// <param name="restart">Discards what was written, and returns an empty stream; null if that is impossible.</param>
 internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream>? restart = null)
 {
+    private const int BufferBytes = 4 * 1024 * 1024;
+
     private Stream _stream = stream;
 
     public ExportTally Tally => tally;
 
     public bool CanRestart => restart is not null;
+
+    /// <summary>True to leave compressed states as they are, in a file that only the product reads.</summary>
+    public bool KeepsPacked { get; init; }
 
     /// <summary>Gets each line of a register that could not be read.</summary>
     public Action<ExportLine>? OnUnreadable { get; set; }
@@ -53,10 +58,15 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
             buffer.ResetWrittenCount();
             foreach (var line in page)
             {
-                var bytes = Documents.Write(line);
+                var bytes = Documents.Write(KeepsPacked ? line : line.Unpacked());
                 tally.Add(bytes, line);
                 buffer.Write(bytes);
                 (line.Unreadable is null ? null : OnUnreadable)?.Invoke(line);
+                if (buffer.WrittenCount >= BufferBytes) // Unpacking can make a page a thousand times as large.
+                {
+                    await _stream.WriteAsync(buffer.WrittenMemory, cancellationToken);
+                    buffer.ResetWrittenCount();
+                }
             }
 
             await _stream.WriteAsync(buffer.WrittenMemory, cancellationToken);

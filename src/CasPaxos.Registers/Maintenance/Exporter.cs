@@ -34,7 +34,7 @@ internal static class Exporter
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var query = new ListQuery(prefix) { After = after, Limit = pace.PageSize, WithValues = true };
-        query = query with { WithFences = true };
+        query = query with { WithFences = true, KeepsPacked = true };
         pace.YieldTo(registers);
         await using var counting = pace.Count(registers, query);
         do

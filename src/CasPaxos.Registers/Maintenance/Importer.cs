@@ -243,7 +243,7 @@ internal sealed class Importer
                 continue;
             }
 
-            page.Add(line);
+            page.Add(line.Packed());
             bytes += line.Bytes;
             if (page.Count == size || bytes >= PageBytesMax)
             {

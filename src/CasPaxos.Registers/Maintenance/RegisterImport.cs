@@ -27,7 +27,7 @@ internal sealed class RegisterImport(
 
     /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
     public static bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value, ILogSurvey? logs) =>
-        RootImport.Unmarked(present).Span.SequenceEqual(RootImport.Unmarked(value).Span)
+        PackedState.AreSame(RootImport.Unmarked(present).Span, RootImport.Unmarked(value).Span)
         || (Renew(present, Guid.Empty, logs) is { } one && Renew(value, Guid.Empty, logs) is { } other
             && one.Span.SequenceEqual(other.Span));
 
@@ -71,11 +71,14 @@ internal sealed class RegisterImport(
             }
         }
 
-        async Task<Outcome.Applied?> TryAsync(Change next) =>
-            await (fence is null ? registers : registers.WithToken(fence)).ExecuteAsync(key, next, cancellationToken)
-                is var outcome && outcome is Outcome.Applied or Outcome.Refused
+        async Task<Outcome.Applied?> TryAsync(Change next)
+        {
+            var operation = RegisterClient.NewOperation(next) with { Token = fence, KeepsPacked = true };
+            var outcome = await registers.ExecuteAsync(key, operation, timeout: null, cancellationToken);
+            return outcome is Outcome.Applied or Outcome.Refused
                 ? outcome as Outcome.Applied
                 : throw registers.ToException(key, outcome);
+        }
     }
 
     private (ImportResult Result, Change? Change) Plan(Snapshot current, ImportedRegister wanted, bool raisesFence)

@@ -29,7 +29,21 @@ public sealed class MaintenanceApiTests(SiloFixture silo)
         Assert.Matches("\"silos\":.*\"version\":\"\\d", await SendAsync("GET cluster/status", 200));
     }
 
+    [SkippableFact]
+    public async Task A_state_is_given_as_ordinary_JSON()
+    {
+        await SendAsync("PUT registers/json/s/t/1/cart", 201, "\u0001\0" + """{"$id":"1","$type":"Cart","Total":7}""");
+        await SendAsync("PUT registers/json/s/t/2/cart", 201, "\u0001\u0001");
+        await SendAsync("PUT registers/json/s/t/3/cart", 201, "\u0001\0encrypted");
+
+        Assert.Equal("""{"Total":7}""", await SendAsync("GET cluster/state?key=json/s/t/1/cart", 200));
+        await SendAsync("GET cluster/state?key=json/s/t/2/cart", 404);
+        Assert.Contains("neither JSON", await SendAsync("GET cluster/state?key=json/s/t/3/cart", 400));
+        await SendAsync("GET cluster/state?key=json/s/t/4/cart", 404);
+    }
+
     [SkippableTheory]
+    [InlineData("GET cluster/state?key=shop/a")]
     [InlineData("GET cluster/inspect?key=shop/a")]
     [InlineData("POST cluster/verify?prefix=shop/")]
     [InlineData("GET cluster/export?prefix=shop/")]

@@ -173,8 +173,13 @@ internal sealed class ExpirySweep(
         public SweepScope Scope => scope;
 
         /// <summary>The next page; null at the end. A silent team keeps only its own states.</summary>
-        public ListQuery? Query { get; set; } =
-            new ListQuery(scope.Prefix) { WithValues = true, Limit = PageRows, OnSilentTeam = static _ => { } };
+        public ListQuery? Query { get; set; } = new ListQuery(scope.Prefix)
+        {
+            WithValues = true,
+            KeepsPacked = true,
+            Limit = PageRows,
+            OnSilentTeam = static _ => { },
+        };
 
         public long FirstDue { get; private set; } = long.MaxValue;
 

@@ -45,5 +45,8 @@ internal sealed class MarkChanges(IRegisterClient registers, Func<TimeSpan?> tim
     private Task<Outcome> ExecuteAsync(
         RegisterKey key, Change change, FencingToken? fence, CancellationToken cancellationToken) =>
         registers.ExecuteAsync(
-            key, new(new OperationId(Guid.NewGuid()), change) { Token = fence }, timeout(), cancellationToken);
+            key,
+            new(new OperationId(Guid.NewGuid()), change) { Token = fence, KeepsPacked = true },
+            timeout(),
+            cancellationToken);
 }
