@@ -8,15 +8,16 @@ namespace CasPaxos.Orleans.Overviews;
 /// <param name="State">A word or two about its health.</param>
 /// <param name="IsWell">True if all its slots serve.</param>
 /// <param name="Slots">Its slots.</param>
-internal sealed record Destination(string Name, string State, bool IsWell, IReadOnlyList<int> Slots)
+/// <param name="Works">True if enough of them serve.</param>
+internal sealed record Destination(string Name, string State, bool IsWell, IReadOnlyList<int> Slots, bool Works)
 {
     public string Column => $"To {Name.ToLowerInvariant()}";
 
     public static List<Destination> Of(Overview cluster) => cluster.Teams is { } teams
         ? [.. teams.Select(static one => new Destination(
-            $"Team {one.Team.Number}", one.State, one.IsWhole, one.Team.Slots))]
+            $"Team {one.Team.Number}", one.State, one.IsWhole, one.Team.Slots, one.HasQuorum))]
         : [.. cluster.Slots.Select(static one => new Destination(
-            $"Slot {one.Slot}", one.Health, one.Problem is null, [one.Slot]))];
+            $"Slot {one.Slot}", one.Health, one.Problem is null, [one.Slot], one.Problem is null))];
 
     /// <summary>Returns the slowest way of a silo to these slots; null if it has reported none.</summary>
     public Way? FindWay(SiloView silo) => WaysOf(silo) is [_, ..] ways

@@ -125,6 +125,9 @@ internal sealed record Overview(
 /// <summary>A silo. Its ways are null if it did not answer.</summary>
 internal sealed record SiloView(string Name, string Health, string? Version, IReadOnlyList<Way>? Ways)
 {
+    /// <summary>What the silo's store is used for; null if the silo has not said.</summary>
+    public string? Role { get; init; }
+
     public Way? FindWay(int slot) => Ways?.FirstOrDefault(way => way.Slot == slot);
 }
 
@@ -153,7 +156,7 @@ internal sealed record SlotView(
     public string[] Figures() => Array.ConvertAll(
         [
             $"{State}".ToLowerInvariant(), $"{Epoch}", $"{Rows:N0}", $"{Behind:N0}",
-            $"{Bytes / 1024.0 / 1024:#,0.0 MiB}", $"{Address}",
+            Bytes is null ? "unknown" : $"{Bytes / 1024.0 / 1024:#,0.0 MiB}", $"{Address}",
         ],
         static cell => cell is "" ? "–" : cell);
 }

@@ -21,16 +21,18 @@ internal static class Parts
 
     public static Html Code(object? text) => H($"<code>{text ?? "–"}</code>");
 
-    public static Html Badge(string text, bool isGood) => H($"""<span class="badge {Tone(isGood)}">{text}</span>""");
+    public static Html Badge(string text, bool isGood, bool works = false) =>
+        H($"""<span class="badge {Tone(isGood, works)}">{text}</span>""");
 
-    public static Html? Notice(string? text, bool isGood) =>
-        text is null ? null : H($"""<p class="notice {Tone(isGood)}" role="status">{text}</p>""");
+    public static Html? Notice(string? text, bool isGood, bool works = false) =>
+        text is null ? null : H($"""<p class="notice {Tone(isGood, works)}" role="status">{text}</p>""");
 
     /// <summary>The message of an exception, without the name of a parameter, which users do not know.</summary>
     public static string Sentence(Exception failure) => failure.Message.Replace(
         $" (Parameter '{(failure as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal);
 
-    public static string Tone(bool isGood) => isGood ? "good" : "bad";
+    /// <summary>Green, red, or amber for what has a problem and still works.</summary>
+    public static string Tone(bool isGood, bool works = false) => isGood ? "good" : works ? "degraded" : "bad";
 
     public static Html Input(string label, string name, object? value = null) =>
         H($"""<label>{label} <input name="{name}" value="{value}" spellcheck="false" autocapitalize="off"></label>""");

@@ -30,7 +30,7 @@ internal static class Pictures
         var silos = cluster.Silos.Select(
             (silo, i) => Box(1, Middle(i, cluster.Silos.Count), silo.Name, silo.Health, silo.Ways is not null));
         var boxes = ends.Select(
-            (end, i) => Box(Width - BoxWidth - 1, Middle(i, ends.Count), end.Name, end.State, end.IsWell));
+            (end, i) => Box(Width - BoxWidth - 1, Middle(i, ends.Count), end.Name, end.State, end.IsWell, end.Works));
         return H($"""
             <figure class="card"><svg class="topology" viewBox="0 0 {Width} {height}" role="img"
             aria-label="Silos and {kind}. The table of silos has the same facts.">{ways}{silos}{boxes}</svg>
@@ -71,8 +71,8 @@ internal static class Pictures
             : ""));
     }
 
-    private static Html Box(int x, int y, string name, string state, bool isGood) => H($"""
-        <g class="{Parts.Tone(isGood)}" transform="translate({x} {y})">
+    private static Html Box(int x, int y, string name, string state, bool isGood, bool works = false) => H($"""
+        <g class="{Parts.Tone(isGood, works)}" transform="translate({x} {y})">
         <rect y="-22" width="{BoxWidth}" height="44" rx="8"/>
         <text x="10" y="-3">{(name.Length > 13 ? $"…{name[^12..]}" : name)}</text><text x="10" y="14">{state}</text></g>
         """);

@@ -22,9 +22,10 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
     {
         var cluster = await monitor.ReadAsync(visit.Caller, visit.Aborted);
         var body = H($"""
-            <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy)}
-            <div>{TeamHealth.ProblemsOf(cluster.Teams).Select(static problem => Notice(problem, isGood: false))}</div>
-            {Notice(cluster.StopNote, cluster.MayStop == true)}
+            <div id="cluster" data-live>{Notice(cluster.Summary, cluster.IsHealthy, works: cluster.HasQuorum)}
+            <div>{TeamHealth.ProblemsOf(cluster.Teams)
+                .Select(problem => Notice(problem, isGood: false, works: cluster.HasQuorum))}</div>
+            {Notice(cluster.StopNote, cluster.MayStop == true, works: cluster.HasQuorum)}
             <div>{from backup in new[] { cluster.Backup, cluster.ContinuousBackup } where backup is not null
                 select Notice($"{backup}", !backup.NeedsAttention)}</div>
             <div>{Progress(visit, cluster)}</div>
@@ -98,8 +99,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
     private static Html? Teams(Overview cluster) => cluster.Teams is not { } teams ? null : Table(
         "Teams",
         Overview.TeamColumns,
-        teams.Select(
-            static object?[] (one) => [one.Team.Number, Badge(one.State, one.IsWhole), .. Overview.FiguresOf(one)]));
+        teams.Select(static object?[] (one) =>
+            [one.Team.Number, Badge(one.State, one.IsWhole, one.HasQuorum), .. Overview.FiguresOf(one)]));
 
     private static Html Slots(Overview cluster) => H($"""
         {Table("Slots", cluster.SlotColumns, cluster.Slots.Select(
@@ -112,16 +113,17 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
 
     private static Html Nodes(Overview cluster) => H($"""
         <div>{(cluster.NodeRows.Any() ? Table("Nodes", NodeTable.Columns, cluster.NodeRows) : (Html?)null)}
-        {cluster.Warnings.Select(static warning => H($"""<p class="notice bad">{warning}</p>"""))}</div>
+        {cluster.Warnings.Select(static warning => H($"""<p class="notice degraded">{warning}</p>"""))}</div>
         """);
 
     private static Html Silos(Overview cluster, List<Destination> destinations) => Table(
         "Silos",
-        ["Silo", "State", .. destinations.Select(static one => one.Column), "Version"],
+        ["Silo", "State", "Role", .. destinations.Select(static one => one.Column), "Version"],
         cluster.Silos.Select(object?[] (silo) =>
         [
             silo.Name,
             Badge(silo.Health, silo.Ways is not null),
+            silo.Role ?? "unknown",
             .. destinations.Select(one => one.Describe(silo)),
             silo.Version,
         ]));

@@ -14,7 +14,7 @@ using CasPaxos.Registers.Membership;
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
-internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts);
+internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts, string? Role = null);
 
 /// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
 internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
@@ -54,6 +54,9 @@ internal sealed class ClusterMonitor(
     private TimeSpan _overviewDue;
     private volatile VerificationReport? _lag;
 
+    /// <summary>Says what the store of this silo is used for. A node sets it.</summary>
+    public Func<string> Role { get; set; } = static () => "no store";
+
     /// <summary>Returns the cluster, as far as a caller may see it.</summary>
     public async Task<Overview> ReadAsync(Caller caller, CancellationToken cancellationToken)
     {
@@ -85,7 +88,7 @@ internal sealed class ClusterMonitor(
     {
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
-        return new(await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot))), counts);
+        return new(await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot))), counts, Role());
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
@@ -157,13 +160,19 @@ internal sealed class ClusterMonitor(
         silo.Name,
         report is null && silo.Status == SiloStatus.Active ? "no answer" : $"{silo.Status}".ToLowerInvariant(),
         versions.Find(silo.SiloAddress),
-        report?.Slots.Select(static check => check.Way).ToList());
+        report?.Slots.Select(static check => check.Way).ToList())
+    {
+        Role = report?.Role,
+    };
 
     private SlotView Describe(
         Registers.Membership.ClusterMember member, Guid incarnation, IEnumerable<SlotCheck> checks)
     {
         var best = checks.MinBy(static check => (check.Problem is not null, check.Store is null));
         var (store, lag) = (best?.Store, _lag?.Slots.Find(slot => slot.Incarnation == incarnation && slot.Complete));
+
+        // The size in an old verification would look like lost data.
+        var verifiedBytes = best is { Problem: null } ? lag?.Bytes : null;
         return new SlotView(
             member.Slot,
             member.State,
@@ -172,7 +181,7 @@ internal sealed class ClusterMonitor(
             store?.Epoch,
             store?.RowsEstimate ?? lag?.Rows,
             lag?.Behind,
-            store?.Store is { } files ? files.FileBytes + files.LogBytes : lag?.Bytes)
+            store?.Store is { } files ? files.FileBytes + files.LogBytes : verifiedBytes)
         {
             Store = store?.Store,
         };
