@@ -14,12 +14,18 @@ internal static class StatusCommand
         Description = "Ends with exit code 9 unless one more node may stop. For rolling restarts.",
     };
 
+    private static readonly Option<bool> Jobs = new("--jobs")
+    {
+        Description = "Also lists the background jobs of each silo, with their last success and their last error.",
+    };
+
     public static Command Create() => CommandLineProgram.Of(
         "status",
         "Shows the silos, the slots and the locations of their acceptors, and whether one more node may stop. If a " +
         "slot does not serve, shows why. Exit code 0 if there is a quorum, otherwise 4.",
         RunAsync,
-        MayStop);
+        MayStop,
+        Jobs);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -27,6 +33,7 @@ internal static class StatusCommand
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
         deadline.CancelAfter(context.Settings.Timeout);
         var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
+        status = status with { Silos = [.. status.Silos.Select(static silo => silo.WithErrors(Redaction.Apply))] };
         var stopped = (status.Teams ?? [])
             .Where(team => team.Partitions + team.Taking > 0 && !team.HasQuorum(status.Serving)).ToList();
         var exitCode = !status.HasQuorum || stopped.Count > 0 ? ExitCodes.Unavailable
@@ -38,6 +45,7 @@ internal static class StatusCommand
             .. status.Slots.Where(slot => slot.Serves)
                 .Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
                 .Append(ClockHealth.FindWarning(status.Silos)).OfType<string>(),
+            .. JobTable.FindWarnings(status.Silos),
             .. service.Warnings,
         ];
         if (context.Printer.Json)
@@ -47,6 +55,10 @@ internal static class StatusCommand
         else
         {
             Print(context.Printer, status, warnings, exitCode == ExitCodes.Unavailable);
+            if (context.Get(Jobs))
+            {
+                JobTable.Lines(status.Silos).Prepend("").ToList().ForEach(context.Printer.Line);
+            }
         }
 
         foreach (var team in stopped)

@@ -46,6 +46,9 @@ internal sealed record ReadinessReport(
     /// <summary>What is wrong with this silo's clock. It is among the warnings too.</summary>
     private string? ClockWarning { get; init; }
 
+    /// <summary>Which background jobs keep failing. It is among the warnings too.</summary>
+    private string? JobWarning { get; init; }
+
     /// <summary>The part for callers without rights: it contains no messages of databases or sockets.</summary>
     public ReadinessReport WithoutPlaces() => this with
     {
@@ -67,6 +70,7 @@ internal sealed record ReadinessReport(
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
         var (service, backup) = (Find(ServiceHealth.ServiceName), Find(BackupHealth.Name)?.Backup);
         var (clock, continuous) = (Find(ClockHealth.Name)?.Clock?.Warning, Find(BackupHealth.ContinuousName)?.Backup);
+        var jobs = Find(JobStatusInfo.HealthName)?.Jobs;
         var problem = string.Join(' ', problems.Select(entry => entry.Description));
         return new ReadinessReport(
             report.Status != HealthStatus.Unhealthy,
@@ -80,12 +84,14 @@ internal sealed record ReadinessReport(
             Backup = backup,
             ContinuousBackup = continuous,
             ClockWarning = clock,
+            JobWarning = jobs,
             Teams = service?.Teams,
             Warnings =
             [
                 .. (service?.Slots ?? []).Select(slot => NodeTable.FindWarning(slot.Slot, slot.Store, now))
                     .Append(certificate?.FindWarning(now))
                     .Append(clock)
+                    .Append(jobs)
                     .Append(backup is { NeedsAttention: true } ? $"{backup}" : null)
                     .Append(continuous is { NeedsAttention: true } ? $"{continuous}" : null).OfType<string>(),
             ],
@@ -108,6 +114,7 @@ internal sealed record ReadinessReport(
             : ClockWarning is not null && (Ready || Slots is [_, ..]) ? ClockWarning
             : Ready && Backup is { Degrades: true } ? $"{Backup}"
             : Ready && ContinuousBackup is { Degrades: true } ? $"{ContinuousBackup}"
+            : Ready && JobWarning is not null ? JobWarning
             : Ready || Slots is [_, ..] ? StoreProblem
             : PublicProblems.NoQuorum;
     }

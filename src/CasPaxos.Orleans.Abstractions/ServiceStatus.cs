@@ -88,7 +88,7 @@ public sealed record ServiceStatus
     /// <summary>Removes what is not public: addresses, names, and messages of databases and sockets.</summary>
     internal ServiceStatus WithoutPlaces() => this with
     {
-        Silos = [.. Silos.Select(silo => silo with { Address = null, Name = null })],
+        Silos = [.. Silos.Select(silo => silo.WithErrors(static _ => null) with { Address = null, Name = null })],
         Slots =
         [
             .. Slots.Select(slot => slot with

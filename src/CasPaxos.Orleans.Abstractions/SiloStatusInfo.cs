@@ -22,4 +22,22 @@ public sealed record SiloStatusInfo(
     /// </summary>
     [Id(5)]
     public TimeSpan? ClockOffset { get; init; }
+
+    /// <summary>
+    /// Its background jobs, as of a few seconds ago; null if it has not answered, or is older than release 0.5.
+    /// </summary>
+    public IReadOnlyList<JobStatusInfo>? Jobs
+    {
+        get => JobArray;
+        init => JobArray = value?.ToArray();
+    }
+
+    /// <summary>A field of its exact type is sent without the name of that type, which older clients lack.</summary>
+    [Id(6)]
+    internal JobStatusInfo[]? JobArray { get; init; }
+
+    internal SiloStatusInfo WithErrors(Func<string, string?> show) => this with
+    {
+        Jobs = Jobs?.Select(job => job.LastError is { } error ? job with { LastError = show(error) } : job).ToList(),
+    };
 }

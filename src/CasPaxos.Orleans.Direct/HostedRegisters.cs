@@ -37,6 +37,8 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
 
     public bool IsOpen => Host.IsOpen;
 
+    public JobPlace Caretaker => Host.Caretaker;
+
     public int Shards { get; }
 
     public PartStore Parts { get; }

@@ -16,6 +16,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
 {
     private readonly ConcurrentQueue<RegisterHost> _hosts = [];
     private readonly Lock _gate = new();
+    private readonly List<JobLoop> _erasing = [];
     private bool _isActive;
 
     /// <summary>The hosts so far.</summary>
@@ -51,7 +52,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
             _hosts.Enqueue(host);
             if (_isActive)
             {
-                _ = host.Erasing.Start(CancellationToken.None);
+                StartErasing(host);
             }
         }
 
@@ -66,11 +67,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         }
 
         lifecycle.Subscribe(nameof(ProviderHosts), ServiceLifecycleStage.RuntimeInitialize, StartAsync);
-        lifecycle.Subscribe(
-            nameof(ProviderHosts),
-            ServiceLifecycleStage.Active,
-            stop => Task.WhenAll(SetActive(true).Select(host => host.Erasing.Start(stop))),
-            stop => Task.WhenAll(SetActive(false).Select(host => host.Erasing.StopAsync(stop))));
+        lifecycle.Subscribe(nameof(ProviderHosts), ServiceLifecycleStage.Active, StartErasingAsync, StopErasingAsync);
     }
 
     public void Dispose()
@@ -81,13 +78,28 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         }
     }
 
-    /// <returns>The hosts that were added before.</returns>
-    private RegisterHost[] SetActive(bool isActive)
+    private Task StartErasingAsync(CancellationToken stop)
     {
         lock (_gate)
         {
-            _isActive = isActive;
-            return [.. _hosts];
+            _isActive = true;
+            _hosts.ToList().ForEach(StartErasing);
+            return Task.CompletedTask;
+        }
+    }
+
+    private void StartErasing(RegisterHost host)
+    {
+        _erasing.Add(JobRunner.Of(services).Add(ErasingJob.Of(host)));
+        _erasing[^1].Start();
+    }
+
+    private Task StopErasingAsync(CancellationToken stop)
+    {
+        lock (_gate)
+        {
+            _isActive = false;
+            return Task.WhenAll(_erasing.Select(job => job.StopAsync(stop)));
         }
     }
 

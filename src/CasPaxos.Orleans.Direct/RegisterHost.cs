@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -22,7 +21,6 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     private readonly CancellationTokenSource _closed = new();
 #pragma warning restore CA2213
     private readonly Lazy<HostedRegisters> _registers;
-    private readonly PeriodicSweep _erasing;
     private readonly WaitReasons _reasons = new(TimeProvider.System);
     private readonly ILogger _logger;
     private OpenedCluster? _cluster;
@@ -33,15 +31,7 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
         (Options, Services, _logger) = (options, services, logger);
         _registers = new(options.Connect ?? (() => new DirectRegisters(this, options)));
         Restore = new RestoreGate(this);
-        var (collection, erasure) = (new LoggedCollection(options, logger), new LoggedErasure(logger));
-        _erasing = new PeriodicSweep(options.EraseInterval, IsSweeper, async stop =>
-        {
-            await collection.RunAsync(Registers, stop);
-            await erasure.RunAsync(
-                () => Registers.Client.Sweeper.EraseDeletedAsync(
-                    options.ErasePrefix, options.TombstoneAge, SweepRests.Background, stop),
-                stop);
-        });
+        Caretaker = JobPlace.Caretaker(IsCaretaker);
     }
 
     public RegisterHostOptions Options { get; }
@@ -52,8 +42,10 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
 
     public HostedRegisters Registers => _registers.Value;
 
-    /// <summary>Erases deleted registers while the silo is active.</summary>
-    public PeriodicSweep Erasing => _erasing;
+    /// <summary>
+    /// The silo that does the background work for these slots. Silos of all releases must choose the same one.
+    /// </summary>
+    public JobPlace Caretaker { get; }
 
     public RestoreGate Restore { get; }
 
@@ -110,7 +102,7 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     public void Participate(ISiloLifecycle lifecycle)
     {
         lifecycle.Subscribe($"CasPaxos {Options.Name}", Options.Stage, StartAsync);
-        _erasing.Participate(lifecycle, $"CasPaxos {Options.Name}, erasing");
+        JobRunner.Of(Services).Add(lifecycle, ErasingJob.Of(this));
     }
 
     /// <summary>Opens the slots for a silo, and waits until no restore is under way.</summary>
@@ -149,11 +141,7 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     }
 
     /// <summary>Closes the connections that no other host of this process shares. A second call does nothing.</summary>
-    public void Dispose()
-    {
-        _erasing.Dispose();
-        _closed.Cancel();
-    }
+    public void Dispose() => _closed.Cancel();
 
     private async Task<ClusterException?> TryOpenOnceAsync(CancellationToken cancellationToken)
     {
@@ -210,16 +198,14 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
         }
     }
 
-    private bool IsSweeper()
+    private bool IsCaretaker()
     {
         // Resolved late, because the membership itself may be in these slots.
         var caretaker = Options.FindCaretaker is { } find
             ? find()
             : Services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
                 .Where(static member => member.Status == SiloStatus.Active).Min(static member => member.SiloAddress);
-
-        // If too many slots are in grain storage, deleted registers cannot be found.
-        return View.CanList && Services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Equals(caretaker);
+        return Services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Equals(caretaker);
     }
 
     [LoggerMessage(2001, LogLevel.Information, "Cluster {ClusterId}, epoch {Epoch}, {Slots} slots.")]

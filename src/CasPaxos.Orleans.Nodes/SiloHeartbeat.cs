@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -18,81 +19,75 @@ internal sealed partial class SiloHeartbeat(
     IClusterMembershipService membership,
     IOptions<ClusterMembershipOptions> options,
     ServiceMembership others,
-    ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    JobRunner jobs,
+    ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
 
-    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
-    private Task _running = Task.CompletedTask;
     private Task _refreshing = Task.CompletedTask;
+    private bool _isActive;
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(SiloHeartbeat),
-        ServiceLifecycleStage.AfterRuntimeGrainServices,
-        _ =>
-        {
-            others.HeartbeatPeriod = Period; // They answer roll calls as this silo does.
-            _running = Task.Run(RunAsync, CancellationToken.None);
-            return Task.CompletedTask;
-        },
-        async cancellationToken =>
-        {
-            await _end.CancelAsync();
-            await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        });
+    /// <summary>True after a failure. Orleans evicts a stale silo with fewer votes, and retries only slowly.</summary>
+    private bool _isOwed;
 
-    public void Dispose() => _end.Cancel();
+    private KilledCluster Killed =>
+        field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger);
 
-    private async Task RunAsync()
+    private HeartbeatDemand? Demand =>
+        field ??= table is CasPaxosMembershipTable own ? new(own, versions.CallsRoll) : null;
+
+    public void Participate(ISiloLifecycle lifecycle)
     {
-        var self = status.SiloAddress;
-        var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, logger);
-        var own = table as CasPaxosMembershipTable;
-        var demand = own is null ? null : new HeartbeatDemand(own, versions.CallsRoll);
-        var isOwed = false; // After a failure. Orleans evicts a stale silo with fewer votes, and retries only slowly.
-        while (!_end.IsCancellationRequested && status.CurrentStatus != SiloStatus.Dead)
+        others.HeartbeatPeriod = Period; // They answer roll calls as this silo does.
+        var job = new BackgroundJob("heartbeat", Period, RunAsync)
         {
-            // A silo that is leaving still has activations, so it must not look dead.
-            var isActive = status.CurrentStatus.MayRunGrains();
-            try
-            {
-                if (isActive && (isOwed || demand is null || await demand.IsNeededAsync(_end.Token)))
-                {
-                    var alive = new MembershipEntry { SiloAddress = self, IAmAliveTime = DateTime.UtcNow };
-                    isOwed = true;
-                    await table.UpdateIAmAliveAsync(alive, _end.Token);
-                    isOwed = false;
-                }
-                else if (!isActive && options.Value.LivenessEnabled)
-                {
-                    await (own?.CallRollAsync(_end.Token) ?? Task.CompletedTask);
-                    await killed.LookAsync(_end.Token);
-                }
-            }
-#pragma warning disable CA1031 // Orleans reports the failures of its own calls, which have the same cause.
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                LogFailed(failure.Message);
-            }
+            StartsAtOnce = true,
+            IsDue = () => status.CurrentStatus != SiloStatus.Dead,
+            NextInterval = () => _isActive ? Period : LookAgain,
 
+            // Orleans reports the failures of its own calls, which have the same cause.
+            LogFailure = failure => LogFailed(failure, failure.Message),
+            LogsOutages = true,
+        };
+        jobs.Add(lifecycle, job, ServiceLifecycleStage.AfterRuntimeGrainServices);
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        // A silo that is leaving still has activations, so it must not look dead.
+        _isActive = status.CurrentStatus.MayRunGrains();
+        var demand = Demand;
+        try
+        {
+            if (_isActive && (_isOwed || demand is null || await demand.IsNeededAsync(stop)))
+            {
+                var alive = new MembershipEntry { SiloAddress = status.SiloAddress, IAmAliveTime = DateTime.UtcNow };
+                _isOwed = true;
+                await table.UpdateIAmAliveAsync(alive, stop);
+                _isOwed = false;
+            }
+            else if (!_isActive && options.Value.LivenessEnabled)
+            {
+                await ((table as CasPaxosMembershipTable)?.CallRollAsync(stop) ?? Task.CompletedTask);
+                await Killed.LookAsync(stop);
+            }
+        }
+        finally
+        {
             // A silo that has missed the gossip would learn of a change only with Orleans' refresh, once a minute.
             if (demand?.Version > membership.CurrentSnapshot.Version.Value && _refreshing.IsCompleted)
             {
-                _refreshing = RefreshAsync();
+                _refreshing = RefreshAsync(stop);
             }
-
-            await Task.Delay(isActive ? Period : LookAgain, _end.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task RefreshAsync() =>
-        await membership.Refresh(default, _end.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task RefreshAsync(CancellationToken stop) =>
+        await membership.Refresh(default, stop).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     [LoggerMessage(3012, LogLevel.Debug, "The heartbeats could not be written or read: {Reason}")]
-    private partial void LogFailed(string reason);
+    private partial void LogFailed(Exception failure, string reason);
 }

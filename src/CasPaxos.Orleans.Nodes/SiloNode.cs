@@ -37,7 +37,7 @@ internal sealed partial class SiloNode
     private readonly NodeOffer _offer;
     private RegisterHost? _membership;
     private NodeServer? _server;
-    private PeriodicSweep? _role;
+    private JobLoop? _role;
     private StoreWatch? _watch;
 
     public SiloNode(
@@ -185,15 +185,16 @@ internal sealed partial class SiloNode
             role.StatusAsync,
             _services.GetService<HealthSources>(),
             _logger);
-        _watch.Start();
+        var jobs = JobRunner.Of(_services);
+        _watch.Start(jobs);
         role.FollowCatchUp();
         if (await server.FindCeilingAsync() is { } ceiling)
         {
             _watch.CheckCeiling(ceiling, TimeProvider.System.GetUtcNow());
         }
 
-        _role = new PeriodicSweep(NodeRole.Interval, isMine: static () => true, role.LookAsync);
-        await _role.Start(CancellationToken.None);
+        _role = jobs.Add(role.Job);
+        _role.Start();
     }
 
     private async Task StopAsync(CancellationToken cancellationToken)

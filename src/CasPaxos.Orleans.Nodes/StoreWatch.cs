@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
@@ -32,17 +33,17 @@ internal sealed partial class StoreWatch(
     /// <summary>With a steady clock, the ceiling is about a second ahead of it.</summary>
     private static readonly TimeSpan CeilingLeadMax = TimeSpan.FromSeconds(10);
 
-    private readonly CancellationTokenSource _end = new();
-    private Task _running = Task.CompletedTask;
+    private JobLoop? _job;
     private string? _problem;
 
     string IHealthSource.Name => "store";
 
     /// <summary>Starts to monitor the store.</summary>
-    public void Start()
+    public void Start(JobRunner jobs)
     {
         health?.Add(this);
-        _running = Task.Run(RunAsync);
+        _job = jobs.Add(new("store check", Interval, CheckAsync));
+        _job.Start();
     }
 
     /// <summary>
@@ -63,9 +64,7 @@ internal sealed partial class StoreWatch(
     public async ValueTask DisposeAsync()
     {
         health?.Remove(this);
-        await _end.CancelAsync();
-        await _running;
-        _end.Dispose();
+        await (_job?.StopAsync(CancellationToken.None) ?? Task.CompletedTask);
     }
 
     /// <summary>Warns if the store has opened with a ceiling far ahead of the clock (rule 3).</summary>
@@ -94,20 +93,10 @@ internal sealed partial class StoreWatch(
         _ => null,
     };
 
-    private async Task RunAsync()
+    private async Task CheckAsync(CancellationToken stop)
     {
-        while (!_end.IsCancellationRequested)
-        {
-            await Task.Delay(Interval, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!_end.IsCancellationRequested)
-            {
-                Report(FindProblem(await statusAsync(CancellationToken.None)));
-            }
-        }
-    }
+        var problem = FindProblem(await statusAsync(CancellationToken.None));
 
-    private void Report(string? problem)
-    {
         // Do not compare the messages. They contain numbers that change all the time.
         if ((problem is null) != (_problem is null))
         {

@@ -24,10 +24,11 @@ public sealed record RegisterHealth(
     /// <c>continuous-backup</c>, also if its last step has failed. The entry
     /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating. With
     /// several teams, also true if some of them have no quorum, and others do. An entry <c>expiry of STORAGE</c> exists
-    /// only while the expiry of that storage's states rests or fails.
+    /// only while the expiry of that storage's states rests or fails, and the entry <c>jobs</c> only while a
+    /// background job keeps failing.
     /// </summary>
     public bool IsDegraded => IsUsable
-        && (Backup is { Degrades: true } || Clock is not null || Expiry is not null
+        && (Backup is { Degrades: true } || Clock is not null || Expiry is not null || Jobs is not null
             || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
 
     /// <summary>The teams, in their order; null unless there are several.</summary>
@@ -51,6 +52,9 @@ public sealed record RegisterHealth(
     /// <summary>In the entries of expiry, why no state expires; otherwise null.</summary>
     internal string? Expiry { get; init; }
 
+    /// <summary>In the entry <c>jobs</c>, which of them keep failing; otherwise null.</summary>
+    internal string? Jobs { get; init; }
+
     /// <summary>
     /// True if any registers can be used. All silos see the same sick team, so taking them out of service would stop
     /// the other teams too.
@@ -58,8 +62,8 @@ public sealed record RegisterHealth(
     internal bool IsUsable => HasQuorum || Teams?.Any(static team => team.ServesRegisters) == true;
 
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Backup?.ToString() ?? string.Join(
-        ' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
+    public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Jobs ?? Backup?.ToString()
+        ?? string.Join(' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
 
     private static string? FindProblem(SlotHealth slot) => slot.Reachable
         ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())

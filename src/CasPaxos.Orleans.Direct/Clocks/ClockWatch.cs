@@ -22,7 +22,7 @@ internal interface IPeerClocks
 /// Compares the clock of a silo with those of the others, notices when it jumps, and keeps Orleans able to activate
 /// grains afterwards. Registers need no clocks that agree, but Orleans does.
 /// </summary>
-internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>, IHealthSource, IDisposable
+internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>, IHealthSource
 {
     /// <summary>A larger cluster is covered in several rounds, so that a silo's work does not grow with it.</summary>
     private const int PeersAtATime = 8;
@@ -33,8 +33,6 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
 
     private readonly IServiceProvider _services;
     private readonly ILogger _logger;
-    private readonly PeriodicSweep _own;
-    private readonly PeriodicSweep _peers;
     private readonly Lazy<CollectionSchedule> _schedule;
     private volatile ImmutableDictionary<SiloAddress, TimeSpan> _offsets =
         ImmutableDictionary<SiloAddress, TimeSpan>.Empty;
@@ -46,12 +44,6 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
     {
         (_services, _logger) = (services, logger);
         _schedule = new(() => CollectionSchedule.Of(services));
-        _own = new(OwnInterval, static () => true, _ =>
-        {
-            LookAtOwn();
-            return Task.CompletedTask;
-        });
-        _peers = new(PeerInterval, static () => true, CompareAsync);
     }
 
     /// <summary>The machine's clock. A <see cref="TimeProvider"/> among the services may be a test's.</summary>
@@ -71,6 +63,7 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
 
     public static void AddTo(IServiceCollection services)
     {
+        JobRunner.AddTo(services);
         services.TryAddSingleton<ClockWatch>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ClockWatch>(
             static provider => provider.GetRequiredService<ClockWatch>()));
@@ -78,15 +71,17 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Early, because machines often correct their clocks while they start.
-        lifecycle.Subscribe(nameof(ClockWatch), ServiceLifecycleStage.RuntimeInitialize, _own.Start, _own.StopAsync);
-        _peers.Participate(lifecycle, nameof(ClockWatch));
-    }
+        var jobs = JobRunner.Of(_services);
+        jobs.Add(lifecycle, new("clock comparison", PeerInterval, CompareAsync));
 
-    public void Dispose()
-    {
-        _own.Dispose();
-        _peers.Dispose();
+        // Early, because machines often correct their clocks while they start.
+        jobs.Add(lifecycle, new("clock jumps", OwnInterval, LookAsync), ServiceLifecycleStage.RuntimeInitialize);
+
+        Task LookAsync(CancellationToken stop)
+        {
+            LookAtOwn();
+            return Task.CompletedTask;
+        }
     }
 
     /// <summary>It always reports a quorum, because other sources show that.</summary>

@@ -8,8 +8,9 @@ namespace CasPaxos.Orleans.Direct.Moving;
 /// </summary>
 /// <param name="gate">The move.</param>
 /// <param name="patience">How long the start waits for the registers, and for other silos.</param>
+/// <param name="jobs">Runs the background work.</param>
 /// <param name="logger">The log.</param>
-internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogger logger) : IDisposable
+internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, JobRunner jobs, ILogger logger) : IDisposable
 {
     /// <summary>About a minute. On a busy machine, a silo is a member long before it has entered itself.</summary>
     public const int LooksToBeSure = 12;
@@ -20,10 +21,9 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
     /// <summary>A silo without a move starts without a quorum too. Its first operation then does the check.</summary>
     private static readonly TimeSpan PatienceWithoutMove = TimeSpan.FromSeconds(2);
 
-    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
-    private Task _running = Task.CompletedTask;
     private Dictionary<string, int> _mismatches = [];
     private bool _participates;
+    private bool _isCleanedUp;
 
     /// <summary>Copies in the background, on one silo, until <see cref="MoveGate.IsCopied"/>. May be null.</summary>
     public Func<CancellationToken, Task>? Copy { get; set; }
@@ -34,6 +34,15 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
     /// <summary>Returns <see cref="MoveRecord.Converts"/>. Null if this silo has no source of states.</summary>
     public Func<bool>? Converts { get; set; }
 
+    private JobLoop Job => field ??= jobs.Add(
+        new($"move of {gate.Subject}", LookAgain, gate.Phase == MovePhase.None ? CleanUpAsync : LookAsync)
+        {
+            StartsAtOnce = true,
+            IsDue = () => !_isCleanedUp,
+            LogFailure = failure => LogFailed(failure, gate.Subject, failure.Message),
+            LogsOutages = true,
+        });
+
     /// <summary>A second call has no effect, since a provider may be added twice.</summary>
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -43,7 +52,7 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
         }
     }
 
-    public void Dispose() => _end.Cancel();
+    public void Dispose() => Job.Cancel();
 
     /// <exception cref="OrleansConfigurationException">The silo is in a wrong phase.</exception>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -52,19 +61,15 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
         if (gate.Phase != MovePhase.None)
         {
             LogJoined(gate.Subject, gate.Phase, gate.HasMoved ? "the registers" : "the source");
-            _running = Task.Run(WatchAsync, CancellationToken.None);
+            Job.Start();
         }
-        else if (gate.HasEnded && CleanUp is { } cleanUp)
+        else if (gate.HasEnded && CleanUp is not null)
         {
-            _running = Task.Run(() => TryAsync(cleanUp), CancellationToken.None);
+            Job.Start();
         }
     }
 
-    public async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await _end.CancelAsync();
-        await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    public Task StopAsync(CancellationToken cancellationToken) => Job.StopAsync(cancellationToken);
 
     /// <summary>
     /// Removes dead silos from the record, and notes members that are not in it. A silo joins the cluster before it
@@ -132,7 +137,7 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
             }
             catch (Exception failure) when (!isLast && MoveGate.IsOutage(failure))
             {
-                LogFailed(gate.Subject, failure.Message);
+                LogFailed(failure, gate.Subject, failure.Message);
             }
 
             await Task.Delay(RetryAfter, gate.Time, cancellationToken);
@@ -147,30 +152,10 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
         _ => await gate.TryAdmitAsync(cancellationToken),
     };
 
-    private async Task WatchAsync()
+    private async Task CleanUpAsync(CancellationToken cancellationToken)
     {
-        while (!_end.IsCancellationRequested)
-        {
-            await TryAsync(LookAsync);
-            await Task.Delay(LookAgain, gate.Time, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private async Task TryAsync(Func<CancellationToken, Task> work)
-    {
-        try
-        {
-            await work(_end.Token);
-        }
-#pragma warning disable CA1031 // The source is any provider, so its exceptions are unknown.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            if (!_end.IsCancellationRequested)
-            {
-                LogFailed(gate.Subject, failure.Message);
-            }
-        }
+        await CleanUp!(cancellationToken);
+        _isCleanedUp = true;
     }
 
     [LoggerMessage(4680, LogLevel.Information, "This silo has {Subject} in phase {Phase}, and writes to {Place}.")]
@@ -182,5 +167,5 @@ internal sealed partial class MoveWatch(MoveGate gate, TimeSpan patience, ILogge
     private partial void LogStrangers(string silos, MoveSubject subject);
 
     [LoggerMessage(4682, LogLevel.Warning, "A step in the move of {Subject} has failed. {Reason}")]
-    private partial void LogFailed(MoveSubject subject, string reason);
+    private partial void LogFailed(Exception failure, MoveSubject subject, string reason);
 }

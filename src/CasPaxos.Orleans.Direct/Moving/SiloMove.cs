@@ -16,7 +16,8 @@ internal abstract class SiloMove
         IServiceProvider services)
     {
         Gate = new(subject, phase, registers, members, options.TimeLimit);
-        Watch = new(Gate, options.StartTimeout, services.GetRequiredService<ILogger<MoveWatch>>());
+        Watch = new(
+            Gate, options.StartTimeout, JobRunner.Of(services), services.GetRequiredService<ILogger<MoveWatch>>());
         Registers = new AdmittedRegisters(registers, Gate);
     }
 

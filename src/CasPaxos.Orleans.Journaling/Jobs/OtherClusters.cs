@@ -13,11 +13,10 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
 {
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
 
-    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
     private readonly Lazy<OlderOwners?> _older = new(
         () => services.GetService<IServiceMembership>() is { } membership ? new(membership) : null);
 
-    private Task? _running;
+    private JobLoop? _job;
     private int _isSearchDue;
 
     public ClusterPulse Pulse => pulse;
@@ -33,7 +32,7 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(OtherClusters), ServiceLifecycleStage.GrainDeactivation, StartAsync, StopAsync);
 
-    public void Dispose() => _end.Cancel();
+    public void Dispose() => _job?.Cancel();
 
     private Task StartAsync(CancellationToken cancellationToken)
     {
@@ -45,7 +44,15 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
                 LogCannotSearch();
             }
 
-            _running = Task.Run(() => RunAsync(search), CancellationToken.None);
+            _job = JobRunner.Of(services).Add(new("other clusters", ClusterPulse.Period, stop => RunAsync(search, stop))
+            {
+                StartsAtOnce = true,
+
+                // The calls of durable jobs report failures that have the same cause.
+                LogFailure = failure => LogFailed(failure, failure.Message),
+                LogsOutages = true,
+            });
+            _job.Start();
         }
 
         return Task.CompletedTask;
@@ -53,19 +60,18 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
-        await _end.CancelAsync();
-        if (_running is not null)
+        if (_job is not null)
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(FarewellMax);
-            await LeaveAsync(_running, limit.Token).WaitAsync(limit.Token)
+            await LeaveAsync(_job, limit.Token).WaitAsync(limit.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // After a failure, the silence has to do.
         }
     }
 
-    private async Task LeaveAsync(Task running, CancellationToken cancellationToken)
+    private async Task LeaveAsync(JobLoop job, CancellationToken cancellationToken)
     {
-        await running;
+        await job.StopAsync(CancellationToken.None);
         var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         var silos = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values;
         if (!silos.Any(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(self)))
@@ -74,39 +80,32 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
         }
     }
 
-    private async Task RunAsync(ShardSearch? search)
+    private async Task RunAsync(ShardSearch? search, CancellationToken stop)
     {
-        while (!_end.IsCancellationRequested)
+        try
         {
-            try
+            await LookAsync(stop);
+            if (Interlocked.Exchange(ref _isSearchDue, 0) == 1)
             {
-                await LookAsync();
-                if (Interlocked.Exchange(ref _isSearchDue, 0) == 1)
-                {
-                    search?.Request();
-                }
+                search?.Request();
             }
-#pragma warning disable CA1031 // The calls of the jobs report failures that have the same cause.
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                _older.Value?.Restart();
-                LogFailed(failure.Message);
-            }
-
-            await Task.Delay(ClusterPulse.Period, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        catch
+        {
+            _older.Value?.Restart();
+            throw;
         }
     }
 
-    private async Task LookAsync()
+    private async Task LookAsync(CancellationToken stop)
     {
-        foreach (var cluster in await pulse.LookAsync(_end.Token))
+        foreach (var cluster in await pulse.LookAsync(stop))
         {
             LogEnded(cluster);
             SearchAgain();
         }
 
-        if (_older.Value is { } older && await older.LookAsync(_end.Token))
+        if (_older.Value is { } older && await older.LookAsync(stop))
         {
             SearchAgain();
         }
@@ -117,7 +116,7 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
     private partial void LogEnded(string clusterId);
 
     [LoggerMessage(4876, LogLevel.Debug, "The other clusters of this service could not be watched: {Reason}")]
-    private partial void LogFailed(string reason);
+    private partial void LogFailed(Exception failure, string reason);
 
     [LoggerMessage(
         4877,

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Healing;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;
@@ -15,7 +14,7 @@ using Microsoft.Extensions.Options;
 namespace CasPaxos.Orleans;
 
 /// <summary>Watches the members from one silo, and carries out the steps of the planner (rule M12).</summary>
-internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -32,7 +31,6 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     private readonly SiloCluster _members;
     private readonly RegisterHost _stores;
     private readonly ClusterPlanner _planner;
-    private readonly PeriodicSweep _looks;
     private readonly ILogger _logger;
     private readonly WaitReasons _reasons = new(TimeProvider.System);
     private readonly Stopwatch _clock = Stopwatch.StartNew();
@@ -46,26 +44,23 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
         SiloRegisters registers,
         SiloCluster members,
         RegisterHost stores,
-        AcceptorMap map,
-        ILocalSiloDetails silo,
         IOptions<CasPaxosClusterOptions> options,
         IOptions<CasPaxosOptions> service,
         ILogger<Healer> logger)
     {
         (_registers, _members, _stores, _logger) = (registers, members, stores, logger);
         _planner = new ClusterPlanner(options.Value.ReplaceAfter, service.Value.AllowSharedServer);
-        _looks = new PeriodicSweep(
-            Interval,
-            isMine: () => _clock.Elapsed >= _due && stores.View.Nodes.Count > 0
-                && silo.SiloAddress.Equals(map.FindCaretaker()),
-            LookAsync);
     }
 
     private MembershipChanges Changes => new(_registers.Client, new MembershipOptions());
 
-    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(Healer));
-
-    public void Dispose() => _looks.Dispose();
+    public void Participate(ISiloLifecycle lifecycle) =>
+        JobRunner.Of(_stores.Services).Add(lifecycle, new("self-healing", Interval, LookAsync)
+        {
+            Place = _stores.Caretaker,
+            IsDue = () => _clock.Elapsed >= _due && _stores.View.Nodes.Count > 0,
+            LogFailure = failure => LogCannot(failure, failure.Message),
+        });
 
     private async Task LookAsync(CancellationToken stop)
     {
@@ -91,15 +86,10 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
             await TakeAsync(_planner.Plan(healing.Recall(view), healing.ToWishes(), _clock.Elapsed), view, stop);
             await PruneAsync(healing, view, stop);
         }
-        catch (Exception failure) when (failure is RegisterException || stop.IsCancellationRequested)
+        catch (RegisterException)
         {
             _planner.Forget();
-        }
-#pragma warning disable CA1031 // Whatever has failed, the next look must run.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            Warn(failure.Message);
+            throw;
         }
     }
 
@@ -218,7 +208,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     {
         if (_reasons.IsDue(reason))
         {
-            LogCannot(reason);
+            LogCannot(failure: null, reason);
         }
     }
 
@@ -229,7 +219,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>, ID
     private partial void LogTakenBack(string reason);
 
     [LoggerMessage(2055, LogLevel.Warning, "The cluster cannot heal or balance itself. {Reason}")]
-    private partial void LogCannot(string reason);
+    private partial void LogCannot(Exception? failure, string reason);
 
     [LoggerMessage(2059, LogLevel.Information, "The teams have changed: {What}. {Reason}")]
     private partial void LogGrows(string what, string reason);

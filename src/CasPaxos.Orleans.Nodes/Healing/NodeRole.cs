@@ -28,8 +28,8 @@ internal sealed partial class NodeRole(
     RegisterClient registers,
     ILogger logger)
 {
-    /// <summary>How often <see cref="LookAsync"/> is to be called. A look of a member asks nobody.</summary>
-    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    /// <summary>It can be short, because the run of a member asks nobody.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan CleanInterval = TimeSpan.FromMinutes(10);
@@ -40,6 +40,9 @@ internal sealed partial class NodeRole(
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private TimeSpan _announceDue;
     private TimeSpan _cleanDue = CleanInterval;
+
+    public BackgroundJob Job =>
+        new("node role", Interval, LookAsync) { LogFailure = failure => LogUnfit(failure, failure.Message) };
 
     /// <summary>True if no member is at this node, as far as this silo knows, and it may be a spare.</summary>
     private bool IsSpare => options.CanBeSpare && !HasMemberAddress && !IsListed;
@@ -76,8 +79,7 @@ internal sealed partial class NodeRole(
         }
     }
 
-    /// <summary>Does what is due. It does not throw.</summary>
-    public async Task LookAsync(CancellationToken stop)
+    private async Task LookAsync(CancellationToken stop)
     {
         try
         {
@@ -95,18 +97,10 @@ internal sealed partial class NodeRole(
                 await CleanAsync(stop);
             }
         }
-        catch (Exception failure) when (failure is RegisterException || stop.IsCancellationRequested)
+        finally
         {
-            // Too few slots answer, which the health of the silo shows.
+            FollowCatchUp();
         }
-#pragma warning disable CA1031 // Whatever has failed, the next look must run.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            Warn(failure.Message);
-        }
-
-        FollowCatchUp();
     }
 
     private async Task OfferAsync(CancellationToken stop)
@@ -169,7 +163,7 @@ internal sealed partial class NodeRole(
     {
         if (_reasons.IsDue(reason))
         {
-            LogUnfit(reason);
+            LogUnfit(failure: null, reason);
         }
     }
 
@@ -183,5 +177,5 @@ internal sealed partial class NodeRole(
     private partial void LogDeleted(string folder);
 
     [LoggerMessage(2058, LogLevel.Warning, "This node cannot take the place of a member. {Reason}")]
-    private partial void LogUnfit(string reason);
+    private partial void LogUnfit(Exception? failure, string reason);
 }

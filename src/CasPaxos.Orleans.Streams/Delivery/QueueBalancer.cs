@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using Orleans.Metadata;
 using Orleans.Streams;
 
@@ -10,7 +11,7 @@ internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStre
 
     private readonly Lock _gate = new();
     private readonly HashSet<IStreamQueueBalanceListener> _listeners = [];
-    private readonly CancellationTokenSource _stop = new();
+    private JobLoop? _growing;
     private IStreamQueueMapper _mapper = null!;
     private QueueId[] _mine = [];
     private ((MembershipVersion, MajorMinorVersion) Silos, int Queues)? _seen;
@@ -19,7 +20,7 @@ internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStre
     public Task Initialize(IStreamQueueMapper queueMapper)
     {
         _mapper = queueMapper;
-        Detached.Run(() => growth.RunAsync(_stop.Token));
+        _growing = growth.Start();
         _timer = host.Time.CreateTimer(_ => Look(), null, Interval, Interval);
         return Task.CompletedTask;
     }
@@ -58,7 +59,7 @@ internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStre
     public void Dispose()
     {
         _timer?.Dispose();
-        _stop.Cancel();
+        _growing?.Cancel();
     }
 
     private QueueId[] FindMine() =>

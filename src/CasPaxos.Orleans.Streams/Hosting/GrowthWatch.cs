@@ -18,26 +18,22 @@ internal sealed partial class GrowthWatch(StreamHost host, IServiceProvider serv
     private readonly QueueCounts _counts = new(host.Logs, host.Provider);
     private readonly ProtocolGate _gate = new(services, Protocol);
     private string? _logged;
+    private bool _mayGrow;
 
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public JobLoop Start()
     {
-        while (!cancellationToken.IsCancellationRequested)
+        var job = JobRunner.Of(services).Add(new($"queue growth ({host.Provider.Name})", GrowingInterval, LookAsync)
         {
-            try
-            {
-                var mayGrow = host.Map.HasSettingAbove(host.Provider.Name, host.Limits.Queues);
-                await Task.Delay(mayGrow ? GrowingInterval : Interval, host.Time, cancellationToken);
-                await LookAsync(cancellationToken);
-            }
-            catch (Exception)
-            {
-                // The next look tries again. The queues report an outage.
-            }
-        }
+            NextInterval = () => _mayGrow ? GrowingInterval : Interval,
+            LogFailure = failure => LogFailed(failure, host.Provider.Name), // The queues report an outage.
+        });
+        job.Start();
+        return job;
     }
 
     private async Task LookAsync(CancellationToken cancellationToken)
     {
+        _mayGrow = host.Map.HasSettingAbove(host.Provider.Name, host.Limits.Queues);
         var counts = host.Counts = await (host.Counts is [_, ..] known
             ? _counts.ReadLaterAsync(known, cancellationToken)
             : _counts.ReadAsync(cancellationToken));
@@ -75,6 +71,9 @@ internal sealed partial class GrowthWatch(StreamHost host, IServiceProvider serv
         : await ClusterTurn.FindHolderAsync(host, cancellationToken) is { } holder && holder != host.Cluster
             ? $"It grows when this cluster has taken over from the cluster '{holder}'."
         : null;
+
+    [LoggerMessage(2843, LogLevel.Debug, "The stream provider '{Provider}' could not check its number of queues.")]
+    private partial void LogFailed(Exception failure, string provider);
 
     [LoggerMessage(4845, LogLevel.Information,
         "The stream provider '{Provider}' uses {Stored} queues instead of {Wanted}. {Reason}")]

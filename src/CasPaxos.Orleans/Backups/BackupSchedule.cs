@@ -12,7 +12,7 @@ namespace CasPaxos.Orleans.Backups;
 /// Makes the scheduled backups. Each silo with a folder watches the <see cref="BackupRecord"/>, and the one whose
 /// compare-and-swap wins makes the next backup. If it stops renewing the record, another silo begins again.
 /// </summary>
-internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly SiloRegisters _registers;
     private readonly BackupWatch _watch;
@@ -21,8 +21,8 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     private readonly string _silo;
     private readonly ILogger _logger;
     private readonly TimeSpan _lookInterval;
-    private readonly PeriodicSweep _looks;
-    private (ETag ETag, long At)? _seen;
+    private readonly JobRunner _jobs;
+    private JobLoop? _job;
     private bool _isTidy;
     private bool _hasRedated;
 
@@ -30,6 +30,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         SiloRegisters registers,
         BackupWatch watch,
         ClockWatch clocks,
+        JobRunner jobs,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
         ILogger<BackupSchedule> logger)
@@ -37,56 +38,42 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         (_registers, _watch, _clocks, _options, _logger) = (registers, watch, clocks, options.Value, logger);
         _silo = silo.SiloAddress.Endpoint.ToString();
         _lookInterval = BackupRecord.LookInterval(_options.BackupInterval);
-        _looks = new(_options.BackupFolder is null ? TimeSpan.Zero : _lookInterval, static () => true, TryLookAsync);
+        _jobs = jobs;
     }
 
     private RegisterClient Client => _registers.Client;
 
-    private SystemRecord<BackupRecord> Record => new(Client, "backup");
+    private JobLease<BackupRecord> Lease => field ??= new(Client, "backup", _lookInterval)
+    {
+        Renew = static (stored, own) => stored.Running == own.Running ? stored : null,
+        OnWritten = _watch.Show,
+    };
 
     private BackupFolder Folder => new(_options.BackupFolder!, Client.Configuration.ClusterId);
 
-    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(BackupSchedule));
-
-    public void Dispose() => _looks.Dispose();
-
-    private async Task TryLookAsync(CancellationToken stop)
-    {
-        try
+    public void Participate(ISiloLifecycle lifecycle) =>
+        _job = _jobs.Add(lifecycle, new("backup", _options.BackupFolder is null ? default : _lookInterval, LookAsync)
         {
-            _watch.Measure();
-            await LookAsync(stop);
-        }
-        catch (Exception failure) when (stop.IsCancellationRequested || failure is RegisterException)
-        {
-            // The health check reports a missing quorum, and the age of the last backup keeps rising.
-        }
-#pragma warning disable CA1031 // Otherwise this silo would never make a backup again.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogFailed(failure.Message);
-        }
-    }
+            Place = JobPlace.Lease,
+            LogFailure = failure => LogFailed(failure, failure.Message),
+        });
 
     private async Task LookAsync(CancellationToken stop)
     {
-        var (stored, read) = await Record.ReadAsync(stop);
+        _watch.Measure();
+        var (stored, unchanged) = await Lease.ReadAsync(stop);
         var now = Client.Time.GetUtcNow();
         var record = stored ?? new BackupRecord(now);
         _watch.Show(record);
-        _seen = _seen?.ETag == read ? _seen : (read, Client.Time.GetTimestamp());
         var run = new RunningBackup(Guid.NewGuid(), _silo);
-        var unchanged = Client.Time.GetElapsedTime(_seen!.Value.At);
 
         // A backup from a clock that was ahead has no known age, so it is made again. But not while clocks differ, and
         // only once: two silos would answer each other's backups, and prune all earlier ones.
         var redates = !_hasRedated && _clocks.Health is null && record.IsMisdated(now, unchanged);
         record = redates ? record with { Written = null } : record;
         var claimed = record with { Running = run };
-        if (record.IsDue(_silo, _options.BackupInterval, now, unchanged) && await Record.SwapAsync(read, claimed, stop))
+        if (record.IsDue(_silo, _options.BackupInterval, now, unchanged) && await Lease.TryClaimAsync(claimed, stop))
         {
-            _watch.Show(claimed);
             _hasRedated |= redates;
             await RunAsync(run, stop);
         }
@@ -97,33 +84,23 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         }
     }
 
-    private async Task RunAsync(RunningBackup run, CancellationToken stop)
+    private Task RunAsync(RunningBackup run, CancellationToken stop)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var renewing = RenewAsync(run, ended);
         Func<BackupRecord, BackupRecord> outcome = static record => record;
-        try
-        {
-            outcome = await MakeAsync(run, ended.Token);
-        }
-        catch (Exception) when (ended.IsCancellationRequested)
-        {
-            // This silo stops, or another one has taken over.
-        }
-#pragma warning disable CA1031 // Whatever it is, another silo must get its turn.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogFailed(failure.Message);
-            BackupTelemetry.Failed();
-            outcome = record => record with { FailedOn = _silo };
-        }
+        return Lease.HoldAsync(WorkAsync, record => outcome(record) with { Running = null }, stop);
 
-        await ended.CancelAsync();
-        await renewing;
-
-        // Also while the silo stops, so that the others need not wait for its silence.
-        await UpdateAsync(run, record => outcome(record) with { Running = null }, CancellationToken.None);
+        async Task WorkAsync(CancellationToken ended)
+        {
+            try
+            {
+                outcome = await MakeAsync(run, ended);
+            }
+            catch (Exception failure) when (!ended.IsCancellationRequested)
+            {
+                Fail(failure.Message, failure);
+                outcome = record => record with { FailedOn = _silo }; // Another silo goes first next time.
+            }
+        }
     }
 
     /// <returns>What the record must say afterwards.</returns>
@@ -145,12 +122,12 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
 
         if (content.UnreadableCount > 0)
         {
-            LogFailed($"{path} lacks {content.UnreadableCount} registers. 'caspaxos check backup' names them.");
-            BackupTelemetry.Failed();
+            Fail($"{path} lacks {content.UnreadableCount} registers. 'caspaxos check backup' names them.");
             return record => record with { Written = header.Began, FailedOn = _silo };
         }
 
         LogWritten(path, content.Trailer.Registers, content.Header.OneMoment);
+        _job!.Report(problem: null);
         var good = new GoodBackup(content.Header.Began, _silo, Path.GetFileName(path), content.Header.OneMoment);
         return record => record with { Written = header.Began, Good = good, FailedOn = null };
     }
@@ -161,51 +138,24 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         // A run is recorded before its file exists. So look at the files first.
         if (Folder.FindPartial() is [_, ..] files)
         {
-            var (stored, _) = await Record.ReadAsync(stop);
+            var (stored, _) = await Lease.ReadAsync(stop);
             files.Remove(Folder.PartialOf(stored?.Running?.Id ?? Guid.Empty));
             files.ForEach(File.Delete);
         }
     }
 
-    /// <summary>Shows the others that this silo lives. Ends the backup if one of them has taken over.</summary>
-    private async Task RenewAsync(RunningBackup run, CancellationTokenSource ended)
+    private void Fail(string problem, Exception? failure = null)
     {
-        while (!ended.IsCancellationRequested)
-        {
-            try
-            {
-                await Task.Delay(_lookInterval, Client.Time, ended.Token);
-                if (!await UpdateAsync(run, static record => record, ended.Token))
-                {
-                    await ended.CancelAsync();
-                }
-            }
-            catch (Exception failure) when (failure is RegisterException or OperationCanceledException)
-            {
-                // The backup itself fails if the quorum stays away.
-            }
-        }
-    }
-
-    /// <returns>False if another silo has taken over.</returns>
-    private async Task<bool> UpdateAsync(
-        RunningBackup run, Func<BackupRecord, BackupRecord> change, CancellationToken cancellationToken)
-    {
-        var next = await Record.UpdateAsync(
-            record => record?.Running == run ? change(record) : null, cancellationToken);
-        if (next is not null)
-        {
-            _watch.Show(next);
-        }
-
-        return next is not null;
+        LogFailed(failure, problem);
+        BackupTelemetry.Failed();
+        _job!.Report(problem);
     }
 
     [LoggerMessage(2782, LogLevel.Information, "Wrote {Path}. Registers: {Registers}. One moment: {OneMoment}.")]
     private partial void LogWritten(string path, long registers, bool oneMoment);
 
     [LoggerMessage(2783, LogLevel.Error, "The scheduled backup has failed, and will be tried again. {Reason}")]
-    private partial void LogFailed(string reason);
+    private partial void LogFailed(Exception? failure, string reason);
 
     [LoggerMessage(2784, LogLevel.Warning, "The scheduled backup: {Warning}")]
     private partial void LogWarning(string warning);

@@ -1,8 +1,6 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
-using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Backups;
@@ -11,7 +9,7 @@ namespace CasPaxos.Orleans.Backups;
 /// Runs the continuous backup on one of the silos. It stays there while the silo renews the
 /// <see cref="ContinuousRecord"/>. A silo that keeps failing gives way, because another one may reach the storage.
 /// </summary>
-internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>
     /// A silo that has written before waits so many steps, because it has collected the changed keys.
@@ -26,91 +24,61 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
     private readonly ILogger _logger;
     private readonly string _silo;
     private readonly TimeSpan _lookInterval;
-    private readonly PeriodicSweep _looks;
-    private (ETag ETag, long At)? _seen;
-    private long _renewals;
+    private readonly JobRunner _jobs;
+    private JobLoop? _job;
 
     public ContinuousSchedule(
         SiloRegisters registers,
         ContinuousSettings settings,
         ContinuousWatch watch,
+        JobRunner jobs,
         ILocalSiloDetails silo,
         ILogger<ContinuousSchedule> logger)
     {
         (_registers, _settings, _watch, _logger) = (registers, settings, watch, logger);
         _silo = silo.SiloAddress.Endpoint.ToString();
         _lookInterval = TimeSpan.FromSeconds(Math.Clamp(settings.Chain.Interval.TotalSeconds / 10, 0.5, 5));
-        _looks = new(settings.IsOn ? _lookInterval : TimeSpan.Zero, static () => true, TryLookAsync);
+        _jobs = jobs;
     }
 
     private TimeProvider Time => _registers.Client.Time;
 
-    private SystemRecord<ContinuousRecord> Record => new(_registers.Client, "continuous-backup");
-
-    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(ContinuousSchedule));
-
-    public void Dispose() => _looks.Dispose();
-
-    private async Task TryLookAsync(CancellationToken stop)
+    private JobLease<ContinuousRecord> Lease => field ??= new(_registers.Client, "continuous-backup", _lookInterval)
     {
-        try
+        // If the record has gone back, this silo's parent belongs to a lost history.
+        Renew = static (stored, own) => stored.Running == own.Running && stored.Renewals >= own.Renewals
+            ? stored with { Renewals = stored.Renewals + 1 }
+            : null,
+        OnWritten = _watch.Show,
+        OnRenewal = _watch.Measure,
+        ReleaseTimeout = _lookInterval,
+    };
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        _job = _jobs.Add(lifecycle, new("continuous backup", _settings.IsOn ? _lookInterval : default, LookAsync)
         {
-            _watch.Measure();
-            await LookAsync(stop);
-        }
-        catch (Exception failure) when (stop.IsCancellationRequested || failure is RegisterException)
-        {
-            // The health check reports a missing quorum, and the age of the newest moment keeps rising.
-        }
-#pragma warning disable CA1031 // Otherwise this silo would never make a backup again.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogFailed(_settings.Place, failure.Message);
-        }
-    }
+            Place = JobPlace.Lease,
+            LogFailure = failure => LogFailed(failure, _settings.Place, failure.Message),
+        });
 
     private async Task LookAsync(CancellationToken stop)
     {
-        var (stored, read) = await Record.ReadAsync(stop);
+        _watch.Measure();
+        var (stored, unchanged) = await Lease.ReadAsync(stop);
         var record = stored ?? new ContinuousRecord(Time.GetUtcNow(), new ChainState());
         _watch.Show(record);
-        _seen = _seen?.ETag == read ? _seen : (read, Time.GetTimestamp());
-
-        // The time is that for which this silo has seen the record, so the clocks of other silos do not matter.
         var silence = record.Running is not null ? new[] { 4 * _lookInterval, SilenceMin }.Max()
             : record.FailedOn == _silo ? 3 * _lookInterval
             : TimeSpan.Zero;
         var run = new RunningBackup(Guid.NewGuid(), _silo);
-        if (Time.GetElapsedTime(_seen!.Value.At) < silence
-            || !await Record.SwapAsync(read, record with { Running = run }, stop))
+        if (unchanged >= silence && await Lease.TryClaimAsync(record with { Running = run }, stop))
         {
-            return;
-        }
-
-        _renewals = record.Renewals;
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var renewing = RenewAsync(run, ended);
-        try
-        {
-            await RunAsync(run, record.Chain, ended.Token);
-        }
-        catch (OperationCanceledException) when (ended.IsCancellationRequested)
-        {
-            // This silo stops, or another one has taken over.
-        }
-        finally
-        {
-            await ended.CancelAsync();
-            await renewing;
-
-            // Also while the silo stops, so that the others need not wait for its silence.
-            using var patience = new CancellationTokenSource(_lookInterval);
-            await TryUpdateAsync(run, static own => own with { Running = null }, patience.Token);
+            await Lease.HoldAsync(
+                ended => RunAsync(record.Chain, ended), static own => own with { Running = null }, stop);
         }
     }
 
-    private async Task RunAsync(RunningBackup run, ChainState state, CancellationToken stop)
+    private async Task RunAsync(ChainState state, CancellationToken stop)
     {
         var (place, chain) = (_settings.Place, _settings.Chain);
         using var store = new ChainStore(place.Open());
@@ -122,17 +90,18 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
         for (var failures = 0; keeper.Base is not null || failures < (keeper.HasWritten ? FailuresMax : 1);)
         {
             var began = Time.GetTimestamp();
-            var problem = await TryStepAsync(keeper, stop);
+            var (problem, failure) = await TryStepAsync(keeper, stop);
+            _job!.Report(problem);
             failures = problem is null ? 0 : failures + 1;
             if (problem is not null)
             {
-                LogFailed(place, problem);
+                LogFailed(failure, place, problem);
                 BackupTelemetry.Failed();
             }
 
-            // A step that has only begun a base does not show that an earlier failure is over.
-            await TryUpdateAsync(
-                run,
+            // A step that has only begun a base does not show that an earlier failure is over. If the update is lost,
+            // the record names an earlier parent, which is as good.
+            await Lease.TryUpdateAsync(
                 own => own with
                 {
                     Chain = keeper.State,
@@ -149,64 +118,19 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
     }
 
     /// <returns>The problem; null if there is none.</returns>
-    private async Task<string?> TryStepAsync(ChainKeeper keeper, CancellationToken stop)
+    private async Task<(string? Problem, Exception? Cause)> TryStepAsync(ChainKeeper keeper, CancellationToken stop)
     {
         try
         {
-            return await keeper.StepAsync(_settings.ReadKeys, stop);
+            return (await keeper.StepAsync(_settings.ReadKeys, stop), null);
         }
 #pragma warning disable CA1031 // Whatever it is, the next step must run.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
             stop.ThrowIfCancellationRequested();
-            return failure.Message;
+            return (failure.Message, failure);
         }
-    }
-
-    /// <summary>Shows the others that this silo lives. Ends its work if one of them has taken over.</summary>
-    private async Task RenewAsync(RunningBackup run, CancellationTokenSource ended)
-    {
-        while (!ended.IsCancellationRequested)
-        {
-            await Task.Delay(_lookInterval, Time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _watch.Measure();
-            if (!ended.IsCancellationRequested && !await TryUpdateAsync(run, static own => own, ended.Token))
-            {
-                await ended.CancelAsync();
-            }
-        }
-    }
-
-    /// <returns>
-    /// False if another silo has taken over, or if the record has gone back. This silo's parent then belongs to a lost
-    /// history.
-    /// </returns>
-    private async Task<bool> TryUpdateAsync(
-        RunningBackup run, Func<ContinuousRecord, ContinuousRecord> change, CancellationToken stop)
-    {
-        try
-        {
-            var least = Volatile.Read(ref _renewals);
-            var next = await Record.UpdateAsync(
-                record => record?.Running == run && record.Renewals >= least
-                    ? change(record) with { Renewals = record.Renewals + 1 }
-                    : null,
-                stop);
-            if (next is null)
-            {
-                return false;
-            }
-
-            Volatile.Write(ref _renewals, next.Renewals);
-            _watch.Show(next);
-        }
-        catch (Exception failure) when (failure is RegisterException or OperationCanceledException)
-        {
-            // The record then names an earlier parent, which is as good.
-        }
-
-        return true;
     }
 
     [LoggerMessage(
@@ -215,7 +139,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
 
     [LoggerMessage(
         2787, LogLevel.Error, "The continuous backup to {Place} has failed, and will be tried again. {Reason}")]
-    private partial void LogFailed(BackupPlace place, string reason);
+    private partial void LogFailed(Exception? failure, BackupPlace place, string reason);
 
     [LoggerMessage(2788, LogLevel.Warning, "The continuous backup: {Warning}")]
     private partial void LogWarning(string warning);

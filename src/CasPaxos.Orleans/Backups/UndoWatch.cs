@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -12,7 +11,7 @@ namespace CasPaxos.Orleans.Backups;
 /// <summary>
 /// Deactivates the grains of this silo that are undone or forgotten, so that their next calls read what is stored.
 /// </summary>
-internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly DeactivationReason Reason =
         new(DeactivationReasonCode.ApplicationRequested, "The grain's data is restored from a backup, or deleted.");
@@ -25,7 +24,7 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>,
     private readonly ILogger _logger;
     private readonly string _silo;
     private readonly string _service;
-    private readonly PeriodicSweep _looks;
+    private readonly TimeSpan _interval;
     private readonly HashSet<Guid> _done = [];
 
     public UndoWatch(
@@ -38,33 +37,26 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>,
     {
         (_registers, _services, _logger) = (registers, services, logger);
         (_silo, _service) = (silo.SiloAddress.ToParsableString(), cluster.Value.ServiceId);
-        _looks = new(options.Value.UndoInterval, static () => true, TryLookAsync);
+        _interval = options.Value.UndoInterval;
     }
 
-    public void Participate(ISiloLifecycle lifecycle) => _looks.Participate(lifecycle, nameof(UndoWatch));
+    public void Participate(ISiloLifecycle lifecycle) =>
+        JobRunner.Of(_services).Add(lifecycle, new("undo notices", _interval, LookAsync));
 
-    public void Dispose() => _looks.Dispose();
-
-    private async Task TryLookAsync(CancellationToken stop)
+    private async Task LookAsync(CancellationToken stop)
     {
-        try
+        var record = UndoNotices.In(_registers.Client);
+        var notices = (await record.ReadAsync(stop)).Value?.Notices ?? [];
+        _done.IntersectWith(notices.Select(static notice => notice.Id));
+        foreach (var notice in notices.Where(notice => notice.Service == _service && !_done.Contains(notice.Id)))
         {
-            var record = UndoNotices.In(_registers.Client);
-            var notices = (await record.ReadAsync(stop)).Value?.Notices ?? [];
-            _done.IntersectWith(notices.Select(static notice => notice.Id));
-            foreach (var notice in notices.Where(notice => notice.Service == _service && _done.Add(notice.Id)))
-            {
-                await DeactivateAsync(notice, stop);
-            }
-
-            if (notices.Any(IsUnconfirmed))
-            {
-                await record.UpdateAsync(found => found is null ? null : new([.. found.Notices.Select(Confirm)]), stop);
-            }
+            await DeactivateAsync(notice, stop);
+            _done.Add(notice.Id); // Only now, so that a failed attempt is repeated and not confirmed.
         }
-        catch (Exception failure) when (stop.IsCancellationRequested || failure is RegisterException)
+
+        if (notices.Any(IsUnconfirmed))
         {
-            // The next look follows soon.
+            await record.UpdateAsync(found => found is null ? null : new([.. found.Notices.Select(Confirm)]), stop);
         }
     }
 

@@ -11,12 +11,12 @@ namespace CasPaxos.Orleans.Coordinating;
 /// the first acceptor does it. Two at a time are harmless. The other silos look less often, together about as often as
 /// that one, so that their counts go on when it stops. When this silo stops, it frees its own locks.
 /// </summary>
-internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Withdrawn entries end no session, so the locks are also swept at this interval.</summary>
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(1);
 
-    private readonly PeriodicSweep _checks;
+    private readonly BackgroundJob _checks;
     private readonly Coordinator _coordinator;
     private readonly IServiceProvider _services;
     private readonly ILogger _logger;
@@ -30,26 +30,25 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
         Coordinator coordinator,
         RegisterHost stores,
         AcceptorMap map,
-        ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
         IServiceProvider services,
         ILogger<SessionReaper> logger)
     {
         (_coordinator, _services, _logger) = (coordinator, services, logger);
-        _isCaretaker = () => silo.SiloAddress.Equals(map.FindCaretaker());
-        _checks = new PeriodicSweep(
-            options.Value.SessionCheckInterval,
-            isMine: () => stores.View.CanList && (_isCaretaker() || _turns++ % Math.Max(map.Silos().Count, 1) == 0),
-            stop => PaceAsync(() => CheckAsync(stop), stop));
+        _isCaretaker = stores.Caretaker.IsHere;
+        _checks = new("sessions", options.Value.SessionCheckInterval, stop => PaceAsync(() => CheckAsync(stop), stop))
+        {
+            IsDue = () => stores.View.CanList && (_isCaretaker() || _turns++ % Math.Max(map.Silos().Count, 1) == 0),
+            LogFailure = failure => LogFailed(failure, failure.Message),
+            LogsOutages = true,
+        };
     }
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        _checks.Participate(lifecycle, nameof(SessionReaper));
+        JobRunner.Of(_services).Add(lifecycle, _checks);
         LockShutdown.Subscribe(lifecycle, _services);
     }
-
-    public void Dispose() => _checks.Dispose();
 
     private async Task CheckAsync(CancellationToken stop)
     {
@@ -58,7 +57,10 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
         if (now >= _sweepDue && _sweep.IsCompleted && _isCaretaker())
         {
             _sweepDue = now + SweepInterval;
+            var previous = _sweep;
             _sweep = PaceAsync(() => _coordinator.Observer.SweepLocksAsync(alive, stop), stop);
+            _sweep.Ignore();
+            await previous; // It ran beside the checks, so its failure is reported now.
         }
     }
 
@@ -66,20 +68,11 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
     private async Task PaceAsync(Func<Task> work, CancellationToken stop)
     {
         var process = _coordinator.Hub.Process;
-        try
-        {
-            var began = process.Now;
-            await work();
-            await process.PauseAsync(ProcessContext.Min(5 * (process.Now - began), SweepInterval), stop);
-        }
-#pragma warning disable CA1031 // The next check must run after any failure.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogFailed(failure.Message);
-        }
+        var began = process.Now;
+        await work();
+        await process.PauseAsync(ProcessContext.Min(5 * (process.Now - began), SweepInterval), stop);
     }
 
     [LoggerMessage(8001, LogLevel.Debug, "Sessions and locks could not be checked. This is repeated. {Reason}")]
-    private partial void LogFailed(string reason);
+    private partial void LogFailed(Exception failure, string reason);
 }

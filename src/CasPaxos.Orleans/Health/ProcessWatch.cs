@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -6,16 +7,27 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Health;
 
 /// <summary>Measures the memory and the certificates of a silo, and logs certificates that expire.</summary>
-internal sealed partial class ProcessWatch(IEnumerable<ICertificateSource> certificates, ILogger<ProcessWatch> logger)
-    : BackgroundService
+internal sealed partial class ProcessWatch(
+    IEnumerable<ICertificateSource> certificates, JobRunner jobs, ILogger<ProcessWatch> logger) : IHostedService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private (LogLevel Level, DateTime Day) _logged = (LogLevel.None, default);
 
-    /// <summary>Measures once. Logs when the state of the certificates changes, and a warning again each day.</summary>
-    internal void Look(DateTimeOffset now)
+    private JobLoop Job => field ??= jobs.Add(new("process metrics", Interval, LookAsync) { StartsAtOnce = true });
+
+    public Task StartAsync(CancellationToken cancellationToken)
     {
+        Job.Start();
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Job.StopAsync(cancellationToken);
+
+    /// <summary>Measures once. Logs when the state of the certificates changes, and a warning again each day.</summary>
+    private Task LookAsync(CancellationToken stop)
+    {
+        var now = TimeProvider.System.GetUtcNow();
         ProcessTelemetry.Measured(ProcessMemory.Measure(), certificates.SelectMany(one => one.Certificates), now);
         var first = certificates.FindFirst();
         var warning = first?.FindWarning(now);
@@ -30,15 +42,7 @@ internal sealed partial class ProcessWatch(IEnumerable<ICertificateSource> certi
         }
 
         _logged = (level, now.Date);
-    }
-
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        while (!stoppingToken.IsCancellationRequested)
-        {
-            Look(TimeProvider.System.GetUtcNow());
-            await Task.Delay(Interval, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        return Task.CompletedTask;
     }
 
     [LoggerMessage(EventId = 2140, Message = "{Warning}")]

@@ -19,6 +19,7 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
         services.AddHostedService<ProcessWatch>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TeamWatch>();
         services.TryAddSingleton<IPeerClocks, PeerClocks>();
+        services.TryAddSingleton<ClusterJobs>();
         ClockWatch.AddTo(services);
     }
 

@@ -21,15 +21,11 @@ internal sealed class TeamWatch : ILifecycleParticipant<ISiloLifecycle>, IDispos
 
     private readonly SiloRegisters _registers;
     private readonly ServiceReporter _reporter;
-    private readonly PeriodicSweep _looks;
+    private readonly JobRunner _jobs;
     private volatile MemberChangeProgress? _handOver;
 
-    public TeamWatch(SiloRegisters registers, ServiceReporter reporter)
-    {
-        (_registers, _reporter) = (registers, reporter);
-        _looks = new PeriodicSweep(
-            Interval, isMine: () => TeamTelemetry.IsCollected && registers.Configuration.Teams.Length > 1, LookAsync);
-    }
+    public TeamWatch(SiloRegisters registers, ServiceReporter reporter, JobRunner jobs) =>
+        (_registers, _reporter, _jobs) = (registers, reporter, jobs);
 
     /// <summary>The teams at the last look; empty unless there are several.</summary>
     public IReadOnlyList<TeamHealth> Teams =>
@@ -41,36 +37,27 @@ internal sealed class TeamWatch : ILifecycleParticipant<ISiloLifecycle>, IDispos
     public void Participate(ISiloLifecycle lifecycle)
     {
         TeamTelemetry.Add(this);
-        _looks.Participate(lifecycle, nameof(TeamWatch));
+        _jobs.Add(lifecycle, new("team metrics", Interval, LookAsync)
+        {
+            IsDue = () => TeamTelemetry.IsCollected && _registers.Configuration.Teams.Length > 1,
+        });
     }
 
-    public void Dispose()
-    {
-        TeamTelemetry.Remove(this);
-        _looks.Dispose();
-    }
+    public void Dispose() => TeamTelemetry.Remove(this);
 
+    /// <summary>After a failure the progress stays, which an alert for a stalled hand-over looks for.</summary>
     private async Task LookAsync(CancellationToken stop)
     {
-        try
+        var configuration = _registers.Configuration;
+        if (_reporter.Latest is not { } look || look.Epoch != configuration.Epoch || look.Age >= Fresh)
         {
-            var configuration = _registers.Configuration;
-            if (_reporter.Latest is not { } look || look.Epoch != configuration.Epoch || look.Age >= Fresh)
-            {
-                await _reporter.StatusAsync(HealthLooks.SlotPatience, stop);
-            }
+            await _reporter.StatusAsync(HealthLooks.SlotPatience, stop);
+        }
 
-            // A command may do the copying, so only the configuration register knows the progress.
-            _handOver = configuration.IsHandingOver
-                ? ClusterMembers.Of(await new MembershipChanges(_registers.Client, new()).ReadAsync(stop)).Change
-                : null;
-        }
-#pragma warning disable CA1031 // Whatever has failed, the next look must run. The margins show a missing quorum.
-        catch (Exception)
-#pragma warning restore CA1031
-        {
-            // The progress stays as it was, which is what an alert for a stalled hand-over looks for.
-        }
+        // A command may do the copying, so only the configuration register knows the progress.
+        _handOver = configuration.IsHandingOver
+            ? ClusterMembers.Of(await new MembershipChanges(_registers.Client, new()).ReadAsync(stop)).Change
+            : null;
     }
 }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Logging;
@@ -23,8 +22,8 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     private readonly SiloVersions _versions;
     private readonly CasPaxosOptions _options;
     private readonly ILogger _logger;
-    private readonly Func<bool> _isMine;
-    private readonly PeriodicSweep _sweeps;
+    private readonly RegisterHost _stores;
+    private readonly JobRunner _jobs;
     private readonly Meter _meter = new(Telemetry.Name);
     private VerificationRecord _record = new();
     private volatile Figures[] _figures = [];
@@ -33,14 +32,12 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
         SiloRegisters registers,
         RegisterHost stores,
         SiloVersions versions,
-        AcceptorMap map,
-        ILocalSiloDetails silo,
+        JobRunner jobs,
         IOptions<CasPaxosOptions> options,
         ILogger<BackgroundVerifier> logger)
     {
         (_registers, _versions, _options, _logger) = (registers, versions, options.Value, logger);
-        _isMine = () => stores.View.CanList && silo.SiloAddress.Equals(map.FindCaretaker());
-        _sweeps = new PeriodicSweep(_options.VerifyInterval, _isMine, TryVerifyAsync);
+        (_stores, _jobs) = (stores, jobs);
         _meter.CreateObservableGauge(Telemetry.SlotBehind, () => Observe(static slot => slot.Behind));
         _meter.CreateObservableGauge(Telemetry.SlotUnrepaired, () => Observe(static slot => slot.Unrepaired));
         _meter.CreateObservableGauge(Telemetry.SlotSize, () => Observe(static slot => slot.Bytes), unit: "By");
@@ -49,31 +46,18 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     /// <summary>An older silo would show the register with the results to applications.</summary>
     private bool MayStore => _versions.CommonProtocol >= Versions.ProtocolWithSystemKeys;
 
-    public void Participate(ISiloLifecycle lifecycle) => _sweeps.Participate(lifecycle, nameof(BackgroundVerifier));
+    private bool IsMine => _stores.View.CanList && _stores.Caretaker.IsHere();
 
-    public void Dispose()
-    {
-        _sweeps.Dispose();
-        _meter.Dispose();
-    }
+    public void Participate(ISiloLifecycle lifecycle) =>
+        _jobs.Add(lifecycle, new("verification", _options.VerifyInterval, stop => VerifyAsync(_registers.Client, stop))
+        {
+            Place = _stores.Caretaker,
+            IsDue = () => _stores.View.CanList,
+            LogFailure = failure => LogWaits(failure, failure.Message),
+            LogsOutages = true,
+        });
 
-    private async Task TryVerifyAsync(CancellationToken stop)
-    {
-        try
-        {
-            await VerifyAsync(_registers.Client, stop);
-        }
-        catch (Exception) when (stop.IsCancellationRequested)
-        {
-            // Another silo continues.
-        }
-#pragma warning disable CA1031 // Otherwise this silo would never verify again.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogWaits(failure.Message);
-        }
-    }
+    public void Dispose() => _meter.Dispose();
 
     private async Task VerifyAsync(RegisterClient client, CancellationToken stop)
     {
@@ -90,7 +74,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
 
             _record = _record.With(report);
             _figures = [.. report.Slots.Concat(_record.Last?.Slots ?? []).Select(Figures.Of)];
-            if (!_isMine())
+            if (!IsMine)
             {
                 return;
             }
@@ -109,7 +93,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
         static bool IsAlarming(Finding finding) => finding.State is not (CopyState.Missing or CopyState.Behind);
     }
 
-    private IEnumerable<Measurement<long>> Observe(Func<Figures, long> figure) => _figures.Length == 0 || !_isMine()
+    private IEnumerable<Measurement<long>> Observe(Func<Figures, long> figure) => _figures.Length == 0 || !IsMine
         ? []
         : _figures.GroupBy(slot => _registers.Configuration.FindSlot(slot.Incarnation))
             .Where(static slot => slot.Key is not null)
@@ -127,7 +111,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     private partial void LogFound(string key, int slot, CopyState state, bool repaired);
 
     [LoggerMessage(2062, LogLevel.Warning, "The verification waits, and will be continued: {Reason}")]
-    private partial void LogWaits(string reason);
+    private partial void LogWaits(Exception failure, string reason);
 
     /// <summary>The figures of a slot at one moment, for the threads that read metrics.</summary>
     private sealed record Figures(Guid Incarnation, long Behind, long Unrepaired, long Bytes)

@@ -24,6 +24,7 @@ internal sealed class ServiceReporter(
     AcceptorMap map,
     IOptions<CasPaxosOptions> options,
     ClockWatch clocks,
+    ClusterJobs jobs,
     ILocalSiloDetails self,
     IClusterMembershipService membership)
 {
@@ -46,11 +47,19 @@ internal sealed class ServiceReporter(
         }
     }
 
-    public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken) => StatusAsync(
-        options.Value.AcceptorTimeout > HealthLooks.SlotPatience
-            ? options.Value.AcceptorTimeout
-            : HealthLooks.SlotPatience,
-        cancellationToken);
+    /// <summary>Returns the status with the background jobs of all silos.</summary>
+    public async Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken)
+    {
+        var asking = jobs.ReadAsync(cancellationToken);
+        var timeout = options.Value.AcceptorTimeout;
+        var status = await StatusAsync(
+            timeout > HealthLooks.SlotPatience ? timeout : HealthLooks.SlotPatience, cancellationToken);
+        var found = await asking;
+        return status with
+        {
+            Silos = [.. status.Silos.Select(silo => silo with { Jobs = found.GetValueOrDefault(silo.Address!) })],
+        };
+    }
 
     /// <summary>Returns the status, in which a slot that has not answered within a time does not serve.</summary>
     public async Task<ServiceStatus> StatusAsync(TimeSpan patience, CancellationToken cancellationToken)

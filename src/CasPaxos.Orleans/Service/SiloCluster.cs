@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Placement;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
@@ -18,7 +17,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     private readonly RegisterHost _stores;
     private readonly MembershipOptions _checks;
     private readonly ILogger _logger;
-    private readonly PeriodicSweep _sweeps;
+    private readonly BackgroundJob _job;
     private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
     private readonly Lock _gate = new();
     private Task _work = Task.CompletedTask;
@@ -29,8 +28,6 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         RegisterHost stores,
         StoreProbes probes,
         SiloVersions versions,
-        AcceptorMap map,
-        ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
         ILogger<SiloCluster> logger)
     {
@@ -43,10 +40,11 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
                 _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
             FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
         };
-        _sweeps = new PeriodicSweep(
-            options.Value.MemberChangeRest,
-            isMine: () => silo.SiloAddress.Equals(map.FindCaretaker()),
-            ContinueRestingAsync);
+        _job = new("member changes", options.Value.MemberChangeRest, ContinueRestingAsync)
+        {
+            Place = stores.Caretaker,
+            LogFailure = failure => LogWaits(failure, failure.Message),
+        };
     }
 
     private MembershipChanges Changes => new(_registers.Client, _checks);
@@ -83,16 +81,12 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        _sweeps.Participate(lifecycle, nameof(SiloCluster));
+        JobRunner.Of(_stores.Services).Add(lifecycle, _job);
         lifecycle.Subscribe(
             nameof(SiloCluster), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, StopAsync);
     }
 
-    public void Dispose()
-    {
-        _sweeps.Dispose();
-        _end.Cancel();
-    }
+    public void Dispose() => _end.Cancel();
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -116,26 +110,13 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     /// <summary>Continues a change if nobody has done anything for it since the last look.</summary>
     private async Task ContinueRestingAsync(CancellationToken cancellationToken)
     {
-        try
+        // The register decides. The process that has begun a change may have died before it told any slot.
+        var before = _seen;
+        _seen = (await Changes.ReadAsync(cancellationToken)).Change;
+        if (_seen is not null && _seen == before)
         {
-            // The register decides. The process that has begun a change may have died before it told any slot.
-            var before = _seen;
-            _seen = (await Changes.ReadAsync(cancellationToken)).Change;
-            if (_seen is not null && _seen == before)
-            {
-                LogContinued(_seen.Id, _seen.By);
-                await WorkAsync();
-            }
-        }
-        catch (Exception failure) when (failure is RegisterException or OperationCanceledException)
-        {
-            // Too few slots answer. The next look is soon.
-        }
-#pragma warning disable CA1031 // Otherwise this silo would never look again.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogWaits(failure.Message);
+            LogContinued(_seen.Id, _seen.By);
+            await WorkAsync();
         }
     }
 
@@ -169,7 +150,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            LogWaits(failure.Message);
+            LogWaits(failure, failure.Message);
         }
     }
 
@@ -184,5 +165,5 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
     private partial void LogFinished(long epoch, int slots);
 
     [LoggerMessage(2052, LogLevel.Warning, "The change of the members waits, and will be continued: {Reason}")]
-    private partial void LogWaits(string reason);
+    private partial void LogWaits(Exception failure, string reason);
 }

@@ -14,6 +14,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     private const string SoftwareProperty = "caspaxos.version";
     private const string RollCallProperty = "caspaxos.roll-call";
     private const string ClockProperty = "caspaxos.clock";
+    private const int ProtocolWithJobs = 6;
 
     /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
     public int CommonProtocol => membership.CurrentSnapshot.Members.Values
@@ -48,6 +49,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
 
     /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.TimeAsync"/>, as those of release 0.3 do.</summary>
     public bool TellsTime(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(ClockProperty) == true;
+
+    /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.JobsAsync"/>, as those of release 0.4 do.</summary>
+    public bool TellsJobs(SiloAddress silo) => HasService(silo) && ProtocolOf(silo) >= ProtocolWithJobs;
 
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.

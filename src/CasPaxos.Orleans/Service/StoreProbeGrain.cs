@@ -25,6 +25,10 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
     /// <summary>Returns the time of the silo; null if it is not active, so that another one has answered.</summary>
     [Alias("Time")]
     Task<DateTimeOffset?> TimeAsync();
+
+    /// <summary>Returns the background jobs of the silo; null if it is not active.</summary>
+    [Alias("Jobs")]
+    Task<JobStatusInfo[]?> JobsAsync();
 }
 
 /// <inheritdoc cref="IStoreProbeGrain"/>
@@ -54,6 +58,17 @@ internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor moni
 
         DeactivateOnIdle();
         return Task.FromResult<DateTimeOffset?>(null);
+    }
+
+    public Task<JobStatusInfo[]?> JobsAsync()
+    {
+        if (this.GetPrimaryKeyString() == silo.SiloAddress.ToParsableString())
+        {
+            return Task.FromResult<JobStatusInfo[]?>(JobRunner.Of(ServiceProvider).Describe());
+        }
+
+        DeactivateOnIdle();
+        return Task.FromResult<JobStatusInfo[]?>(null);
     }
 
     public async Task<string?> ProbeAsync(string address)
@@ -88,6 +103,9 @@ internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider mani
 
     /// <inheritdoc cref="IStoreProbeGrain.TimeAsync"/>
     public async Task<DateTimeOffset?> TimeAsync(SiloAddress silo) => await GrainOn(silo).TimeAsync();
+
+    /// <inheritdoc cref="IStoreProbeGrain.JobsAsync"/>
+    public async Task<JobStatusInfo[]?> JobsAsync(SiloAddress silo) => await GrainOn(silo).JobsAsync();
 
     private IStoreProbeGrain GrainOn(SiloAddress silo)
     {

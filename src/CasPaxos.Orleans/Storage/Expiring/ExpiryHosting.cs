@@ -15,10 +15,11 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 
 /// <summary>Connects the expiry of one storage to the lifecycles of its silo, and of the silo's grains.</summary>
 internal sealed partial class ExpiryHosting(IServiceProvider services, string name)
-    : ILifecycleParticipant<ISiloLifecycle>, IConfigureGrainContextProvider, IConfigureGrainContext, IDisposable
+    : ILifecycleParticipant<ISiloLifecycle>, IConfigureGrainContextProvider, IConfigureGrainContext
 {
-    private readonly CancellationTokenSource _end = new(); // Needs no disposal, because it has no timer.
-    private Task _running = Task.CompletedTask;
+    /// <summary>The first protocol version whose silos leave the sweep to the caretaker.</summary>
+    private const int ProtocolWithCaretaker = 6;
+
     private bool _participates;
 
     /// <summary>Null if expiry is off.</summary>
@@ -82,7 +83,11 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             {
                 Health = services.GetService<HealthSources>(),
             };
-            lifecycle.Subscribe($"Expiry of {name}", ServiceLifecycleStage.Active, _ => Start(watch), StopAsync);
+            var gate = new ProtocolGate(services, ProtocolWithCaretaker);
+            var caretaker = parts.Registers.Find<HostedRegisters>()?.Caretaker;
+            watch.AddJobs(
+                job => JobRunner.Of(services).Add(lifecycle, job),
+                JobPlace.Caretaker(() => IsSweeper(_expiry.Keeper.Silo, gate.IsOpen == true ? caretaker : null)));
         }
     }
 
@@ -102,19 +107,14 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
     public void Configure(IGrainContext context) =>
         context.ObservableLifecycle.AddMigrationParticipant(new Migration(_expiry!, context.GrainId));
 
-    public void Dispose() => _end.Cancel();
-
-    private Task Start(ExpiryWatch watch)
-    {
-        _running = Task.Run(() => watch.RunAsync(_end.Token), CancellationToken.None);
-        return Task.CompletedTask;
-    }
-
-    private async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await _end.CancelAsync();
-        await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    /// <summary>
+    /// Release 0.4 sweeps on the silo with the lowest name. Beside such silos the same rule must apply, or each silo
+    /// could leave the sweep to another.
+    /// </summary>
+    /// <param name="silo">This silo.</param>
+    /// <param name="caretaker">Null unless all silos choose the caretaker.</param>
+    public static bool IsSweeper(IExpirySilo silo, JobPlace? caretaker) =>
+        caretaker?.IsHere() ?? silo.ListLive().Min(StringComparer.Ordinal) == silo.Self;
 
     [LoggerMessage(4024, LogLevel.Warning,
         "ExpiryRules names '{Name}', but this silo has no grain of that type or class.")]

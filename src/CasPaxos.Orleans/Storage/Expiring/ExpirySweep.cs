@@ -23,15 +23,22 @@ internal sealed class ExpirySweep(
     /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
     private List<Pass>? _passes;
 
-    /// <summary>Sweeps if it is time, and the turn of this silo.</summary>
+    /// <summary>When that sweep was due. If the record has another time, another silo has swept meanwhile.</summary>
+    private long _due;
+
+    /// <summary>Sweeps if it is time.</summary>
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
     public async Task<SweepCounts?> RunAsync(CancellationToken cancellationToken)
     {
-        if (keeper.Last is not { } last || last.Now < last.NextSweep || keeper.FindRest(last) is not null
-            || keeper.Silo.ListLive().Min(StringComparer.Ordinal) != keeper.Silo.Self)
+        if (keeper.Last is not { } last || last.Now < last.NextSweep || keeper.FindRest(last) is not null)
         {
             _passes = null;
             return null;
+        }
+
+        if (_due != last.NextSweep)
+        {
+            (_passes, _due) = (null, last.NextSweep);
         }
 
         var waiting = last.Swept.Where(one => last.NextSweep > 0 && one.Next > last.Now).ToList();

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Health;
 using Microsoft.Extensions.Logging;
@@ -7,14 +8,12 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 /// <summary>The background work of expiry on one silo: the clock, the renewals and the sweep.</summary>
 internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time, ILogger logger) : IHealthSource
 {
-    /// <summary>Each start of a silo stops the clock for a moment, and each outage fails a step.</summary>
+    /// <summary>Each start of a silo stops the clock for a moment.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(10);
-
-    private static readonly TimeSpan LogAgain = TimeSpan.FromMinutes(10);
 
     private long? _restsSince;
     private volatile string? _rest;
-    private volatile string? _sweepProblem;
+    private JobLoop? _sweep;
 
     /// <summary>Has this watch only while it has something to say. Null if the silo has no health check.</summary>
     public HealthSources? Health { get; init; }
@@ -23,21 +22,33 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
 
     private string Storage => expiry.Keeper.Settings.Storage;
 
-    private string? Warning => _rest is { } rest ? $"No state expires now. {rest}" : _sweepProblem;
+    private string? Warning => _rest is { } rest ? $"No state expires now. {rest}"
+        : _sweep?.IsFailing == true ? "The sweep for expired states keeps failing. Log event 4022 says why."
+        : null;
 
     /// <summary>It always reports a quorum, because other sources show that.</summary>
     public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
         Task.FromResult(new RegisterHealth(HasQuorum: true, []) { Expiry = Warning });
 
-    /// <summary>The three are separate, so that neither a long sweep nor many renewals hold up the others.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync("read its clock", LookAsync, stop),
-        RepeatAsync("renew the states of active grains", expiry.RenewHeldAsync, stop),
-        RepeatAsync("sweep", SweepAsync, stop, isLasting => _sweepProblem = isLasting
-            ? "The sweep for expired states keeps failing. Log event 4022 says why."
-            : null));
+    /// <summary>Adds three jobs, so that neither a long sweep nor many renewals hold up the others.</summary>
+    /// <param name="add">Gives a job to the runner.</param>
+    /// <param name="sweeper">The silo that sweeps.</param>
+    public List<JobLoop> AddJobs(Func<BackgroundJob, JobLoop> add, JobPlace sweeper) =>
+    [
+        add(JobOf("clock", "read its clock", LookAsync)),
+        add(JobOf("renewals", "renew the states of active grains", RenewAsync)),
+        _sweep = add(JobOf("sweep", "sweep", SweepAsync) with { Place = sweeper }),
+    ];
 
-    private async Task<string?> LookAsync(CancellationToken stop)
+    private BackgroundJob JobOf(string name, string work, Func<CancellationToken, Task> runAsync) =>
+        new($"expiry {name} ({Storage})", TimeSpan.FromMilliseconds(expiry.Keeper.Settings.Step), runAsync)
+        {
+            StartsAtOnce = true,
+            LogFailure = failure => LogFailed(failure, Storage, work, failure.Message),
+            LogsOutages = true,
+        };
+
+    private async Task LookAsync(CancellationToken stop)
     {
         await expiry.Keeper.LookAsync(stop);
         var record = expiry.Keeper.Last!;
@@ -66,55 +77,21 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
         {
             Health?.Add(this);
         }
-
-        return null;
     }
 
-    private async Task<string?> SweepAsync(CancellationToken stop)
+    private async Task SweepAsync(CancellationToken stop)
     {
         if (await expiry.Sweep.RunAsync(stop) is { } counts && counts.Deleted + counts.Failed > 0)
         {
             LogSwept(Storage, counts.Deleted, counts.Expiring, counts.Failed);
         }
-
-        return null;
     }
 
-    /// <param name="what">Names the work for the log.</param>
-    /// <param name="work">Returns its failure, or throws it.</param>
-    /// <param name="stop">Ends the work.</param>
-    /// <param name="report">Learns after each time whether the work has failed for long.</param>
-    private async Task RepeatAsync(
-        string what, Func<CancellationToken, Task<string?>> work, CancellationToken stop, Action<bool>? report = null)
+    private async Task RenewAsync(CancellationToken stop)
     {
-        var step = TimeSpan.FromMilliseconds(expiry.Keeper.Settings.Step);
-        var (failingSince, loggedAt) = (default(long?), default(long?));
-        while (await TryAsync(work, stop) is var problem && !stop.IsCancellationRequested)
+        if (await expiry.RenewHeldAsync(stop) is { } problem)
         {
-            failingSince = problem is null ? null : failingSince ?? time.GetTimestamp();
-            report?.Invoke(failingSince is { } since && time.GetElapsedTime(since) >= Tolerance);
-            if (problem is not null && (loggedAt is not { } at || time.GetElapsedTime(at) >= LogAgain))
-            {
-                loggedAt = time.GetTimestamp();
-                LogFailed(Storage, what, problem);
-            }
-
-            await Task.Delay(step, time, stop).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
-    }
-
-    private static async Task<string?> TryAsync(Func<CancellationToken, Task<string?>> work, CancellationToken stop)
-    {
-        try
-        {
-            return stop.IsCancellationRequested ? null : await work(stop);
-        }
-#pragma warning disable CA1031 // If the renewals ended, states in use would be deleted.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            return failure.Message;
+            throw new GrainStateUnavailableException(problem);
         }
     }
 
@@ -125,7 +102,7 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
     private partial void LogGoesOn(string name);
 
     [LoggerMessage(4022, LogLevel.Warning, "Storage {Name}: expiry could not {Work}, and tries again. {Reason}")]
-    private partial void LogFailed(string name, string work, string reason);
+    private partial void LogFailed(Exception failure, string name, string work, string reason);
 
     [LoggerMessage(4023, LogLevel.Information,
         "Storage {Name}: {Deleted} states have expired, {Expiring} are not due yet, and {Failed} could not be read " +

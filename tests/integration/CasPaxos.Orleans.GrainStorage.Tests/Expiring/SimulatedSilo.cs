@@ -1,4 +1,5 @@
 using System.Text.Json;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
@@ -72,7 +73,11 @@ internal sealed class SimulatedSilo : IExpirySilo
     {
         if (_kind != SiloKind.Stranger)
         {
-            Start(() => new ExpiryWatch(_storage.Expiry!, Process.Time, NullLogger.Instance).RunAsync(default));
+            new ExpiryWatch(_storage.Expiry!, Process.Time, NullLogger.Instance)
+                .AddJobs(
+                    new JobRunner(Process.Time, Process.Threads, NullLogger.Instance).Add,
+                    JobPlace.Caretaker(() => ExpiryHosting.IsSweeper(this, caretaker: null)))
+                .ForEach(static job => job.Start());
         }
 
         foreach (var number in Enumerable.Range(place * BasketsEach, BasketsEach))

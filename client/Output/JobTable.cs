@@ -1,0 +1,38 @@
+using CasPaxos.Orleans;
+
+namespace CasPaxos.Client;
+
+/// <summary>Shows the background jobs of the silos.</summary>
+internal static class JobTable
+{
+    public static IEnumerable<string> FindWarnings(IEnumerable<SiloStatusInfo> silos) =>
+        from silo in silos
+        from job in silo.Jobs ?? []
+        where job.IsFailing
+        select job.LastError is null
+            ? job.Warning
+            : $"The background job '{job.Name}' keeps failing on silo {silo.Name}. {ErrorOf(job)}";
+
+    public static IEnumerable<string> Lines(IReadOnlyList<SiloStatusInfo> silos)
+    {
+        if (silos.Count == 0)
+        {
+            return ["Only silos know their jobs. Connect through a silo instead of directly to the stores."];
+        }
+
+        var table = new TextTable("JOB", "RUNS ON", "SILO", "LAST SUCCESS", "LAST FAILURE", "LAST ERROR");
+        var rows = silos.SelectMany(static silo => silo.Jobs ?? [], static (silo, job) => (Silo: silo, Job: job));
+        foreach (var (silo, job) in rows.OrderBy(static row => row.Job.Name, StringComparer.Ordinal))
+        {
+            table.Add(
+                job.Name, job.RunsOn, silo.Name ?? "-", Text(job.LastSuccess), Text(job.LastFailure), ErrorOf(job));
+        }
+
+        return table.Lines().Concat(silos.Where(static silo => silo.Jobs is null).Select(static silo =>
+            $"The jobs of {silo.Name ?? "one silo"} are not known. It has not answered, or a silo is older than 0.5."));
+    }
+
+    private static string ErrorOf(JobStatusInfo job) => job.LastError?.ReplaceLineEndings(" ") ?? "-";
+
+    private static string Text(DateTimeOffset? time) => time is null ? "-" : $"{time:u}";
+}

@@ -1,0 +1,32 @@
+namespace CasPaxos.Orleans;
+
+/// <summary>One background job of a silo, such as erasing or the backup, since the start of that silo.</summary>
+/// <param name="Name">Its name, which the log and the health check use too.</param>
+/// <param name="RunsOn">
+/// <c>every silo</c>; <c>caretaker</c> if one chosen silo runs it; <c>lease</c> if the silos compete for each run.
+/// </param>
+[GenerateSerializer, Immutable, Alias("caspaxos.JobStatusInfo")]
+public sealed record JobStatusInfo([property: Id(0)] string Name, [property: Id(1)] string RunsOn)
+{
+    /// <summary>The name of the entry in the data of the health check, which exists only during a problem.</summary>
+    internal const string HealthName = "jobs";
+
+    /// <summary>When the last successful run ended; null if there was none.</summary>
+    [Id(2)]
+    public DateTimeOffset? LastSuccess { get; init; }
+
+    /// <summary>When the last failed run ended; null if there was none.</summary>
+    [Id(3)]
+    public DateTimeOffset? LastFailure { get; init; }
+
+    /// <summary>Why that run failed; null if there was none, or if the caller may not see it.</summary>
+    [Id(4)]
+    public string? LastError { get; init; }
+
+    /// <summary>True if all its runs have failed for a minute or more. The silo's health is then degraded.</summary>
+    [Id(5)]
+    public bool IsFailing { get; init; }
+
+    /// <summary>The text for a job that keeps failing. It names no places.</summary>
+    internal string Warning => $"The background job '{Name}' keeps failing. Log event 2841 says why.";
+}

@@ -1,0 +1,101 @@
+using CasPaxos.Registers.Erasing;
+using CasPaxos.Registers.Roots;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Direct;
+
+/// <summary>
+/// Collects the parts that writers have left, and then erases deleted registers. After any failure both stay, and the
+/// next sweep finds them.
+/// </summary>
+internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
+{
+    private static readonly TimeSpan UploadAgeMin = TimeSpan.FromSeconds(5);
+
+    private bool _wasDenied;
+
+    public static BackgroundJob Of(RegisterHost host) =>
+        new($"erasing ({host.Options.Name})", host.Options.EraseInterval, new ErasingJob(host, host.Logger).RunAsync)
+        {
+            Place = host.Caretaker,
+            IsDue = () => host.IsOpen && host.View.CanList, // Slots in grain storage cannot list deleted registers.
+            LogFailure = static _ => { }, // Each of the two sweeps logs its own event.
+        };
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        try
+        {
+            await CollectAsync(stop);
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested)
+        {
+            LogCollectionFailed(failure);
+            throw;
+        }
+        finally
+        {
+            await EraseAsync(stop);
+        }
+    }
+
+    private async Task CollectAsync(CancellationToken stop)
+    {
+        var age = TimeSpan.FromTicks(
+            Math.Clamp(host.Options.TombstoneAge.Ticks, UploadAgeMin.Ticks, PartCollector.UploadAgeDefault.Ticks));
+        var counts = await PartStore.Of(host.Registers).Collector.SweepAsync(host.Options.ErasePrefix, age, stop);
+        if (counts.Rest is { } reason)
+        {
+            LogRests(reason);
+        }
+        else if (counts != default)
+        {
+            LogCollected(counts.Deleted, counts.Cancelled, counts.Waiting, counts.Skipped);
+        }
+    }
+
+    private async Task EraseAsync(CancellationToken stop)
+    {
+        try
+        {
+            var counts = await host.Registers.Client.Sweeper.EraseDeletedAsync(
+                host.Options.ErasePrefix, host.Options.TombstoneAge, SweepRests.Background, stop);
+            LogErased(counts.Erased, counts.TooYoung, counts.Incomplete, counts.Promises, counts.Repaired);
+            if (counts.Denied is { } reason && !_wasDenied)
+            {
+                LogDenied(reason);
+            }
+
+            _wasDenied = counts.Denied is not null;
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested)
+        {
+            LogErasureFailed(failure);
+            throw;
+        }
+    }
+
+    [LoggerMessage(1001, LogLevel.Information,
+        "Erased {Erased} deleted registers; {TooYoung} were deleted too recently, {Incomplete} wait for an acceptor. " +
+        "Erased {Promises} rows that held only a promise. Updated {Repaired} registers at outdated acceptors.")]
+    private partial void LogErased(long erased, long tooYoung, long incomplete, long promises, long repaired);
+
+    [LoggerMessage(1004, LogLevel.Warning, "Deleted registers are not erased. {Reason} This is logged only once.")]
+    private partial void LogDenied(string reason);
+
+    [LoggerMessage(1002, LogLevel.Warning, "The sweep for deleted registers failed. The next sweep tries again.")]
+    private partial void LogErasureFailed(Exception failure);
+
+    [LoggerMessage(1800, LogLevel.Information,
+        "Deleted {Deleted} unused parts of large values and logs. Ended {Cancelled} abandoned uploads; {Waiting} may " +
+        "still be in flight. {Skipped} parts wait for the next sweep.")]
+    private partial void LogCollected(long deleted, long cancelled, long waiting, long skipped);
+
+    [LoggerMessage(1801, LogLevel.Warning,
+        "Unused parts of large values and logs are kept, because of: {Reason}. When the data is recovered, run " +
+        "'caspaxos parts resume'.")]
+    private partial void LogRests(string reason);
+
+    [LoggerMessage(1802, LogLevel.Warning, "The sweep for unused parts failed. The next sweep tries again.")]
+    private partial void LogCollectionFailed(Exception failure);
+}
