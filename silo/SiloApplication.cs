@@ -4,6 +4,7 @@ using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Validation;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration.Json;
@@ -69,7 +70,9 @@ internal static class SiloApplication
         });
         DescriptorReserve.AddTo(services);
         var application = builder.Build();
-        tls?.LogTo(application.Services.GetRequiredService<ILoggerFactory>());
+        var loggers = application.Services.GetRequiredService<ILoggerFactory>();
+        SettingsWarnings.Log(options, loggers.CreateLogger(SettingsWarnings.Category));
+        tls?.LogTo(loggers);
         Endpoints.Map(application);
         return application;
     }

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.Globalization;
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Validation;
 
 namespace CasPaxos.Client;
 
@@ -228,7 +228,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         try
         {
             return string.IsNullOrEmpty(file) ? null
-                : File.ReadAllText(file) is var text && !string.IsNullOrWhiteSpace(text) ? text
+                : File.ReadAllText(PathText.Read(file)) is var text && !string.IsNullOrWhiteSpace(text) ? text
                 : throw CommandFailedException.Usage($"The {what} file '{file}' is empty.");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -242,9 +242,8 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         var seconds = parsed.GetValue(GlobalOptions.Timeout);
         if (seconds is null && environment("CASPAXOS_TIMEOUT") is { Length: > 0 } text)
         {
-            seconds = double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-                ? number
-                : throw CommandFailedException.Usage($"CASPAXOS_TIMEOUT must be a number of seconds, not '{text}'.");
+            seconds = DurationText.ReadIn(TimeSpan.FromSeconds(1), text) ?? throw CommandFailedException.Usage(
+                $"CASPAXOS_TIMEOUT must be a number of seconds, or a time such as 30s or 2m, not '{text}'.");
         }
 
         return seconds switch

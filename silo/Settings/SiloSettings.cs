@@ -163,7 +163,8 @@ internal static class SiloSettings
         var options = new T();
         try
         {
-            Clean(section, typeof(T), errors).Bind(options);
+            new SettingValues(warning => SettingsWarnings.Add(options, warning), errors.Add)
+                .Read(Clean(section, typeof(T), errors), typeof(T)).Bind(options);
         }
         catch (InvalidOperationException failure)
         {
@@ -181,7 +182,8 @@ internal static class SiloSettings
             var clean = section.Clean(type);
             errors.AddRange(SettingsBinder.Match(clean, type)
                 .Where(static found => IsRefused(found.Key, found.Options, found.Setting))
-                .Select(static found => $"{found.Key.Path}: there is no such setting."));
+                .Select(static found => $"{found.Key.Path}: there is no such setting." +
+                    (found.Setting is null ? HintFor(found.Key, found.Options) : "")));
             return clean;
         }
         catch (OrleansConfigurationException unusable)
@@ -189,6 +191,9 @@ internal static class SiloSettings
             throw new SettingsException([unusable.Message]); // All further errors would follow from this one.
         }
     }
+
+    private static string HintFor(IConfigurationSection key, Type options) => UnknownKeys.Hint(
+        key.Key, SettingsBinder.KeysOf(options).Concat(options == typeof(CasPaxosOptions) ? ["Cluster"] : []));
 
     /// <summary>
     /// True for a key that stops the start. A misspelt one would otherwise be ignored, and its default would apply

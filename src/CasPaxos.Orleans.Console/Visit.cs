@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Validation;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -52,8 +53,8 @@ internal sealed class Visit(HttpContext context)
         (_form[name].FirstOrDefault() ?? "").Replace("\r\n", "\n", StringComparison.Ordinal);
 
     /// <summary>Returns a number of the form; null if its field is empty.</summary>
-    public int? Number(string name) => Field(name) is "" ? null
-        : int.TryParse(Field(name), out var number) ? number
+    public int? Number(string name) => string.IsNullOrWhiteSpace(Field(name)) ? null
+        : NumberText.Read(Field(name)) is >= int.MinValue and <= int.MaxValue and var number ? (int)number
         : throw new ArgumentException($"The field '{name}' must be a whole number, not '{Field(name)}'.");
 
     /// <exception cref="ArgumentException">A POST has no valid form within the limit.</exception>

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Direct;
@@ -20,7 +21,7 @@ internal static class OptionLimits
         {
             if (value < min || value > max)
             {
-                errors.AddError($"{value} is outside {min} to {max}.", name);
+                errors.AddError($"{value} is outside {min} to {max}.{Explain(value)}", name);
             }
         }
 
@@ -28,7 +29,7 @@ internal static class OptionLimits
         {
             if (value <= TimeSpan.Zero || value > max)
             {
-                errors.AddError($"{value} is outside (0 s, {max}].", name);
+                errors.AddError($"{value} is outside (0 s, {max}].{Explain(value)}", name);
             }
         }
 
@@ -40,4 +41,9 @@ internal static class OptionLimits
             }
         }
     }
+
+    /// <summary>In settings, 30 and 30:00:00 mean 30 days, which is easy to miss in 30.00:00:00.</summary>
+    private static string Explain(TimeSpan value) => value.Days > 0
+        ? $" That is {DurationText.Describe(value)}. Write the time with its unit, such as 30s or 20m."
+        : "";
 }

@@ -65,12 +65,13 @@ internal sealed class ServiceWatchSource(
     {
         CallerToken.Show(options.Token);
         var candidates = new RegisterRoutes(routes, StableHash.ComputeHash(request.Target));
+        var grace = options.ResendAfter < options.Timeout ? options.ResendAfter : options.Timeout;
         for (var attempt = 1; attempt <= 2 && !cancellationToken.IsCancellationRequested; attempt++)
         {
             var route = candidates.Next();
             var call = OperationSender.Begin(() => route.WatchAsync(request));
             await ((Task)call)
-                .WaitAsync(request.Wait + (attempt * options.ResendAfter), Process.Time, cancellationToken)
+                .WaitAsync(request.Wait + (attempt * grace), Process.Time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompletedSuccessfully
                 || call.Exception?.InnerException is UnauthorizedAccessException or FormatException)

@@ -9,36 +9,64 @@ internal static partial class DurationText
     /// <returns>Null if the text is no length of time. A number without a unit is none.</returns>
     public static TimeSpan? Read(string text)
     {
-        if (text.Count(static one => one == ':') == 2)
+        text = TypedText.Plain(text);
+
+        // .NET takes 48:00:00 for 48 days.
+        if (Clock().Match(text) is { Success: true, Groups: [_, var days, var hours, var minutes, var seconds] })
         {
-            // .NET takes 48:00:00 for 48 days.
-            return Clock().Match(text) is { Success: true, Groups: [_, var hours, var minutes, var seconds] }
-                ? new TimeSpan((int)Number(hours), (int)Number(minutes), (int)Number(seconds))
-                : null;
+            return FromSeconds(
+                (Number(days) * 86_400) + (Number(hours) * 3_600) + (Number(minutes) * 60) + Number(seconds));
         }
 
-        if (Parts().Match(text) is not { Success: true, Groups: [_, var numbers, var units] })
-        {
-            return null;
-        }
-
-        return TimeSpan.FromSeconds(
-            numbers.Captures.Zip(units.Captures, static (number, unit) => Number(number) * SecondsOf(unit)).Sum());
+        return Parts().Match(text) is { Success: true, Groups: [_, var numbers, var units] }
+            ? FromSeconds(
+                numbers.Captures.Zip(units.Captures, static (number, unit) => Number(number) * SecondsOf(unit)).Sum())
+            : null;
     }
 
-    private static int SecondsOf(Capture unit) =>
-        char.ToLowerInvariant(unit.Value[0]) switch { 'd' => 86_400, 'h' => 3_600, 'm' => 60, _ => 1 };
+    /// <summary>Reads a value whose name has its unit, so that a plain number is clear too.</summary>
+    /// <returns>The number of those units; null if the text is neither a number nor a length of time.</returns>
+    public static double? ReadIn(TimeSpan unit, string text) =>
+        double.TryParse(TypedText.Plain(text), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : NumberText.Read(text) ?? Read(text) / unit;
 
-    private static double Number(Capture digits) =>
-        double.Parse(digits.Value.Replace(',', '.'), CultureInfo.InvariantCulture);
+    /// <summary>Writes a time in words that <see cref="Read"/> takes, such as "2 days 30 minutes".</summary>
+    public static string Describe(TimeSpan time)
+    {
+        (int Count, string Unit)[] parts =
+        [
+            (time.Days, "day"), (time.Hours, "hour"), (time.Minutes, "minute"), (time.Seconds, "second"),
+            (time.Milliseconds, "millisecond"),
+        ];
+        return string.Join(' ', parts.Where(static part => part.Count != 0)
+            .Select(static part => $"{part.Count} {part.Unit}{(part.Count == 1 ? "" : "s")}")
+            .DefaultIfEmpty("0 seconds"));
+    }
 
-    [GeneratedRegex(@"^\s*([0-9]{1,6}):([0-5][0-9]):([0-5][0-9])\s*\z")]
+    private static TimeSpan? FromSeconds(decimal seconds) =>
+        seconds * TimeSpan.TicksPerSecond is var ticks and <= long.MaxValue ? new TimeSpan((long)ticks) : null;
+
+    private static decimal SecondsOf(Capture unit) => unit.Value.ToUpperInvariant() switch
+    {
+        ['W', ..] => 604_800,
+        ['D', ..] => 86_400,
+        ['H', ..] => 3_600,
+        "MS" or ['M', 'I', 'L', ..] => 0.001m,
+        ['M', ..] => 60,
+        _ => 1,
+    };
+
+    private static decimal Number(Capture digits) =>
+        digits.Length == 0 ? 0 : decimal.Parse(digits.Value.Replace(',', '.'), CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"^(?:([0-9]{1,8})\.)?([0-9]{1,6}):([0-5][0-9]):([0-5][0-9](?:\.[0-9]{1,7})?)\z")]
     private static partial Regex Clock();
 
-    /// <summary>Three digits after a comma could be thousands, so only two are allowed.</summary>
+    /// <summary>Three digits after a comma or a point could be thousands, so they must follow a zero.</summary>
     [GeneratedRegex(
-        @"^\s*(?:([0-9]{1,6}(?:[.,][0-9]{1,2})?)\s*"
-        + @"(d|days?|h|hrs?|hours?|m|mins?|minutes?|s|secs?|seconds?)\s*){1,4}\z",
+        @"^(?:([0-9]{1,10}(?:[.,][0-9]{1,2})?|0[.,][0-9]{3,7})\s*"
+        + @"(w|weeks?|d|days?|h|hrs?|hours?|m|mins?|minutes?|s|secs?|seconds?|ms|milliseconds?)\s*){1,5}\z",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Parts();
 }

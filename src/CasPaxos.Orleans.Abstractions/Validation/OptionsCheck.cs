@@ -40,7 +40,8 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
         SettingsWarnings.Log(
             options, services.GetRequiredService<ILoggerFactory>().CreateLogger(SettingsWarnings.Category));
         var result = ActivatorUtilities.CreateInstance<TValidator>(services).Validate(name, options);
-        return result.Failed ? new OptionsValidationException(name, typeof(TOptions), result.Failures) : null;
+        var failures = SettingsWarnings.FindRefusals(options).Concat(result.Failures ?? []).ToList();
+        return failures is [] ? null : new OptionsValidationException(name, typeof(TOptions), failures);
     }
 }
 

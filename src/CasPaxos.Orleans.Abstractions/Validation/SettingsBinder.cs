@@ -15,10 +15,17 @@ internal static class SettingsBinder
     /// <exception cref="OrleansConfigurationException">A value does not have the type of its setting.</exception>
     public static void BindTo(this IConfiguration section, object options, params IEnumerable<string> others)
     {
-        section = section.Clean(options.GetType());
+        var (type, errors) = (options.GetType(), new List<string>());
+        section = new SettingValues(warning => SettingsWarnings.Add(options, warning), errors.Add)
+            .Read(section.Clean(type), type);
+        if (errors.Count > 0)
+        {
+            throw new OrleansConfigurationException(string.Join(' ', errors));
+        }
+
         try
         {
-            Examine(section, options.GetType(), others, warning => SettingsWarnings.Add(options, warning));
+            Examine(section, options, others);
             section.Bind(options);
         }
         catch (InvalidOperationException wrong)
@@ -37,10 +44,6 @@ internal static class SettingsBinder
     /// <summary>The keys of the settings of an options type, and those that name their files.</summary>
     public static IEnumerable<string> KeysOf(Type options) => SettingsOf(options)
         .SelectMany(setting => new[] { setting.Name, SettingsText.FileKeyOf(setting) }).OfType<string>();
-
-    /// <summary>The warning for a key that no options have.</summary>
-    public static string Unknown(IConfigurationSection key) =>
-        $"{key.Path} is not a setting, and has no effect. Correct its name or remove it.";
 
     /// <summary>The lists among the settings of an options type.</summary>
     public static IEnumerable<PropertyInfo> ListsOf(Type options) =>
@@ -76,17 +79,19 @@ internal static class SettingsBinder
         }
     }
 
-    private static void Examine(IConfiguration section, Type type, IEnumerable<string> others, Action<string> warn)
+    private static void Examine(IConfiguration section, object options, IEnumerable<string> others)
     {
-        foreach (var (key, options, setting) in Match(section, type))
+        foreach (var (key, type, setting) in Match(section, options.GetType()))
         {
+            var siblings = type == options.GetType() ? others : [];
             if (setting is not null)
             {
-                ExamineValue(key, setting.PropertyType, warn);
+                ExamineValue(key, setting.PropertyType, warning => SettingsWarnings.Add(options, warning));
             }
-            else if (options != type || !others.Contains(key.Key, StringComparer.OrdinalIgnoreCase))
+            else if (!siblings.Contains(key.Key, StringComparer.OrdinalIgnoreCase))
             {
-                warn(Unknown(key));
+                SettingsWarnings.Add(options, UnknownKeys.Describe(key, KeysOf(type).Concat(siblings)));
+                UnknownKeys.Guard(key, options);
             }
         }
     }
@@ -144,6 +149,7 @@ internal static class SettingsBinder
 
         foreach (var each in list.GetChildren())
         {
+            UnknownKeys.CheckRule(list.Key, each, item);
             each.Bind(Activator.CreateInstance(item));
         }
     }

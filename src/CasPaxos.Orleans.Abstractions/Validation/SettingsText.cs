@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
 
@@ -34,6 +33,12 @@ internal static class SettingsText
     {
         var changes = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         Collect(section, options, changes);
+        return section.With(changes);
+    }
+
+    /// <summary>Returns a section with new values, by their paths. Null removes a key.</summary>
+    public static IConfiguration With(this IConfiguration section, Dictionary<string, string?> changes)
+    {
         if (changes.Count == 0)
         {
             return section;
@@ -55,13 +60,9 @@ internal static class SettingsText
             var type = item ?? setting.PropertyType;
             foreach (var one in item is null ? [key] : key.GetChildren())
             {
-                if (Trimmed.Contains(setting.Name) && one.Value is { } text && Trim(text) != text)
+                if (Trimmed.Contains(setting.Name) && one.Value is { } text && TypedText.Trim(text) != text)
                 {
-                    changes[one.Path] = Trim(text);
-                }
-                else if (setting.IsDefined(typeof(NeedsUnitAttribute)) && !string.IsNullOrWhiteSpace(one.Value))
-                {
-                    changes[one.Path] = ReadAge(one.Path, Trim(one.Value)).ToString();
+                    changes[one.Path] = TypedText.Trim(text);
                 }
                 else if (type.IsClass && type != typeof(string) && one.GetChildren().Any())
                 {
@@ -101,21 +102,13 @@ internal static class SettingsText
             // Silos of older versions use every character of a secret: see SecretForms.
             var text = Read(file);
             changes[isList ? $"{key.Path}:{FileSuffix}{count++}" : key.Path] =
-                key.Key.EndsWith("Secrets", StringComparison.Ordinal) ? text : Trim(text);
+                key.Key.EndsWith("Secrets", StringComparison.Ordinal) ? text : TypedText.Trim(text);
         }
     }
 
-    /// <summary>A wrong age deletes data, so it needs a unit. .NET takes 20 and 24:00:00 for days.</summary>
-    private static TimeSpan ReadAge(string path, string text) =>
-        text.ToUpperInvariant() is "0" or "NEVER" ? TimeSpan.Zero
-        : DurationText.Read(text) is { } age ? age
-        : text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out age) ? age
-        : throw new OrleansConfigurationException(
-            $"{path} is '{text}', but must be a time with its unit, such as 30d, 12h or 20m, or else never.");
-
     private static string Read(IConfigurationSection key)
     {
-        var path = Trim(key.Value!);
+        var path = PathText.Read(key.Value!);
         string problem;
         try
         {
@@ -140,6 +133,4 @@ internal static class SettingsText
         throw new OrleansConfigurationException(
             $"{key.Path}: the file{quoted} {problem}. Name a file that contains only the value.");
     }
-
-    private static string Trim(string text) => text.Trim().Trim('\uFEFF').Trim();
 }

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Validation;
 
 /// <summary>
-/// The settings that had no effect on an options object. They are logged when a silo or client starts, and do not stop
-/// it: a settings file may be shared with other versions and other programs.
+/// The settings that had no effect on an options object, or a surprising one. They are logged when a silo or client
+/// starts. Only a refusal stops it: a settings file may be shared with other versions and other programs.
 /// </summary>
 /// <remarks>They are kept beside the object, because the code that binds options has no logger.</remarks>
 internal static partial class SettingsWarnings
@@ -15,9 +15,19 @@ internal static partial class SettingsWarnings
 
     private static readonly ConditionalWeakTable<object, SortedSet<string>> Warnings = [];
 
+    private static readonly ConditionalWeakTable<object, SortedDictionary<string, Func<bool>>> Refusals = [];
+
     /// <summary>Adds a warning while the options are built. One that was added before has no effect.</summary>
     public static void Add(object options, string warning) =>
         Warnings.GetValue(options, static _ => new(StringComparer.Ordinal)).Add(warning);
+
+    /// <summary>Adds a mistake that stops the start if it still applies after the application's code has run.</summary>
+    public static void AddRefusal(object options, string message, Func<bool> applies) =>
+        Refusals.GetValue(options, static _ => new(StringComparer.Ordinal))[message] = applies;
+
+    public static IEnumerable<string> FindRefusals(object options) => Refusals.TryGetValue(options, out var refusals)
+        ? refusals.Where(static one => one.Value()).Select(static one => one.Key)
+        : [];
 
     public static void Log(object options, ILogger logger)
     {

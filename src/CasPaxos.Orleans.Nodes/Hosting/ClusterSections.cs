@@ -91,7 +91,7 @@ internal static class ClusterSections
             foreach (var key in HostSettings.Find(host, services, HostSettings.Root).GetChildren()
                 .Where(key => !known.Contains(key.Key, StringComparer.OrdinalIgnoreCase)))
             {
-                SettingsWarnings.Add(settings, SettingsBinder.Unknown(key));
+                SettingsWarnings.Add(settings, UnknownKeys.Describe(key, known));
             }
         });
 

@@ -10,11 +10,11 @@ public sealed class DurationTextTests
     [InlineData("1h 30min", 5_400)]
     [InlineData("1,5h", 5_400)]
     [InlineData("48:00:00", 172_800)]
+    [InlineData("5000ms", 5)]
     [InlineData("2", null)]
     [InlineData("2:30", null)]
     [InlineData("-2h", null)]
     [InlineData("1,000s", null)]
-    [InlineData("500ms", null)]
     [InlineData("2 months", null)]
     [InlineData("", null)]
     public void A_time_needs_its_unit(string text, int? seconds) =>

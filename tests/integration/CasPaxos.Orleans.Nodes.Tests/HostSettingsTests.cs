@@ -168,7 +168,7 @@ public sealed class HostSettingsTests
 
     [Theory]
     [InlineData("CasPaxos:Acess:0:Name=ops", "CasPaxos:Acess is not a setting")]
-    [InlineData("CasPaxos:Access:0:Prefx=shop/", "CasPaxos:Access:0:Prefx is not a setting")]
+    [InlineData("CasPaxos:Access:0:Comment=ours", "CasPaxos:Access:0:Comment is not a setting")]
     [InlineData("CasPaxos:Coordination:Ownr=me", "CasPaxos:Coordination:Ownr is not a setting")]
     [InlineData("CasPaxos:Cluster:DataDir=/data", "CasPaxos:Cluster:DataDir is not a setting")]
     [InlineData("Orleans:Reminders:Timeot=00:00:01", "Orleans:Reminders:Timeot is not a setting")]
@@ -183,14 +183,14 @@ public sealed class HostSettingsTests
 
     [Theory]
     [InlineData("CasPaxos:Token")]
-    [InlineData("CasPaxos:Client:Tokn")]
+    [InlineData("CasPaxos:Client:Tokn", " Did you mean Token?")]
     [InlineData("CasPaxos:Cluster:Token")]
-    public void A_client_names_a_misplaced_token_but_not_its_value(string key)
+    public void A_client_names_a_misplaced_token_but_not_its_value(string key, string hint = "")
     {
         using var client = SettingsHost.Client([.. Cluster(), .. Rule(), $"{key}={Token}"]);
 
         Assert.Equal(
-            $"{key} is not a setting, and has no effect. Correct its name or remove it.",
+            $"{key} is not a setting, and has no effect.{hint} Correct its name or remove it.",
             Assert.Single(client.Validate()));
     }
 
@@ -198,7 +198,7 @@ public sealed class HostSettingsTests
     public void A_value_in_the_application_s_own_format_does_not_stop_the_start_if_its_code_sets_it()
     {
         using var silo = SettingsHost.Silo(
-            [.. Cluster(), "CasPaxos:Slots:0=http://a:7070", "CasPaxos:Timeout=7s"],
+            [.. Cluster(), "CasPaxos:Slots:0=http://a:7070", "CasPaxos:Timeout=PT7S"],
             builder => builder.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"))
                 .AddCasPaxos(options =>
                 {
@@ -214,7 +214,7 @@ public sealed class HostSettingsTests
     [InlineData("CasPaxos:Access:0:Rights=Everything", "CasPaxos:Access:0:Rights")]
     [InlineData($"CasPaxos:Access:Token={Token}", "Number the items, as in CasPaxos:Access:0:Name")]
     [InlineData($"CasPaxos:Access={Token}", "Number the items")]
-    [InlineData("CasPaxos:Timeout=5s", "CasPaxos:Timeout")]
+    [InlineData("CasPaxos:Timeout=soon", "CasPaxos:Timeout")]
     [InlineData("CasPaxos:Cluster:Listen:0=127.0.0.1:1", "CasPaxos:Cluster:Listen is a single value")]
     public void A_value_that_cannot_be_read_stops_the_start(string setting, string message)
     {

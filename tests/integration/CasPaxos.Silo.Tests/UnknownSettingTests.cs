@@ -17,8 +17,8 @@ public sealed class UnknownSettingTests
     {
         var failure = Assert.Throws<SettingsException>(() => Read(key));
 
-        Assert.Equal(
-            [$"{named}: there is no such setting."], failure.Message.Split('\n').Skip(1).Select(line => line.Trim()));
+        var line = Assert.Single(failure.Message.Split('\n').Skip(1)).Trim();
+        Assert.Matches($@"^{named}: there is no such setting\.( Did you mean \w+\?)?$", line);
     }
 
     [Theory]

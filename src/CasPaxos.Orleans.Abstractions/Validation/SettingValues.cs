@@ -1,0 +1,161 @@
+using System.Globalization;
+using System.Reflection;
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Configuration;
+
+namespace CasPaxos.Orleans.Validation;
+
+/// <summary>
+/// Rewrites values such as 6h or 4MiB in the form that .NET's binder takes. A value that the binder can read keeps its
+/// meaning, with a warning where that surprises. The end of a setting's name marks a path or a number of days, and the
+/// word Bytes marks a size.
+/// </summary>
+/// <param name="warn">Gets each warning.</param>
+/// <param name="refuse">Gets the message for each value that cannot be read. That value is then left out.</param>
+internal sealed partial class SettingValues(Action<string> warn, Action<string> refuse)
+{
+    /// <summary>A longer text is not quoted, because it may be a misplaced secret.</summary>
+    private const int QuotedLengthMax = 31;
+
+    /// <summary>Returns a copy of a section with values for the binder.</summary>
+    public IConfiguration Read(IConfiguration section, Type options)
+    {
+        var changes = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (key, _, setting) in SettingsBinder.Match(section, options))
+        {
+            if (setting is not null && key.Value is { } text && Read(key, setting) is var read && read != text)
+            {
+                changes[key.Path] = read;
+            }
+        }
+
+        return section.With(changes);
+    }
+
+    private string? Read(IConfigurationSection key, PropertyInfo setting)
+    {
+        var type = Nullable.GetUnderlyingType(setting.PropertyType) ?? setting.PropertyType;
+        if (!type.IsValueType)
+        {
+            return type == typeof(string) && PathName().IsMatch(setting.Name) ? ReadPath(key, setting) : key.Value;
+        }
+
+        var text = TypedText.Plain(key.Value!);
+        if (type == typeof(TimeSpan) && text.Length > 0)
+        {
+            return setting.IsDefined(typeof(NeedsUnitAttribute)) ? ReadAge(key, text) : ReadDuration(key, text);
+        }
+
+        return CanBind(key, setting.PropertyType) ? key.Value
+            : type == typeof(TimeSpan) ? ReadDuration(key, text)
+            : type == typeof(int) ? ReadNumber(key, setting.Name, int.MaxValue)
+            : type == typeof(long) ? ReadNumber(key, setting.Name, long.MaxValue)
+            : type == typeof(bool) ? ReadBoolean(key, text)
+            : type == typeof(Guid) ? Guid.TryParse(text, out _) ? text : Refuse(key, "a GUID")
+            : !type.IsEnum || Enum.TryParse(type, text, ignoreCase: true, out _) ? text
+            : Refuse(key, $"one of {string.Join(", ", Enum.GetNames(type))}");
+    }
+
+    private string? ReadDuration(IConfigurationSection key, string text)
+    {
+        var typed = DurationText.Read(text);
+        if (!TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var bound))
+        {
+            return typed is null || Months().IsMatch(text)
+                ? Refuse(key, "a time with its unit, such as 500ms, 30s, 20m, 6h or 7d")
+                : $"{typed}";
+        }
+
+        // .NET takes 60 and 48:00:00 for days, and 00:30 for half an hour.
+        if (bound > TimeSpan.Zero && bound != typed)
+        {
+            WarnOfMeaning(key, text, bound);
+        }
+
+        return text;
+    }
+
+    /// <summary>A wrong age deletes data, so it needs a unit.</summary>
+    private string? ReadAge(IConfigurationSection key, string text)
+    {
+        TimeSpan? age = text.ToUpperInvariant() is "0" or "NEVER" ? TimeSpan.Zero
+            : DurationText.Read(text) is { } typed ? typed
+            : text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var bound) ? bound
+            : null;
+        if (age is not null && Months().IsMatch(text))
+        {
+            WarnOfMeaning(key, text, age.Value);
+        }
+
+        return age?.ToString() ?? Refuse(key, "a time with its unit, such as 30d, 12h or 20m, or else never");
+    }
+
+    private string? ReadNumber(IConfigurationSection key, string name, long max)
+    {
+        var (number, kind) =
+            name.Contains("Bytes", StringComparison.Ordinal)
+                ? (SizeText.Read(key.Value!), "a number of bytes, or a size such as 512KiB, 4MiB or 1GB")
+            : name.EndsWith("Days", StringComparison.Ordinal)
+                ? (ReadDays(key.Value!), "a whole number of days, such as 14 or 14d")
+            : (NumberText.Read(key.Value!), "a whole number, such as 1000");
+        return number is null ? Refuse(key, kind)
+            : number > max || number < -max ? Refuse(key, $"0 to {max}")
+            : number.Value.ToString(CultureInfo.InvariantCulture);
+
+        static long? ReadDays(string text) => DurationText.Read(text) is { } time && double.IsInteger(time.TotalDays)
+            ? time.Days
+            : NumberText.Read(text);
+    }
+
+    private string? ReadBoolean(IConfigurationSection key, string text) => text.ToUpperInvariant() switch
+    {
+        "TRUE" or "YES" or "ON" or "1" => bool.TrueString,
+        "FALSE" or "NO" or "OFF" or "0" => bool.FalseString,
+        _ => Refuse(key, "true or false"),
+    };
+
+    /// <summary>A store must be where every release looks for it, also while its folder is missing.</summary>
+    private string ReadPath(IConfigurationSection key, PropertyInfo setting)
+    {
+        var path = setting.Name == "DataDirectory" ? key.Value! : PathText.Read(key.Value!);
+        if (PathText.Expand(path) is [_, ..] meant && meant != path)
+        {
+            warn(
+                $"{key.Path} is taken exactly as it is written, '{path.ReplaceLineEndings(@"\n")}', because data " +
+                $"may be there. If you mean '{meant}', move the files there and write that path.");
+        }
+
+        return path;
+    }
+
+    private void WarnOfMeaning(IConfigurationSection key, string text, TimeSpan time) => warn(
+        $"{key.Path} is '{text}', which means {DurationText.Describe(time)}. Write the time with its unit, such as " +
+        "30s, 20m, 6h or 7d.");
+
+    private string? Refuse(IConfigurationSection key, string expected)
+    {
+        var text = TypedText.Plain(key.Value!);
+        refuse($"{key.Path} {(text.Length > QuotedLengthMax ? "" : $"is '{text}', but ")}must be {expected}.");
+        return null;
+    }
+
+    private static bool CanBind(IConfigurationSection key, Type type)
+    {
+        try
+        {
+            _ = key.Get(type);
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
+        }
+    }
+
+    [GeneratedRegex("(Directory|Path|File|^ContinuousBackup)$")]
+    private static partial Regex PathName();
+
+    /// <summary>Other programs take 6M for six months.</summary>
+    [GeneratedRegex(@"^[0-9.,]+\s*M$")]
+    private static partial Regex Months();
+}

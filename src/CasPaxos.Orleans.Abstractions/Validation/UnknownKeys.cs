@@ -1,0 +1,139 @@
+using System.Collections;
+using Microsoft.Extensions.Configuration;
+
+namespace CasPaxos.Orleans.Validation;
+
+/// <summary>
+/// Judges the keys that name no setting. Most get a warning, because a settings file may be shared with other versions.
+/// But a key stops the start if ignoring it could delete more data, or allow more, than its author has meant.
+/// </summary>
+internal static class UnknownKeys
+{
+    private const string Access = "Access";
+    private const string ExpiryRules = "ExpiryRules";
+    private const string Danger = "Ignoring it could delete or allow more than you intend.";
+    private const string Remedy = "Correct its name or remove it.";
+
+    /// <summary>The single values whose defaults delete data, or leave it unencrypted.</summary>
+    private static readonly string[] Protective =
+        ["RetentionAge", "RetentionBytes", "BackupsKept", "ContinuousBackupDays", "ContinuousBackupKeyFile"];
+
+    private static readonly RuleList[] RuleLists =
+    [
+        new(Access, "Prefix", ["Rights"], "CasPaxos:Access"),
+        new(ExpiryRules, "StateName", ["GrainType", "ExpireAfter"], "Orleans:GrainStorage:NAME:ExpiryRules"),
+    ];
+
+    private static readonly string[] Comments = ["Comment", "Comments", "Description", "Note", "Notes"];
+
+    /// <summary>The warning for a key that is none of the known ones.</summary>
+    public static string Describe(IConfigurationSection key, IEnumerable<string> known) =>
+        $"{key.Path} is not a setting, and has no effect.{Hint(key.Key, known)} {Remedy}";
+
+    /// <summary>Returns a blank and a sentence with the nearest of the known keys; empty if none is near.</summary>
+    public static string Hint(string key, IEnumerable<string> known) =>
+        (FindMisspelt(key, known) ?? FindSimilar(key, known)) is { } meant ? $" Did you mean {meant}?" : "";
+
+    /// <summary>Refuses a key of a rule that may be meant to narrow the rule. So no reload applies it either.</summary>
+    /// <exception cref="OrleansConfigurationException">The rule has such a key.</exception>
+    public static void CheckRule(string list, IConfigurationSection rule, Type type)
+    {
+        if (Array.Find(RuleLists, one => one.Name.Equals(list, StringComparison.OrdinalIgnoreCase)) is not { } kind)
+        {
+            return;
+        }
+
+        var known = SettingsBinder.KeysOf(type).ToList();
+        var isNarrow = !string.IsNullOrWhiteSpace(rule[kind.Narrowing]);
+        foreach (var key in rule.GetChildren().Where(key => SettingsBinder.Find(type, key.Key) is null))
+        {
+            if (!IsComment(key.Key) && Hint(key.Key, known) is var hint && (hint.Length > 0 || !isNarrow))
+            {
+                throw new OrleansConfigurationException(
+                    $"{key.Path} is not a setting.{hint} {Danger} A rule has the keys {string.Join(", ", known)}.");
+            }
+        }
+    }
+
+    /// <summary>Lets an unknown key stop the start if the finished options lack the protection that it means.</summary>
+    public static void Guard(IConfigurationSection key, object options)
+    {
+        var type = options.GetType();
+        var rules = Array.Find(RuleLists, list => key.GetChildren().Any(list.IsItem));
+        if (IsComment(key.Key) || (rules?.Name ?? FindMisspelt(key.Key, SettingsBinder.KeysOf(type))) is not { } meant)
+        {
+            return;
+        }
+
+        var isElsewhere = rules is not null && SettingsBinder.Find(type, meant) is null;
+        SettingsWarnings.AddRefusal(
+            options,
+            $"{key.Path} is not a setting. Did you mean {(isElsewhere ? rules!.Place : meant)}? {Danger} {Remedy}",
+            applies: () => isElsewhere || IsUnprotected(options, meant));
+    }
+
+    private static bool IsUnprotected(object options, string meant)
+    {
+        return meant switch
+        {
+            Access => ValueOf(options, Access) is IList { Count: 0 }, // Without a rule, everybody may do everything.
+            ExpiryRules => ValueOf(options, ExpiryRules) is IList { Count: > 0 } || !IsDefault("ExpireAfter"),
+            _ => Protective.Contains(meant) && IsDefault(meant),
+        };
+
+        bool IsDefault(string name) =>
+            Equals(ValueOf(options, name), ValueOf(Activator.CreateInstance(options.GetType())!, name));
+
+        static object? ValueOf(object owner, string name) =>
+            SettingsBinder.Find(owner.GetType(), name)?.GetValue(owner);
+    }
+
+    /// <summary>People also switch a key off in this way, since JSON has no comments.</summary>
+    private static bool IsComment(string key) =>
+        key is ['/' or '#' or '_' or '$', ..] || Comments.Contains(key, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Allows one slip for every three letters, and three at most.</summary>
+    private static string? FindMisspelt(string key, IEnumerable<string> known) =>
+        (from name in known
+         let distance = Distance(Letters(key), Letters(name))
+         where distance <= Math.Min(3, name.Length / 3)
+         orderby distance
+         select name).FirstOrDefault();
+
+    /// <summary>Finds DataDirectory for DataDir, and Prefix for KeyPrefix.</summary>
+    private static string? FindSimilar(string key, IEnumerable<string> known) => known
+        .Where(name => Contains(Letters(name), Letters(key)) || Contains(Letters(key), Letters(name)))
+        .MinBy(name => Math.Abs(name.Length - key.Length));
+
+    private static bool Contains(string whole, string part) =>
+        3 * part.Length > whole.Length && whole.Contains(part, StringComparison.Ordinal);
+
+    private static string Letters(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToUpperInvariant();
+
+    /// <summary>Levenshtein's distance.</summary>
+    private static int Distance(string from, string to)
+    {
+        var row = Enumerable.Range(0, to.Length + 1).ToArray();
+        foreach (var letter in from)
+        {
+            var diagonal = row[0]++;
+            for (var i = 1; i <= to.Length; i++)
+            {
+                var replaced = diagonal + (letter == to[i - 1] ? 0 : 1);
+                diagonal = row[i];
+                row[i] = Math.Min(replaced, Math.Min(row[i], row[i - 1]) + 1);
+            }
+        }
+
+        return row[^1];
+    }
+
+    /// <param name="Name">The setting with the rules.</param>
+    /// <param name="Narrowing">The key without which a rule covers more.</param>
+    /// <param name="Required">The keys by which such a rule is recognised under any name.</param>
+    /// <param name="Place">The documented path of the list.</param>
+    private sealed record RuleList(string Name, string Narrowing, string[] Required, string Place)
+    {
+        public bool IsItem(IConfigurationSection item) => Required.All(key => item[key] is not null);
+    }
+}
