@@ -115,8 +115,7 @@ internal sealed partial class CasPaxosGrainStorage(
                 : await FinalizeAsync(call, progress, earlier);
             if (isApplied && earlier.Writes(value))
             {
-                await RenewAsync(call, progress, earlier);
-                return Done(call, progress.Reached);
+                return await ConfirmAsync(call, progress, earlier);
             }
         }
 
@@ -128,7 +127,8 @@ internal sealed partial class CasPaxosGrainStorage(
             _progress.AddOrUpdate(call.Owner, progress);
         }
 
-        var (outcome, operation, mark) = (default(Outcome), default(Operation), await MarkAsync(call, value));
+        var mark = await call.Expiry.BeforeWriteAsync(call, value);
+        var (outcome, operation) = (default(Outcome), default(Operation));
         if (!IsLarge(value))
         {
             Change change = value is null
@@ -160,28 +160,17 @@ internal sealed partial class CasPaxosGrainStorage(
         }
     }
 
-    /// <summary>A repeated write has the stamp of its first request, however long ago that was (rule E2).</summary>
-    private async Task RenewAsync(StateCall call, Progress progress, Try applied)
+    /// <summary>Ends a call whose value an earlier operation has written. That one is never sent again.</summary>
+    private async Task<ETag> ConfirmAsync(StateCall call, Progress progress, Try applied)
     {
-        if (applied.Value is null || call.Expiry is not { } rule)
-        {
-            return;
-        }
-
         _progress.AddOrUpdate(call.Owner, progress with { InDoubt = applied with { IsApplied = true } });
-        var outcome = await Expiry!.RenewAsync(call.Grain, call.StateName, rule, call.CancellationToken);
-        var found = (outcome as Outcome.Applied)?.Current
-            ?? throw InDoubt(call, $"Its time of expiry was not renewed. {(outcome as Outcome.Unavailable)?.Reason}");
-        if (found.ETag.CreationId != progress.Reached.CreationId)
+        return await call.Expiry.AfterRepetitionAsync(call, applied.Value, progress.Reached) switch
         {
-            throw Conflict(call, found); // It may have expired, so a success would promise a state that is gone.
-        }
+            Outcome.Refused refused => throw Conflict(call, refused.Current),
+            Outcome.Unavailable failure => throw InDoubt(call, failure.Reason),
+            _ => Done(call, progress.Reached),
+        };
     }
-
-    private async ValueTask<ExpiryMark> MarkAsync(StateCall call, byte[]? value) =>
-        value is null || call.Expiry is not { } rule ? default
-        : await Expiry!.PrepareAsync(call.CancellationToken) is { } failure ? throw Unavailable(call, failure)
-        : await Expiry.MarkAsync(call.Grain, call.StateName, rule, value.Length, call.CancellationToken);
 
     private async Task<(Outcome, Operation?)> ChangeLargeAsync(
         StateCall call, ETag expected, byte[]? value, ExpiryMark mark, Snapshot? found)
@@ -222,7 +211,7 @@ internal sealed partial class CasPaxosGrainStorage(
         StateCall call, Progress progress, Try earlier)
     {
         var outcome = await ExecuteAsync(call, earlier.Operation);
-        switch (call.Expiry is null ? outcome : await Expiry!.SettleAsync(call, earlier.Operation.Change, outcome))
+        switch (await call.Expiry.SettleRepetitionAsync(call, earlier.Operation.Change, outcome))
         {
             // An absent ETag means that somebody else has deleted the register and created it again since that write.
             case Outcome.Applied { ETag: var etag } applied when earlier.Value is not null && etag.IsAbsent:
@@ -271,7 +260,7 @@ internal sealed partial class CasPaxosGrainStorage(
         Change read = call.Fence?.Raised.Contains(call.Key.Register) == false ? new Change.Fence()
             : options.SealedReads ? new Change.SealedRead()
             : new Change.Read();
-        var found = await UseAsync(call, await ExecuteAsync(call, call.NewOperation(read))) switch
+        var found = await call.Expiry.AfterReadAsync(call, await ExecuteAsync(call, call.NewOperation(read))) switch
         {
             Outcome.Applied applied => applied.Current,
             Outcome.Unknown unknown => throw Unavailable(call, new Outcome.Unavailable(unknown.Reason)), // A fence.
@@ -280,19 +269,6 @@ internal sealed partial class CasPaxosGrainStorage(
         call.Fence?.Raised.Add(call.Key.Register);
         var (etag, inline, _) = LargeValues.Open(call.Key.Register, found);
         return Root.IsRoot(found.Payload.Span) ? await ReadLargeAsync(call, found) : new(etag, inline);
-    }
-
-    private async ValueTask<Outcome> UseAsync(StateCall call, Outcome read)
-    {
-        try
-        {
-            return Expiry is null ? read : await Expiry.UseAsync(
-                call.Grain, call.StateName, call.Expiry, call.Key.Register, read, call.CancellationToken);
-        }
-        catch (ArgumentException refused)
-        {
-            throw call.Invalid(refused);
-        }
     }
 
     private async Task<Snapshot> ReadLargeAsync(StateCall call, Snapshot root)
@@ -350,9 +326,7 @@ internal sealed partial class CasPaxosGrainStorage(
     }
 
     private Exception Unavailable(StateCall call, Outcome outcome) => outcome is Outcome.Unavailable failure
-        ? call.CancelledOr(new GrainStateUnavailableException(
-            $"The state '{call.StateName}' of grain {call.Grain} cannot be {call.Verb} now. Nothing was changed. " +
-            failure.Reason))
+        ? call.Unavailable(failure)
         : registers.ToException(call.Key.Register, outcome);
 
     private StateCall CallOf<T>(
@@ -374,7 +348,7 @@ internal sealed partial class CasPaxosGrainStorage(
             ActivationFence.IsUsed && contexts?.Value?.GrainContext is { } own && own.GrainId == grain
                 ? own.GetComponent<ActivationFence>()
                 : null,
-            Expiry?.FindRule<T>(grain.Type, stateName),
+            Expiry?.ForCall<T>(grain.Type, stateName) ?? CallExpiry.None,
             cancellationToken);
     }
 

@@ -1,5 +1,5 @@
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Orleans.Storage;
 
@@ -14,7 +14,7 @@ internal sealed record StateCall(
     string? Held,
     string Verb,
     ActivationFence? Fence,
-    AgeRule? Expiry,
+    CallExpiry Expiry,
     CancellationToken CancellationToken)
 {
     public static string? TextOf(ETag etag) => etag.IsAbsent ? null : etag.ToString();
@@ -34,6 +34,9 @@ internal sealed record StateCall(
 
     public ArgumentException Invalid(ArgumentException refused) =>
         new($"The state '{StateName}' of grain {Grain} cannot be {Verb}: {refused.Message}", refused);
+
+    public Exception Unavailable(Outcome.Unavailable failure) => CancelledOr(new GrainStateUnavailableException(
+        $"The state '{StateName}' of grain {Grain} cannot be {Verb} now. Nothing was changed. {failure.Reason}"));
 
     /// <summary>Reports a cancellation if the caller has cancelled. The failure is its inner exception.</summary>
     public Exception CancelledOr(OrleansException failure) => CancellationToken.IsCancellationRequested

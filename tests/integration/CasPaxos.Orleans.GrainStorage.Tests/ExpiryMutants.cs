@@ -54,7 +54,7 @@ internal static class ExpiryMutants
         new(
             "expiry-trusts-a-repeated-write",
             "A write that is applied at a late repetition keeps the stamp of its first request.",
-            new Patch(Storage, "await RenewAsync(call, progress, earlier);", "")),
+            new Patch(Storage, "await ConfirmAsync(call, progress, earlier)", "Done(call, progress.Reached)")),
         new(
             "expiry-deletes-blindly",
             "A deletion that arrives late removes a state that was used since.",
@@ -138,7 +138,7 @@ internal static class ExpiryMutants
         new(
             "expiry-denies-an-applied-write",
             "A repeated write whose renewal fails reports that nothing was changed.",
-            new Patch(Storage, "?? throw InDoubt(", "?? throw Unavailable(call, outcome) ?? InDoubt(")),
+            new Patch(Storage, "InDoubt(call, failure.Reason)", "call.Unavailable(failure)")),
         new(
             "expiry-trusts-future-holds",
             "After the clock was lost, a held state is not renewed until the clock reaches its former stamp.",

@@ -36,14 +36,16 @@ internal sealed class StateExpiry(
 
     public ExpirySweep Sweep { get; } = new(keeper, registers, changes, exempt);
 
+    private CallExpiry WithoutRule => field ??= new(this, rule: null);
+
     /// <summary>
-    /// Returns the rule for a state whose object has a type; null if the state does not expire. A rule that names the
-    /// state applies to any type, because a sweep applies it without seeing the type.
+    /// Returns the expiry for a call on a state whose object has a type. A rule that names the state applies to any
+    /// type, because a sweep applies it without seeing the type.
     /// </summary>
-    public AgeRule? FindRule<T>(GrainType type, string state) =>
+    public CallExpiry ForCall<T>(GrainType type, string state) =>
         IsOn && FindRule(type, state) is { } rule && (rule.NamesState || !ExemptStates.IsRecordOfOrleans<T>())
-            ? rule
-            : null;
+            ? new(this, rule)
+            : WithoutRule;
 
     public AgeRule? FindRule(GrainType type, string state)
     {
