@@ -135,6 +135,7 @@ internal static partial class CommandLineProgram
             VerifyCommand.Create(),
             PartsCommand.Create(),
             ExpiryCommand.Create(),
+            StateVersionsCommand.Create(),
             ExportCommand.Export(),
             RestoreCommand.Import(),
             ExportCommand.Backup(),

@@ -62,6 +62,11 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos move-in cancel                   after going back from phase Prepare
               caspaxos move-in forget baskets           a job that another one has replaced
             """,
+        ["state-versions"] =
+            """
+              caspaxos state-versions                                    all states
+              caspaxos state-versions --grain-type order --at-least 2    may the upgrade from version 1 go?
+            """,
         ["expiry"] =
             """
               caspaxos expiry preview --after 30d --grain-type basket --state cart    before you set it

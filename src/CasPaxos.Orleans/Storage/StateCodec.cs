@@ -183,7 +183,8 @@ internal sealed partial class StateCodec : IStateChain
         }
 
         // A field that the new version does not store either, such as a cache, is no loss.
-        var kept = Read<T>(Write(state, write with { Version = StateClass.Of<T>().Version }), owner: null)!;
+        var trial = write with { Owner = new(), Version = StateClass.Of<T>().Version };
+        var kept = Read<T>(Write(state, trial), owner: null)!;
         if (StateGraph.FindDifference(kept, back) is not null
             && StateGraph.FindDifference(state, back, StateGraph.FindDifferences(state, kept)) is { } loss)
         {

@@ -43,6 +43,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
         "docs/expiry.md" => OfExpiryAsync(),
+        "docs/state-changes.md" => OfStateChangesAsync(),
         "docs/forgetting.md" => OfForgettingAsync(),
         "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
         "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
@@ -156,6 +157,16 @@ internal sealed class PageReader : IAsyncDisposable
         // The silos have no grains with a state, so a record in its format stands for one.
         var drill = await Drill.StartAsync(withDatabases: false);
         await drill.Silos.RunCommandAsync("put grains/default/basket/1/cart \u0001\u0001");
+        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
+    }
+
+    private static async Task<PageReader> OfStateChangesAsync()
+    {
+        // The record of a state has a zero byte, which no argument can contain.
+        var drill = await Drill.StartAsync(withDatabases: false);
+        using var folder = new TemporaryFolder("caspaxos-state-");
+        await File.WriteAllBytesAsync(folder.PathOf("state"), [1, 0, .. "{}"u8]);
+        await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/order/1/order --file {folder.PathOf("state")}");
         return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
