@@ -5,6 +5,8 @@
 #
 # It ships the commit's API, saves its reference assemblies and samples of its stored data, and makes it the baseline of
 # package validation and of the upgrade campaigns. It needs the history of the repository, PostgreSQL and zip.
+#   WORK   a folder that keeps the build between runs; default: a temporary one
+#   BUILD  the command that builds a project in Release
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -19,9 +21,11 @@ if [ "$commit" = "$previous" ] || [ -d "$samples/$commit" ]; then
     exit 2
 fi
 
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-build="dotnet build -c Release -v quiet -p:RunAnalyzers=false"
+run=$(mktemp -d)
+trap 'rm -rf "$run"' EXIT
+work=$(realpath -m "${WORK:-$run}/$commit")
+mkdir -p "$work"
+build=${BUILD:-dotnet build -c Release -v quiet -p:RunAnalyzers=false}
 
 # Replaces a list of members with the lines of the standard input.
 write_list() {
@@ -31,20 +35,23 @@ write_list() {
 
 echo "== build $commit"
 git archive "$commit" | tar -x -C "$work"
-dotnet new sln --name Released --format sln --output "$work" >/dev/null
+dotnet new sln --force --name Released --format sln --output "$work" >/dev/null
 dotnet sln "$work/Released.sln" add "$work"/src/*/*.csproj "$work"/client/*.csproj >/dev/null
 $build "$work/Released.sln"
 
 echo "== samples"
 [ -d "$consumers/$commit" ] || cp -r "$consumers/$previous" "$consumers/$commit"
-cp -r "$consumers/$commit" "$work/consumer"
+cp -rT "$consumers/$commit" "$work/consumer"
 sed -i -E 's#<PackageReference Include="(CasPaxos[^"]*)"[^>]*>#<ProjectReference Include="../src/\1/\1.csproj" />#' \
     "$work/consumer/Consumer.csproj"
 $build "$work/consumer"
 port=$((20000 + RANDOM % 10000)) # If a port is taken, run again.
-dotnet "$work/consumer/bin/Release/net10.0/Consumer.dll" write "$work/data" $port $((port + 1)) $((port + 2))
+consumer() { dotnet "$work/consumer/bin/Release/net10.0/Consumer.dll" "$@" $port $((port + 1)) $((port + 2)); }
+consumer write "$run/data"
+cp -r "$run/data" "$run/copy"
+consumer read "$run/copy" | diff "$consumers/$commit/output.txt" - # The release itself must pass the later test.
 WORK=$work BUILD=$build "$samples/make.sh" "$commit"
-tar czf "$samples/$commit/application.tar.gz" -C "$work/data" .
+tar czf "$samples/$commit/application.tar.gz" -C "$run/data" .
 
 echo "== API"
 scripts/released-api.sh "$commit" "$work"
@@ -55,9 +62,9 @@ for list in "$work"/src/*/PublicAPI.Unshipped.txt; do
 done
 
 sed -i "s#released/$previous/#released/$commit/#" Directory.Build.targets
-if ! grep -q "^latest $whole" "$baseline"; then
-    sed -i -E "/^compatible /d; s/^latest (.*)/latest $whole\ncompatible \1/" "$baseline"
-fi
+protocol=$(sed -nE 's/.*const int Protocol\w* = ([0-9]+);/\1/p' "$work/src/CasPaxos.Registers/Versions.cs" |
+    sort -n | tail -1)
+echo "release $whole $protocol" >>"$baseline"
 
 cat <<END
 $commit is recorded. Before you commit:

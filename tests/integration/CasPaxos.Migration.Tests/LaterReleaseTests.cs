@@ -112,6 +112,25 @@ public sealed class LaterReleaseTests(SampleServer samples)
         Assert.Equal(table, (await sample.RunAsync("get", "membership/shop/shop")).Ends(0).Line);
     }
 
+    [Theory]
+    [InlineData("basket/ada", "article 498")]
+    [InlineData("basket/bob", "For you")]
+    [Trait("Category", "Slow")]
+    public async Task The_continuous_backup_of_an_application_shows_its_binary_states(string grain, string text)
+    {
+        using var folder = new TemporaryFolder("caspaxos-sample-");
+        await using var archive = new GZipStream(
+            File.OpenRead(Sample.PathOf("93ccc91", "application.tar.gz")), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(archive, folder.PathOf(), overwriteFiles: true);
+
+        var shown = await Client.Tests.CliProcess.RunAsync([
+            "undo", folder.PathOf("backup"), "--grain", grain, "--at", "latest", "--show",
+            "--backup-key-file", folder.PathOf("key.txt"),
+        ]);
+
+        shown.Ends(0, text);
+    }
+
     /// <summary>Reads without a silo, which would end the dead session and verify again.</summary>
     private static async Task HasCoordinationAsync(Sample sample)
     {

@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace CasPaxos.Packages.Tests;
 
-/// <summary>The libraries rely on internals of Orleans, so they must not accept any later version.</summary>
+/// <summary>The libraries rely on internals of Orleans and of each other, so they accept few versions.</summary>
 public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageFeed>
 {
     [SkippableFact]
@@ -11,7 +11,7 @@ public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageF
     {
         Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
 
-        var ranges = feed.Packages.SelectMany(RangesOf).ToList();
+        var ranges = feed.Packages.SelectMany(static package => RangesOf(package, "Microsoft.Orleans.")).ToList();
 
         Assert.NotEmpty(ranges);
         Assert.All(ranges, static range =>
@@ -22,7 +22,15 @@ public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageF
         });
     }
 
-    private static List<string> RangesOf(string package)
+    [Fact]
+    public void Our_packages_depend_on_the_exact_version_of_each_other()
+    {
+        var ranges = feed.Packages.SelectMany(static package => RangesOf(package, "CasPaxos"));
+
+        Assert.Equal([$"[{PackageFeed.Version}]"], ranges.Distinct());
+    }
+
+    private static List<string> RangesOf(string package, string prefix)
     {
         using var archive = ZipFile.OpenRead(package);
         using var nuspec = archive.Entries.Single(static file => Path.GetExtension(file.Name) == ".nuspec").Open();
@@ -30,7 +38,7 @@ public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageF
         [
             .. from element in XDocument.Load(nuspec).Descendants()
                where element.Name.LocalName == "dependency"
-               where element.Attribute("id")!.Value.StartsWith("Microsoft.Orleans.", StringComparison.Ordinal)
+               where element.Attribute("id")!.Value.StartsWith(prefix, StringComparison.Ordinal)
                select element.Attribute("version")!.Value,
         ];
     }

@@ -92,7 +92,13 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 
     private static string Samples => Checkout.PathOf("tests", "integration", "CasPaxos.Migration.Tests", "Samples");
 
+    [SkippableFact]
+    public Task The_application_of_the_latest_release_finds_what_it_has_stored() =>
+        The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(
+            File.ReadAllText(Checkout.PathOf("Directory.Build.targets")).Split("/released/")[1].Split('/')[0]);
+
     [SkippableTheory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(ReleasesWithApplication))]
     public async Task The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(string release)
     {
@@ -105,7 +111,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         var printed = await feed.RunAsync(
             release, ["read", folder.PathOf(), .. Enumerable.Range(0, 3).Select(_ => $"{FreePorts.Next()}")]);
 
-        Assert.Equal("account 11326, stock 301\nshelf apples+pears, text 2000000\nfirst second third", printed);
+        var expected = Checkout.PathOf("tests/integration/CasPaxos.Packages.Tests/Consumers", release, "output.txt");
+        Assert.Equal((await File.ReadAllTextAsync(expected)).Trim(), printed);
     }
 
     /// <summary>A new process compiles the driver during its first connection, which may take seconds.</summary>

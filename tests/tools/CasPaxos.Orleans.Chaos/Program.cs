@@ -92,31 +92,7 @@ members.SetAction(async parsed => IsSkipped(parsed) || await new MemberRun(
     TimeSpan.FromSeconds(parsed.GetValue(gap))).RunAsync() ? 0 : 1);
 root.Add(members);
 
-var upgrade = new Command(
-    "upgrade",
-    "Upgrades clusters of the baseline commits to this version and back, silo by silo, under load. Then checks that " +
-    "this version refuses the data of an older, unreleased commit. It does both for nodes and for PostgreSQL.")
-{
-    seed,
-};
-upgrade.SetAction(async parsed =>
-{
-    var (compatible, refused) = (await Baseline.BuildAsync("compatible"), await Baseline.BuildAsync("refused"));
-    var latest = await Baseline.BuildAsync(Baseline.Latest);
-    foreach (var kind in new[] { StoreKind.Embedded, StoreKind.Postgres })
-    {
-        Console.WriteLine($"== {kind}, seed {parsed.GetValue(seed)}");
-        foreach (var older in new[] { latest, compatible })
-        {
-            await using var rolling = new UpgradeRun(kind, "CasPaxos.Orleans.Chaos.dll", parsed.GetValue(seed));
-            await rolling.RollAsync(older);
-        }
-
-        await using var refusing = new UpgradeRun(kind, "caspaxos-silo.dll", parsed.GetValue(seed));
-        await refusing.RefuseAsync(refused);
-    }
-});
-root.Add(upgrade);
+root.Add(UpgradeCommand.Create(seed));
 
 var handOvers = new Option<int>("--hand-overs")
 {

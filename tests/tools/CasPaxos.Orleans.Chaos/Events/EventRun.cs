@@ -44,7 +44,9 @@ internal sealed class EventRun : IAsyncDisposable
     {
         await _witness.StartAsync();
         await Cluster.StartAsync(
-            rounds[0].Has(Incident.Upgrade) ? await Baseline.BuildApplicationAsync() : AppContext.BaseDirectory,
+            rounds[0].Has(Incident.Upgrade)
+                ? await Baseline.BuildApplicationAsync(beforeTeams: teams > 1)
+                : AppContext.BaseDirectory,
             teams,
             hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
                 && await NodeDisk.SkipReasonAsync() is null,

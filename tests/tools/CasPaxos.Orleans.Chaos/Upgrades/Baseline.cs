@@ -1,31 +1,48 @@
+using System.Globalization;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
+/// <summary>A released commit, with its protocol version.</summary>
+internal sealed record Release(string Commit, int Protocol)
+{
+    /// <summary>True if it knows neither teams, weights and compression, nor today's files of nodes.</summary>
+    public bool IsBeforeTeams => Protocol < 5;
+}
+
 /// <summary>Builds the programs of the commits in baseline.txt, in the user's local application data.</summary>
 internal static class Baseline
 {
-    public const string Latest = "latest";
-
     private const string Project = "tests/tools/CasPaxos.Orleans.Chaos";
     private const string Application = $"{Project}.Application";
 
+    /// <summary>The latest one comes first.</summary>
+    public static IEnumerable<Release> Releases => ReadLines("release").Reverse()
+        .Select(static words => new Release(words[1], int.Parse(words[2], CultureInfo.InvariantCulture)));
+
+    public static string Refused => ReadLines("refused").Single()[1];
+
     /// <summary>Builds a commit, unless an earlier run has done so.</summary>
-    /// <param name="role">The first word of its line in the file.</param>
     /// <returns>The folder with its programs.</returns>
-    public static Task<string> BuildAsync(string role) => BuildAsync(role, Project, "built", sources: []);
+    public static Task<string> BuildAsync(string commit) => BuildAsync(commit, Project, "built", sources: []);
 
     /// <summary>Builds today's application of the campaign <c>events</c> on the latest release.</summary>
+    /// <param name="beforeTeams">True for the latest one beside which a cluster must refuse to grow.</param>
     /// <returns>The folder with the program.</returns>
-    public static Task<string> BuildApplicationAsync() => BuildAsync(
-        Latest, Application, "application-built", [.. Directory.GetFiles(Checkout.PathOf(Application)).Order()]);
+    public static Task<string> BuildApplicationAsync(bool beforeTeams) => BuildAsync(
+        Releases.First(release => release.IsBeforeTeams || !beforeTeams).Commit,
+        Application,
+        "application-built",
+        [.. Directory.GetFiles(Checkout.PathOf(Application)).Order()]);
+
+    private static IEnumerable<string[]> ReadLines(string role) =>
+        File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
+            .Select(static line => line.Split(' ')).Where(words => words[0] == role);
 
     /// <param name="marker">The file that says from which sources the project was built.</param>
     /// <param name="sources">Files of this checkout that take the place of the project's own.</param>
-    private static async Task<string> BuildAsync(string role, string project, string marker, string[] sources)
+    private static async Task<string> BuildAsync(string commit, string project, string marker, string[] sources)
     {
-        var commit = File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
-            .Select(line => line.Split(' ')).Single(words => words[0] == role)[1];
         var data = Environment.GetFolderPath(
             Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.Create);
         var folder = Path.Combine(data, "caspaxos-baselines", commit);

@@ -14,6 +14,8 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
 {
     private const int Slots = 3;
     private const int Grains = 10;
+    private const int Diaries = 30;
+    private const int ProtocolBeforePacking = 4;
     private const string Weigh = "cluster weights 2 1 1 --accept-risk --allow-shared-server";
 
     private static readonly string Present = AppContext.BaseDirectory;
@@ -30,9 +32,9 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     /// Upgrades one silo after the other, and then takes each upgrade back. A node that has migrated its file cannot
     /// go back: the older program must refuse the file, and do it no harm.
     /// </summary>
-    /// <param name="older">The folder with the programs of the older commit.</param>
-    public async Task RollAsync(string older)
+    public async Task RollAsync(Release release)
     {
+        var older = await Baseline.BuildAsync(release.Commit);
         _verifies = true;
         await StartAsync(older);
         using var host = SiloClients.Build(
@@ -50,11 +52,20 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             for (var slot = 0; slot < Slots; slot++)
             {
                 Expect.That(await _silos[slot].StopAsync() == 0, $"a silo did not stop well: {_silos[slot].ReadLog()}");
-                var isRefused = programs == older && store == StoreKind.Embedded;
+                var isRefused = programs == older && store == StoreKind.Embedded && release.IsBeforeTeams;
                 await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
                 await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);
-                await (programs == Present && slot < Slots - 1 ? ExpectNoWeightsAsync() : Task.CompletedTask);
+                if (programs == Present && slot < Slots - 1 && release.IsBeforeTeams)
+                {
+                    await ExpectNoWeightsAsync();
+                }
+
+                if (programs == Present && release.Protocol == ProtocolBeforePacking)
+                {
+                    await ExpectPackingOnlyAtTheEndAsync(grains, older, upgraded: slot + 1);
+                }
+
                 Console.WriteLine(
                     $"Silo {slot} is {(isRefused ? "still new" : programs == older ? "old again" : "new")}. " +
                     $"Longest gap: {load.Meter.TakeGaps().OfOneKey.TotalMilliseconds:N0} ms.");
@@ -126,6 +137,28 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
                 await command.WaitForExitAsync() == 2 && command.ReadLog().Contains("knows no weights"),
                 $"weights were not refused beside an old node: {command.ReadLog()}");
         }
+    }
+
+    /// <summary>
+    /// Each restart moves grains with large states, also from new silos to old ones. The old command line cannot
+    /// unpack, so it shows what the slots have.
+    /// </summary>
+    private async Task ExpectPackingOnlyAtTheEndAsync(IGrainFactory grains, string older, int upgraded)
+    {
+        var page = new string('x', 4_000);
+        foreach (var diary in Enumerable.Range(0, Diaries).Select(number => grains.GetGrain<IDiaryGrain>($"{number}")))
+        {
+            await diary.ApplyAsync("append", page);
+            Expect.That((await diary.ApplyAsync("read", "")).Length == upgraded * page.Length, "a diary has lost text");
+        }
+
+        var file = Path.Combine(_folder.FullName, $"diaries-{upgraded}");
+        await CommandAsync(
+            older, $"export {file} --prefix grains/{SiloProcessCluster.ClusterId}/diary/ --allow-shared-server");
+        var plain = File.ReadLines(file).Count(line => line.Length > page.Length);
+        var found = $"With {upgraded} of {Slots} silos upgraded, {plain} of {Diaries} large states are uncompressed.";
+        Expect.That(upgraded < Slots ? plain == Diaries : plain < Diaries, found);
+        Console.WriteLine(found);
     }
 
     /// <summary>Uses grain states and reminders, and the command lines of both versions through one silo.</summary>
