@@ -72,6 +72,6 @@ internal sealed class StateClass
 
     private static class Cache<T>
     {
-        public static readonly StateClass Class = Of(typeof(T));
+        public static readonly StateClass Class = new(typeof(T));
     }
 }
