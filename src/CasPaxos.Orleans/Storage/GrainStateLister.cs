@@ -65,7 +65,8 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
         var range = new GrainStateRange(
             parts.Options.KeyPrefix, parts.ServiceId, type, query.KeyPrefix ?? "", query.StateName);
         var limit = Math.Clamp(query.PageSize + 1, ScanRowsLeast, RegisterPage.Max);
-        var queries = range.QueriesAfter(query.After).Select(one => one with { Limit = limit, WithValues = true });
+        var queries = range.QueriesAfter(query.After)
+            .Select(one => one with { Limit = limit, WithValues = true, KeepsPacked = true });
         var rows = ScanAsync(parts.Registers, range, queries, withStates, cancellationToken);
         return parts.Expiry.FindRule(type, query.StateName) is { } rule
             ? AddDueTimesAsync(rows, parts.Expiry.Keeper, rule, cancellationToken)
