@@ -28,6 +28,15 @@ internal sealed class StateGraph
         return graph._types;
     }
 
+    /// <summary>Returns the objects and collections of a state, without values such as texts and times.</summary>
+    /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
+    public static IReadOnlyCollection<object> ObjectsOf(object state)
+    {
+        var graph = new StateGraph { _collects = true };
+        graph.Compare(state, state, Place.Of(state));
+        return graph._seen.Keys;
+    }
+
     /// <summary>Returns a sentence that names the first field in which a copy differs; null if there is none.</summary>
     /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
     public static string? FindDifference(object state, object? copy, ObjectFields? ignored = null) =>

@@ -1,29 +1,30 @@
 using System.Buffers;
 using System.Globalization;
-using System.Runtime.InteropServices;
-using System.Text;
+using System.Numerics;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Unicode;
+using System.Text.Json.Nodes;
 
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
-/// Shows a binary state as JSON. It needs none of the application's types, and creates no objects of them.
+/// Shows a binary state as JSON, with the values that the JSON serializer would write. It needs none of the
+/// application's types, only the record's <see cref="StoredShape"/>. It marks each value whose type it does not know.
 /// </summary>
-/// <remarks>
-/// The names come from the record's shape. That is UTF-8, with one line for the state's type, and one for each type
-/// that the payload names. A line is a list of types with spaces between them, which refer to each other by their
-/// index. The first is the line's own. A type is a name of .NET such as <c>Int32</c>, <c>[ITEM</c>, <c>{KEY,VALUE</c>,
-/// or
-/// <c>=</c> and its groups of members. Groups have <c>;</c> between them, and are lists like <c>ID:NAME:TYPE,…</c>.
-/// </remarks>
-internal sealed class BinaryStateText(string[][] shape, Utf8JsonWriter json)
+internal sealed class BinaryStateText(StoredShape shape, Utf8JsonWriter json, long repeatsUntil)
 {
+    /// <summary>Begins each text that stands in for a value.</summary>
+    public const string NotDecoded = "(not decoded";
+
     /// <summary>References to a long text could otherwise multiply the size.</summary>
     private const int BytesMax = 256 * 1024 * 1024;
 
-    /// <summary>Returns null if the payload or the shape is damaged.</summary>
+    private const int DepthMax = 400;
+
+    /// <summary>The objects around the present field. A reference to one of them is a cycle.</summary>
+    private readonly HashSet<WireField> _open = [];
+
+    /// <summary>Returns null if the payload is damaged.</summary>
     public static ReadOnlyMemory<byte>? TryRender(ReadOnlyMemory<byte> shape, ReadOnlyMemory<byte> payload)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -31,9 +32,11 @@ internal sealed class BinaryStateText(string[][] shape, Utf8JsonWriter json)
         {
             using var json =
                 new Utf8JsonWriter(output, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
-            var lines =
-                Array.ConvertAll(Encoding.UTF8.GetString(shape.Span).Split('\n'), static line => line.Split(' '));
-            new BinaryStateText(lines, json).Write(WireField.Parse(payload), lines[0], lines[0][0]);
+            var stored = new StoredShape(shape.Span);
+
+            // Objects that share objects can double the text at each level.
+            var repeatsUntil = Math.Min((1024 * 1024) + (100L * payload.Length), BytesMax / 2);
+            new BinaryStateText(stored, json, repeatsUntil).Write(WireField.Parse(payload), stored.Root);
         }
         catch (Exception wrong) when (wrong is FormatException or ArgumentException or OverflowException)
         {
@@ -43,130 +46,192 @@ internal sealed class BinaryStateText(string[][] shape, Utf8JsonWriter json)
         return output.WrittenMemory;
     }
 
-    private static string Find(string[] types, string? index) =>
-        index is null ? "" : types.ElementAtOrDefault(int.Parse(index, CultureInfo.InvariantCulture)) ?? "";
+    private static string? TextOf(object? value) =>
+        value is null or JsonNode ? null : Convert.ToString(value, CultureInfo.InvariantCulture);
 
-    private static object? ValueOf(WireField field, string type) => (field.Kind, type) switch
+    private static string Mark(WireField field) => field.Kind switch
     {
-        (WireKind.Reference, _) => null,
-        (WireKind.Bytes, nameof(Guid)) => new Guid(field.Bytes.Span),
-        (WireKind.Bytes, nameof(Decimal)) =>
-            MemoryMarshal.Cast<byte, int>(field.Bytes.Span) is [var a, var b, var c, var d]
-            ? new decimal([c, d, b, a])
-            : throw new FormatException(),
-        (WireKind.Bytes, _) => type is not "Byte[]" && Utf8.IsValid(field.Bytes.Span)
-            ? Encoding.UTF8.GetString(field.Bytes.Span)
-            : Convert.ToBase64String(field.Bytes.Span),
-        (_, nameof(Boolean)) => field.Number != 0,
-        (_, nameof(Char)) => $"{(char)field.Number}",
-        (_, nameof(Single)) => BitConverter.UInt32BitsToSingle((uint)field.Number),
-        (_, nameof(Double)) => BitConverter.UInt64BitsToDouble(field.Number),
-        (_, nameof(DateTime)) => DateTime.FromBinary((long)field.Number),
-        (_, nameof(TimeSpan)) => new TimeSpan((long)field.Number),
-        (_, nameof(DateOnly)) => DateOnly.FromDayNumber((int)field.Number),
-        (_, nameof(TimeOnly)) => new TimeOnly((long)field.Number),
-        (_, nameof(Byte) or ['U', 'I', ..]) => field.Number,
-        (WireKind.Number, _) => (long)(field.Number >> 1) ^ -(long)(field.Number & 1),
-        (WireKind.Fixed32, _) => (long)(int)field.Number,
-        _ => (long)field.Number,
+        WireKind.Fields => $"{NotDecoded})",
+        WireKind.Bytes when WireValues.TryDecode(field, "String") is string text && !text.Any(char.IsControl) =>
+            $"{NotDecoded}: '{text}')",
+        WireKind.Bytes => $"{NotDecoded}: 0x{Convert.ToHexString(field.Bytes.Span)})",
+        _ => $"{NotDecoded}: 0x{field.Number:X})",
     };
 
-    private void Write(WireField field, string[] types, string type)
+    private ShapeType TypeOf(WireField field, ShapeType declared)
+    {
+        var type = shape.Resolve(field.Content.Type ?? field.Type, declared);
+        if (type.Kind != ShapeKind.OneOf)
+        {
+            return type;
+        }
+
+        var readings = type.ListCandidates(field.Content)
+            .DistinctBy(one => WireValues.TryDecode(field.Content, one.Name) ?? one).ToList();
+        return readings is [var only] ? only : ShapeType.Unknown;
+    }
+
+    private void Write(WireField field, ShapeType declared)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(json.BytesCommitted, BytesMax);
-        if (field.Target is { Kind: WireKind.Fields })
+        var type = TypeOf(field, declared);
+        var content = field.Content;
+        if (field.IsNull)
+        {
+            json.WriteNullValue();
+        }
+        else if (WireValues.TryDecode(content, type.Name) is { } value)
+        {
+            WriteValue(value);
+        }
+        else if (content.Kind != WireKind.Fields || json.CurrentDepth > DepthMax)
+        {
+            json.WriteStringValue(Mark(content));
+        }
+        else if ((content != field && json.BytesCommitted > repeatsUntil) || !_open.Add(content))
         {
             json.WriteStringValue("(an object that is shown above)");
-            return;
         }
-
-        field = field.Target ?? field;
-        if (field.Type != 0)
+        else
         {
-            types = field.Type > 0 && field.Type < shape.Length ? shape[field.Type] : [""];
-            type = types[0];
-        }
-
-        switch (field.Groups, type)
-        {
-            case ([], _):
-                WriteValue(ValueOf(field, type));
-                break;
-            case ([[{ Kind: WireKind.Fixed64 } time, { Kind: WireKind.Fixed64 } offset]], nameof(DateTimeOffset)):
-                WriteValue(new DateTimeOffset(DateTime.FromBinary((long)time.Number).Ticks, new((long)offset.Number)));
-                break;
-            case ([var fields], ['[' or '{', ..]):
-                WriteItems(fields, types, type[1..].Split(','));
-                break;
-            default:
-                WriteMembers(field.Groups, types, type is ['=', .. var groups] ? groups.Split(';') : []);
-                break;
+            WriteFields(content, type);
+            _open.Remove(content);
         }
     }
 
-    /// <summary>The items share the highest id. A count and a comparer come before them.</summary>
-    private void WriteItems(List<WireField> fields, string[] types, string[] itemTypes)
+    private void WriteFields(WireField field, ShapeType type)
     {
-        var items = fields.Count < 2 ? [] : fields.FindAll(one => one.Id == fields[^1].Id);
-        json.WriteStartArray();
-        foreach (var entry in items.Chunk(itemTypes.Length))
+        var collection = type.BaseCollection ?? type;
+        var items = WireCollection.TryListStored(collection, field.Groups[0]);
+        if (items is not null && field.Groups.Skip(1).All(static group => group is []))
         {
-            if (entry is [var key, var value])
+            WriteItems(field.Groups[0], items, collection);
+            return;
+        }
+
+        var known = type.Groups.Count == field.Groups.Count ? type : ShapeType.Unknown;
+        if (known == ShapeType.Unknown && field.Groups.All(static group => group is []))
+        {
+            json.WriteStringValue(Mark(field));
+            return;
+        }
+
+        json.WriteStartObject();
+        if (items is not null)
+        {
+            json.WritePropertyName("$values");
+            WriteItems(field.Groups[0], items, collection);
+        }
+
+        WriteMembers(field, known, firstGroup: items is null ? 0 : 1);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Of several members with one name, that of the derived type keeps it. The others get a number.</summary>
+    private void WriteMembers(WireField owner, ShapeType type, int firstGroup)
+    {
+        var members = owner.Groups.Index().Skip(firstGroup).SelectMany(group => group.Item.Select(
+            field => (Field: field, Member: type.Find(group.Index, field.Id) ?? ShapeMember.Unnamed(field.Id))))
+            .ToList();
+        var left = members.CountBy(static one => one.Member.Name).ToDictionary();
+        foreach (var (field, member) in members)
+        {
+            var later = --left[member.Name];
+            json.WritePropertyName(later == 0 ? member.Name : $"{member.Name}~{later}");
+            Write(field, member.Type);
+        }
+    }
+
+    private void WriteItems(List<WireField> fields, List<WireField> items, ShapeType type)
+    {
+        if (type.Arguments is [var key, var value])
+        {
+            WriteEntries([.. items.Chunk(2)], key, value);
+            return;
+        }
+
+        const int RankMax = 32;
+        var lengths = WireCollection.Find(type.Name) is { IsGrid: true } && items is not []
+            ? fields[0].Groups[0].Skip(1).Take(RankMax).Select(
+                static one => (int)(WireValues.TryDecode(one, "Int32") as BigInteger? ?? 1)).ToArray()
+            : [];
+        WriteArray(items, type.Arguments[0], lengths);
+    }
+
+    private void WriteArray(List<WireField> items, ShapeType type, int[] lengths)
+    {
+        json.WriteStartArray();
+        if (lengths is [> 0 and var rows, _, ..])
+        {
+            foreach (var row in items.Chunk(items.Count / rows))
             {
-                json.WriteStartObject();
-                WriteMember("Key", key, types, itemTypes[0]);
-                WriteMember("Value", value, types, itemTypes[1]);
-                json.WriteEndObject();
+                WriteArray([.. row], type, lengths[1..]);
             }
-            else
-            {
-                Write(entry[0], types, Find(types, itemTypes[0]));
-            }
+        }
+        else
+        {
+            items.ForEach(item => Write(item, type));
         }
 
         json.WriteEndArray();
     }
 
-    private void WriteMembers(List<List<WireField>> groups, string[] types, string[] known)
+    /// <summary>A dictionary is an object if its keys have distinct texts, and otherwise a list of pairs.</summary>
+    private void WriteEntries(List<WireField[]> entries, ShapeType key, ShapeType value)
     {
-        json.WriteStartObject();
-        foreach (var (index, group) in groups.Index())
+        var names = entries.ConvertAll(entry => NameOf(entry[0], key));
+        if (names.OfType<string>().Distinct().Count() == names.Count)
         {
-            var members = Array.ConvertAll(
-                known.Length == groups.Count ? known[index].Split(',') : [], static one => one.Split(':'));
-            foreach (var field in group)
+            json.WriteStartObject();
+            foreach (var (name, entry) in names.Zip(entries))
             {
-                var id = field.Id.ToString(CultureInfo.InvariantCulture);
-                var member = Array.Find(members, one => one.Length == 3 && one[0] == id);
-                WriteMember(member?[1] ?? $"#{id}", field, types, member?[2]);
+                json.WritePropertyName(name!);
+                Write(entry[1], value);
             }
+
+            json.WriteEndObject();
+            return;
         }
 
-        json.WriteEndObject();
+        json.WriteStartArray();
+        foreach (var entry in entries)
+        {
+            json.WriteStartObject();
+            json.WritePropertyName("Key");
+            Write(entry[0], key);
+            json.WritePropertyName("Value");
+            Write(entry[1], value);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
-    private void WriteMember(string name, WireField field, string[] types, string? type)
+    /// <summary>JSON has the name of an enum's constant in a key, and its number everywhere else.</summary>
+    private string? NameOf(WireField key, ShapeType declared)
     {
-        json.WritePropertyName(name);
-        Write(field, types, Find(types, type));
+        var type = TypeOf(key, declared);
+        var value = WireValues.TryDecode(key.Content, type.Name);
+        return type.Constants.FirstOrDefault(one => value is BigInteger number && number == one.Value).Key
+            ?? TextOf(value);
     }
 
-    private void WriteValue(object? value)
+    private void WriteValue(object value)
     {
-        var format = value is DateTime or DateTimeOffset or DateOnly or TimeOnly ? "O" : null;
-        var text = (value as IFormattable)?.ToString(format, CultureInfo.InvariantCulture) ?? value as string;
-        if (value is long or ulong or decimal or (float and > float.NegativeInfinity and < float.PositiveInfinity)
-            or (double and > double.NegativeInfinity and < double.PositiveInfinity))
+        switch (value)
         {
-            json.WriteRawValue(text!);
-        }
-        else if (value is bool flag)
-        {
-            json.WriteBooleanValue(flag);
-        }
-        else
-        {
-            json.WriteStringValue(text);
+            case JsonNode node:
+                node.WriteTo(json);
+                break;
+            case bool flag:
+                json.WriteBooleanValue(flag);
+                break;
+            case not string when TextOf(value) is [.., >= '0' and <= '9'] number:
+                json.WriteRawValue(number);
+                break;
+            default:
+                json.WriteStringValue(TextOf(value)); // Also NaN and the infinities.
+                break;
         }
     }
 }

@@ -66,11 +66,9 @@ internal sealed partial class CasPaxosGrainStorage(
     {
         var call = CallOf(stateName, grainId, grainState, "read", cancellationToken);
         var found = await ReadAsync(call);
-        var record = found.Exists ? GrainStateRecord.Decode(call.Key, found.Payload) : default;
-        var exists = found.Exists && !record.Cleared;
-        var state = exists ? codec.Read<T>(record, grainState) : default;
+        var (state, exists, version) = codec.Open<T>(call.Key, found, grainState);
         grainState.State = exists && state is not null ? state : New<T>();
-        grainState.ETag = VersionedETag.Of<T>(TextOf(found.ETag), record.Version);
+        grainState.ETag = VersionedETag.Of<T>(TextOf(found.ETag), version);
         grainState.RecordExists = exists;
         _progress.Remove(grainState);
     }
@@ -82,6 +80,11 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
+        if (codec.MustReadFirst(grainState))
+        {
+            codec.Open<T>(call.Key, await ReadAsync(call), grainState);
+        }
+
         var value = await codec.WriteAsync(grainState, stateName, grainId, call.Key.FullName, cancellationToken);
         var etag = await ChangeAsync(call, value);
         grainState.ETag = VersionedETag.Of<T>(TextOf(etag), codec.ChooseVersion(grainState));
@@ -98,6 +101,7 @@ internal sealed partial class CasPaxosGrainStorage(
         var etag = await ChangeAsync(call, options.DeletesOnClear ? null : call.NewMarker());
         grainState.ETag = VersionedETag.Of<T>(TextOf(etag), GrainStateRecord.FirstVersion);
         grainState.RecordExists = false;
+        codec.Forget(grainState);
         grainState.State = New<T>();
     }
 

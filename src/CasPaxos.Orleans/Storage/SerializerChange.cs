@@ -66,6 +66,8 @@ internal sealed class SerializerChange(
                 return loss;
             }
 
+            // The former serializer has called the state's getters, which may fill caches. The copy needs the same.
+            TryRoundTrip(former ?? presumed, copy);
             var unstored = StateGraph.FindDifferences(state, kept);
             unstored.HasUninitialized = isJustRead;
             return StateGraph.FindDifference(kept, copy) is null

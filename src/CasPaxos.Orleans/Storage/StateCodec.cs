@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
@@ -17,10 +16,7 @@ namespace CasPaxos.Orleans.Storage;
 internal sealed partial class StateCodec : IStateChain
 {
     private readonly ConcurrentDictionary<GrainType, bool> _isBinary = [];
-
-    /// <summary>The state objects whose record is binary.</summary>
-    private readonly ConditionalWeakTable<object, object?> _binaryOwners = [];
-
+    private readonly BinaryOwners _binaryOwners = new();
     private readonly CasPaxosGrainStorageOptions _options;
     private readonly Dictionary<string, StateSerializer> _byType = new(StringComparer.OrdinalIgnoreCase);
     private readonly Lazy<BinaryStates> _binary;
@@ -57,6 +53,19 @@ internal sealed partial class StateCodec : IStateChain
             .Select(static one => one.Type).ToList();
     }
 
+    /// <summary>Reads what a state's register contains.</summary>
+    public (T? State, bool Exists, int Version) Open<T>(GrainStateKey key, Snapshot found, object owner)
+    {
+        var record = found.Exists ? GrainStateRecord.Decode(key, found.Payload) : default;
+        if (found.Exists && !record.Cleared)
+        {
+            return (Read<T>(record, owner), true, record.Version);
+        }
+
+        Forget(owner);
+        return (default, false, record.Version);
+    }
+
     /// <param name="record">A record that is not cleared.</param>
     /// <param name="owner">The grain's state object; null if the state will not be written.</param>
     /// <exception cref="InvalidDataException">This build does not know the version, or an upgrade fails.</exception>
@@ -75,14 +84,34 @@ internal sealed partial class StateCodec : IStateChain
             record = record with { Payload = renaming.ToPresent(record.Payload) };
         }
 
-        if (record.IsBinary && owner is not null)
+        if (!record.IsBinary)
         {
-            _binaryOwners.AddOrUpdate(owner, null);
+            var usual = _options.GrainStorageSerializer.Deserialize<T>(record.Payload);
+            Forget(owner);
+            return usual;
         }
 
-        return (record.IsBinary ? _binary.Value.Reader : _options.GrainStorageSerializer)
-            .Deserialize<T>(record.Payload);
+        var (state, kept) = _binary.Value.Read<T>(record);
+        if (owner is not null)
+        {
+            _binaryOwners.Remember(owner, kept);
+        }
+
+        return state;
     }
+
+    /// <summary>Notes that a state has no binary record, so its next write has nothing to keep.</summary>
+    public void Forget(object? owner)
+    {
+        if (owner is not null && _binary.IsValueCreated)
+        {
+            _binaryOwners.Forget(owner);
+        }
+    }
+
+    /// <summary>True if a write must first read the stored record, to learn which members it has to keep.</summary>
+    public bool MustReadFirst<T>(IGrainState<T> owner) =>
+        _binary.IsValueCreated && owner.ETag is not null && _binaryOwners.MayMissMembers(owner);
 
     /// <summary>Returns the version that the next write of a state stores.</summary>
     public int ChooseVersion<T>(IGrainState<T> owner) => StateClass.Of<T>().IsFirst
@@ -140,7 +169,7 @@ internal sealed partial class StateCodec : IStateChain
         }
 
         var record = write.IsBinary
-            ? _binary.Value.Write(state, fullName: null)
+            ? _binary.Value.Write(state, fullName: null, _binaryOwners.KeptBy(write.Owner))
             : WriteUsual(state, write.Owner, write.WantsBinary);
         return record with { Version = own.Version };
     }
@@ -206,8 +235,9 @@ internal sealed partial class StateCodec : IStateChain
             LogOldSilo();
         }
 
-        if (wantsBinary || (_binary.IsValueCreated && _binaryOwners.TryGetValue(owner, out _)))
+        if (wantsBinary || (_binary.IsValueCreated && _binaryOwners.Contains(owner)))
         {
+            _binaryOwners.KeptBy(owner)?.RequireEmpty("it uses the Default serializer");
             if (_binary.Value.FindLossOnWayBack(state) is { } loss)
             {
                 throw new InvalidDataException(
@@ -216,7 +246,7 @@ internal sealed partial class StateCodec : IStateChain
                     (wantsBinary ? "finish the upgrade of all silos." : "keep this grain type on Binary."));
             }
 
-            _binaryOwners.Remove(owner);
+            _binaryOwners.Forget(owner);
         }
 
         var payload = _options.GrainStorageSerializer.Serialize(state).ToMemory();

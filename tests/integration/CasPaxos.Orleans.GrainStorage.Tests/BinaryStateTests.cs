@@ -1,7 +1,5 @@
-using System.Reflection;
 using System.Text;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Simulation;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
@@ -15,35 +13,9 @@ public sealed class BinaryStateTests
     private static readonly ServiceProvider Services =
         new ServiceCollection().AddLogging().AddSerializer().BuildServiceProvider();
 
-    private static readonly Mutant[] AllMutants =
-    [
-        new(
-            "binary-trusts-the-first-write",
-            "A type counts as whole because one state had no value in the member that is lost.",
-            new Patch("BinaryStates.cs", "TryAdd(type, ShapeOf(type).Doubt is null)", "TryAdd(type, true)")),
-        new(
-            "binary-ignores-named-types",
-            "Only the declared types of a state are looked at.",
-            new Patch("BinaryStates.cs", " || !Array.TrueForAll(named, IsProven)", "")),
-        new(
-            "binary-ignores-base-types",
-            "The members of a base type are not looked at.",
-            new Patch("TypeShape.cs", "lost is null || IsOfFramework(level)", "lost is null || level.IsAbstract")),
-    ];
-
-    public static TheoryData<string> Mutants => [.. AllMutants.Select(static mutant => mutant.Name)];
-
     [Fact]
     public void In_any_order_of_writes_a_state_is_stored_whole_or_refused_with_its_member() =>
         Assert.Null(FindViolation(typeof(BinaryStates)));
-
-    [Theory]
-    [MemberData(nameof(Mutants))]
-    [Trait("Category", "Slow")]
-    public void A_mutant_of_the_check_is_caught(string name) => Assert.Contains(
-        "was lost",
-        FindViolation(MutantBuilder.Build(AllMutants.Single(mutant => mutant.Name == name), typeof(BinaryStates))),
-        StringComparison.Ordinal);
 
     [Fact]
     public void The_usual_write_of_a_complete_type_is_not_read_back()
@@ -58,6 +30,14 @@ public sealed class BinaryStateTests
         Assert.Equal(before, Counted.Reads);
         Assert.InRange(before, 1, 3);
     }
+
+    [Theory]
+    [InlineData(typeof(Pallet))]
+    [InlineData(typeof(Square))]
+    [InlineData(typeof(Cached))]
+    [InlineData(typeof(CommonValues))]
+    public void Derived_records_marked_caches_and_common_types_are_not_read_back(Type type) => Assert.Null(
+        new TypeShape(type, Services.GetRequiredService<Serializer>()).FindDoubt(new(isNewtonsoft: true)));
 
     [Fact]
     public void Only_the_types_of_Orleans_itself_are_trusted() => Assert.Equal(
@@ -96,9 +76,9 @@ public sealed class BinaryStateTests
 
         const string Start = """{"Text":"é <b>","Price":1.50,"Id":"00000000-0000-0000-0000-000000000007","Count":""";
         Assert.Equal(
-            $$"""{"Lines":[{{Start}}-3},{{Start}}-2147483648}],"Totals":[{"Key":"net","Value":0.5}],""" +
+            $$"""{"Lines":[{{Start}}-3},{{Start}}-2147483648}],"Totals":{"net":0.5},""" +
             """
-            "At":"2026-12-21T14:05:00.0000000+01:00","Extra":{"Content":[9223372036854775807]},"Day":5,"Paid":null}
+            "At":"2026-12-21T14:05:00+01:00","Extra":{"Content":[9223372036854775807]},"Day":5,"Paid":null}
             """,
             Encoding.UTF8.GetString(GrainStateRecord.Parse(new("k"), stored).ToReadable().Span));
     }
@@ -141,26 +121,29 @@ public sealed class BinaryStateTests
     }
 
     /// <summary>A member without an id has its default value in some states, and a value in later ones.</summary>
-    private static string? FindViolation(Type writer)
+    internal static string? FindViolation(Type writer)
     {
         for (var seed = 0; seed < 50; seed++)
         {
-            var (random, binary) = (new Random(seed), Activator.CreateInstance(writer, new FieldJson(), Services));
+            var (random, binary) = (new Random(seed), new BinaryBuild(writer));
             for (var step = 0; step < 20; step++)
             {
                 var note = random.Next(3) == 0 ? "note" : null;
-                var (content, isLost) = random.Next(6) switch
+                var (content, isLost) = random.Next(10) switch
                 {
                     0 => (new Posting(note, 1, default), false),
                     1 => (new Forgetful { Note = note }, note is not null),
                     2 => (new List<Forgetful> { new() { Note = note } }, note is not null),
                     3 => (new ForgetfulList { new() { Note = note } }, note is not null),
                     4 => (new Unmarked { Note = note }, note is not null),
+                    5 => (new BehindProperty { Note = note }, note is not null),
+                    6 => (new BehindConstructor(note), note is not null),
+                    7 => (new BehindGetter().With(note), note is not null),
+                    8 => (new Indexed { Note = note }.Warm(), false),
                     _ => ((object)new Heir { Note = note }, note is not null),
                 };
-                var refusal = Record.Exception(() => writer.GetMethod("Write")!.MakeGenericMethod(typeof(Crate)).Invoke(
-                    binary, BindingFlags.DoNotWrapExceptions, null, [new Crate { Content = content }, null], null));
-                var isNamed = refusal?.Message.Contains(".Note is", StringComparison.Ordinal) == true;
+                var refusal = Record.Exception(() => binary.Write(new Crate { Content = content }));
+                var isNamed = refusal?.Message.Contains("Note is", StringComparison.OrdinalIgnoreCase) == true;
                 if (isLost ? !isNamed : refusal is not null)
                 {
                     return $"Seed {seed}, step {step}, {content}: {refusal?.ToString() ?? "the note was lost"}";
@@ -269,4 +252,68 @@ public sealed class Heir : Ancestor
 {
     [Id(0)]
     public int Kept { get; set; }
+}
+
+[GenerateSerializer]
+public sealed class BehindProperty
+{
+    [NonSerialized]
+    private string? _note;
+
+    public string? Note { get => _note; set => _note = value?.Trim(); }
+}
+
+[GenerateSerializer]
+public sealed class BehindConstructor(string? note)
+{
+    [NonSerialized]
+    private readonly string? _note = note;
+
+    public string? Note => _note?.Trim();
+}
+
+[GenerateSerializer]
+public sealed class BehindGetter
+{
+    [NonSerialized]
+    private List<string>? _note;
+
+    public List<string> Note => _note ??= [];
+
+    public BehindGetter With(string? note)
+    {
+        Note.AddRange(note is null ? [] : [note]);
+        return this;
+    }
+}
+
+[GenerateSerializer]
+public sealed class Indexed
+{
+    [NonSerialized]
+    private HashSet<char>? _letters;
+
+    [Id(0)]
+    public string? Note { get; set; }
+
+    public HashSet<char> Letters => _letters ??= [.. Note ?? ""];
+
+    public Indexed Warm()
+    {
+        _ = Letters;
+        return this;
+    }
+}
+
+[GenerateSerializer]
+public sealed class Cached
+{
+    [NonSerialized]
+    private HashSet<char>? _letters;
+
+    [Id(0)]
+    public string? Note { get; set; }
+
+    [JsonIgnore]
+    public HashSet<char> Letters => _letters ??= [.. Note ?? ""];
 }

@@ -2,55 +2,35 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Orleans.Serialization;
+using CasPaxos.Orleans.Storage;
 
-namespace CasPaxos.Orleans.Storage;
+namespace CasPaxos.Orleans.GrainStorage.Tests;
 
-/// <summary>
-/// What Orleans' binary serializer stores of a type, and of the types that its members declare. In doubt, it counts a
-/// member as not stored.
-/// </summary>
-internal sealed class TypeShape
+/// <summary>The code with which release 0.4 wrote shapes of format 1. Its mistakes must stay.</summary>
+internal sealed class FirstShapes
 {
     private const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    /// <summary>A generic type can declare ever larger ones.</summary>
-    private const int TypesMax = 1000;
-
     private static readonly Type[] Lists =
         [typeof(List<>), typeof(HashSet<>), typeof(Queue<>), typeof(ImmutableArray<>)];
 
-    private readonly Serializer _serializer;
     private readonly List<Type> _types = [];
 
-    public TypeShape(Type type, Serializer serializer)
+    public static byte[] Of(IEnumerable<Type> types) => Encoding.UTF8.GetBytes(string.Join('\n', types.Select(LineOf)));
+
+    private static string LineOf(Type type)
     {
-        _serializer = serializer;
-        IndexOf(type);
+        var shape = new FirstShapes();
+        shape.IndexOf(type);
         var texts = new List<string>();
-        while (texts.Count < Math.Min(_types.Count, TypesMax))
+        while (texts.Count < shape._types.Count)
         {
-            texts.Add(Describe(_types[texts.Count]));
+            texts.Add(shape.Describe(shape._types[texts.Count]));
         }
 
-        Doubt ??= _types.Count > TypesMax ? type.Name : null;
-        Line = Encoding.UTF8.GetBytes(string.Join(' ', texts));
+        return string.Join(' ', texts);
     }
-
-    /// <summary>The type's line in a shape (see <see cref="BinaryStateText"/>).</summary>
-    public byte[] Line { get; }
-
-    /// <summary>Names a member or a type that the serializer may not store; null if it stores all.</summary>
-    public string? Doubt { get; private set; }
-
-    public static bool IsOfFramework(Type type) => StateLayout.IsLibrary(type)
-        || type.IsAssignableTo(typeof(GrainReference))
-        || ProductOf(type) == ProductOf(typeof(GrainId));
-
-    /// <summary>The name of an application's assembly may begin with "Orleans." too.</summary>
-    private static string? ProductOf(Type type) =>
-        type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 
     private static uint? IdOf(MemberInfo member) =>
         member.GetCustomAttribute<IdAttribute>(inherit: false)?.Id;
@@ -60,11 +40,6 @@ internal sealed class TypeShape
     /// <summary>Only a record has this method, and only the compiler can write it.</summary>
     private static bool IsRecord(Type type) =>
         type.GetMethod("op_Equality", [type, type])?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
-
-    /// <summary>Marks a cache. JSON stores a property whatever the attributes of its hidden field say.</summary>
-    private static bool IsLeftOut(MemberInfo? member) => member?.Name is not ['<', ..]
-        && member?.GetCustomAttributes(inherit: false)
-            .Any(static one => one is NonSerializedAttribute or Newtonsoft.Json.JsonIgnoreAttribute) == true;
 
     private int IndexOf(Type type)
     {
@@ -76,10 +51,10 @@ internal sealed class TypeShape
 
     private string Describe(Type type)
     {
-        if (type.IsInterface || !IsOfFramework(type))
+        if (type.IsInterface || !TypeShape.IsOfFramework(type))
         {
             // The payload names the type of an object if that is not the declared one.
-            return type.IsInterface || type.IsAbstract ? "?" : DescribeOwn(type);
+            return type.IsInterface || type.IsAbstract ? "?" : Join(ListGroups(type));
         }
 
         var inner = Array.ConvertAll(type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments, IndexOf);
@@ -89,13 +64,6 @@ internal sealed class TypeShape
             : definition == typeof(Dictionary<,>) ? $"{{{inner[0]},{inner[1]}"
             : type.IsDefined(typeof(GenerateSerializerAttribute)) ? Join(ListGroups(type))
             : type.Name;
-    }
-
-    private string DescribeOwn(Type type)
-    {
-        var groups = ListGroups(type);
-        Doubt ??= AreWritten(type, groups) ? null : type.Name;
-        return Join(groups);
     }
 
     private string Join(List<List<Member>> groups) => "=" + string.Join(
@@ -119,30 +87,7 @@ internal sealed class TypeShape
             .SelectMany(static one => one.GetParameters())
             .Select(static one => new Member((uint)one.Position, one.Name!, one.ParameterType.GetElementType()!))
             .Where(one => !members.Exists(member => member.Name == one.Name)).ToList();
-        var lost = level.GetFields(Declared).FirstOrDefault(field =>
-            !members.Concat(parameters).Any(one => one.Name == NameOf(field))
-            && !IsLeftOut(field)
-            && !IsLeftOut(Array.Find(level.GetProperties(Declared), one => one.Name == NameOf(field))));
-        Doubt ??= lost is null || IsOfFramework(level) ? null : $"{level.Name}.{NameOf(lost)}";
         return [.. groups, .. IsRecord(level) ? [parameters] : new List<List<Member>>(), members];
-    }
-
-    /// <summary>
-    /// Asks the serializer itself, because its rules are those of a source generator that can change.
-    /// </summary>
-    private bool AreWritten(Type type, List<List<Member>> groups)
-    {
-        try
-        {
-            var written = WireField.Parse(_serializer.SerializeToArray(RuntimeHelpers.GetUninitializedObject(type)));
-            return written.Groups.Select(static one => one.Count).SequenceEqual(groups.Select(static one => one.Count));
-        }
-#pragma warning disable CA1031 // A property of an empty object may throw anything.
-        catch (Exception)
-#pragma warning restore CA1031
-        {
-            return false;
-        }
     }
 
     private sealed record Member(uint Id, string Name, Type Type);

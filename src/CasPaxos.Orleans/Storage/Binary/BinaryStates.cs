@@ -21,9 +21,12 @@ internal sealed partial class BinaryStates
         "Give each type [GenerateSerializer], and each member an [Id], or keep this grain type on the " +
         "Default serializer.";
 
-    private readonly ConcurrentDictionary<Type, TypeShape> _shapes = [];
+    private readonly ConcurrentDictionary<MemberProblem, bool> _reported = [];
     private readonly ConcurrentDictionary<Type, bool> _proven = [];
     private readonly Serializer _serializer;
+    private readonly BinaryInspector _inspector;
+    private readonly CheckedReader _checked;
+    private readonly UnstoredMembers _unstored;
     private readonly SerializerChange _there;
     private readonly SerializerChange _back;
     private readonly ILogger _logger;
@@ -36,21 +39,40 @@ internal sealed partial class BinaryStates
     {
         _serializer = services.GetRequiredService<Serializer>();
         _logger = services.GetRequiredService<ILogger<BinaryStates>>();
+        _inspector = new(_serializer);
+        _checked = new(_serializer, _inspector);
+        _unstored = new(isNewtonsoft: usual is JsonGrainStorageSerializer or OrleansGrainStorageSerializer);
         Reader = new OrleansGrainStorageSerializer(_serializer);
         (_there, _back) = (new(usual, Reader, usual), new(Reader, usual, Reader));
 
         // A payload does not name a type that has an [Id] of its own.
         _hasHiddenDoubt = services.GetRequiredService<IOptions<TypeManifestOptions>>().Value.WellKnownTypeIds.Values
             .Any(type => !TypeShape.IsOfFramework(type)
-                && (type.ContainsGenericParameters || ShapeOf(type).Doubt is not null));
+                && (type.ContainsGenericParameters || FindDoubt(type) is not null));
     }
 
     public IGrainStorageSerializer Reader { get; }
 
-    /// <exception cref="InvalidDataException">The state would lose a member, or cannot be serialized.</exception>
-    public GrainStateRecord Write<T>(T state, string? fullName)
+    /// <inheritdoc cref="CheckedReader.Read"/>
+    public (T? State, KeptMembers? Kept) Read<T>(GrainStateRecord record)
     {
-        var (payload, named) = Serialize(state);
+        var read = _checked.Read<T>(record);
+        foreach (var member in read.Kept?.Members ?? [])
+        {
+            if (_reported.TryAdd(member, true))
+            {
+                LogUnknownMember(member.Type, member.Member);
+            }
+        }
+
+        return read;
+    }
+
+    /// <exception cref="InvalidDataException">The state would lose a member, or cannot be serialized.</exception>
+    public GrainStateRecord Write<T>(T state, string? fullName, KeptMembers? kept = null)
+    {
+        using var session = _serializer.SessionPool.GetSession();
+        var (payload, named) = Serialize(state, session);
         if (named is null || _hasHiddenDoubt || !IsProven(typeof(T)) || !Array.TrueForAll(named, IsProven))
         {
             if (_there.FindLoss(state) is { } loss)
@@ -62,9 +84,19 @@ internal sealed partial class BinaryStates
             Array.ForEach<Type>(state is null ? [] : [typeof(T), .. named], Remember);
         }
 
-        byte[] shape = named is [] ? ShapeOf(typeof(T)).Line
-            : [.. ShapeOf(typeof(T)).Line, .. named.SelectMany(type => ShapeOf(type).Line.Prepend((byte)'\n'))];
-        return new GrainStateRecord(Cleared: false, fullName, payload) { Shape = shape };
+        var shape = _inspector.Describe(typeof(T), named);
+        var record = new GrainStateRecord(Cleared: false, fullName, payload) { Shape = shape };
+        if (kept is null || state is null)
+        {
+            return record;
+        }
+
+        var whole = kept.AddTo(
+            record,
+            new ShapeComparison(_inspector, new(shape, isShared: false), typeof(T), payload),
+            KeptMembers.Locate(state, session.ReferencedObjects));
+        _checked.Read<T>(whole); // Orleans has not written this payload, so prove that it can read it.
+        return whole;
     }
 
     /// <summary>
@@ -74,21 +106,25 @@ internal sealed partial class BinaryStates
 
     private bool IsProven(Type type) => _proven.GetValueOrDefault(type);
 
-    private TypeShape ShapeOf(Type type) =>
-        _shapes.GetOrAdd(type, static (type, serializer) => new(type, serializer), _serializer);
+    private string? FindDoubt(Type type) => _inspector.ShapeOf(type).FindDoubt(_unstored);
 
     private void Remember(Type type)
     {
-        if (_proven.TryAdd(type, ShapeOf(type).Doubt is null) && ShapeOf(type).Doubt is { } member)
+        if (_proven.ContainsKey(type))
         {
-            LogDoubt(type.Name, member);
+            return;
+        }
+
+        var doubt = FindDoubt(type);
+        if (_proven.TryAdd(type, doubt is null) && doubt is not null)
+        {
+            LogDoubt(type.Name, doubt);
         }
     }
 
     /// <returns>The payload, and the types that it names, in its order; null if one of them is new.</returns>
-    private (byte[] Payload, Type[]? Named) Serialize<T>(T state)
+    private (byte[] Payload, Type[]? Named) Serialize<T>(T state, SerializerSession session)
     {
-        using var session = _serializer.SessionPool.GetSession();
         var writer = Writer.CreatePooled(session);
         try
         {
@@ -138,6 +174,12 @@ internal sealed partial class BinaryStates
 
     [LoggerMessage(4004, LogLevel.Warning,
         "Each binary write of a {Type} is read back and compared, which is slow, because {Member} may not be stored. " +
-        "Give each member an [Id], or mark it with [NonSerialized].")]
+        "Give each member an [Id]. For a cache, mark the field with [NonSerialized] and the property with " +
+        "[JsonIgnore].")]
     private partial void LogDoubt(string type, string member);
+
+    [LoggerMessage(4030, LogLevel.Warning,
+        "Stored states have the member {Type}.{Member}, which this build does not have. Writes keep its value, or " +
+        "are refused if they cannot. If it was removed on purpose, name it in [RemovedMembers] on the type.")]
+    private partial void LogUnknownMember(string type, string member);
 }

@@ -1,0 +1,128 @@
+using CasPaxos.Orleans.Storage;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.GrainStorage.Tests;
+
+/// <summary>The newer build has the member Right, and the build that is rolled back to has only Left.</summary>
+public sealed class BinaryRollbackTests
+{
+    private readonly BinaryBuild _build = new();
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_member_of_a_newer_build_is_kept_with_its_references_and_its_unknown_types(int format)
+    {
+        var gone = new Gone(5);
+        var newer = new Two<object, object[]>("text", ["text", gone, new Item(2.5), gone, new List<Gone> { new(6) }]);
+        var record = BinaryBuild.Rename(_build.Write(newer, format), "-old", "-new");
+
+        for (var side = 1; side <= 3; side++)
+        {
+            var older = _build.Read<LeftOnly<object>>(record);
+            record = _build.Rewrite(older with { Left = new List<object> { new Square(side), new Item(1) } });
+        }
+
+        var again = _build.Read<Two<object, object[]>>(BinaryBuild.Rename(record, "-new", "-old"));
+        Assert.Equal(new List<object> { new Square(3), new Item(1) }, (List<object>)again.Left);
+        Assert.Equal(newer.Right, again.Right);
+        Assert.Same(again.Right[1], again.Right[3]);
+        Assert.Contains("\"Right\":[\"text\",{\"Count\":5}", BinaryBuild.TextOf(record), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_storage_keeps_the_member_until_the_state_is_cleared()
+    {
+        var cluster = new MemoryCluster();
+        var storage = cluster.Storage(options => options.Serializer = StateSerializer.Binary);
+        var usual = cluster.Storage();
+        var grain = Storages.NewGrain();
+        await storage.WriteStateAsync("s", grain, new GrainState<Two<int, int>>(new(1, 500)));
+
+        var older = await ReadAsync<LeftOnly<int>>(storage);
+        older.State = new(2);
+        await storage.WriteStateAsync("s", grain, older);
+        await storage.WriteStateAsync("s", grain, new GrainState<LeftOnly<int>>(new(3), older.ETag!));
+        var switched = await ReadAsync<LeftOnly<int>>(usual);
+        await Assert.ThrowsAsync<ArgumentException>(() => usual.WriteStateAsync("s", grain, switched));
+        Assert.Equal(new Two<int, int>(3, 500), (await ReadAsync<Two<int, int>>(storage)).State);
+
+        await storage.ReadStateAsync("s", grain, older);
+        await storage.ClearStateAsync("s", grain, older);
+        await storage.WriteStateAsync("s", grain, older);
+        Assert.Equal(new Two<int, int>(0, 0), (await ReadAsync<Two<int, int>>(storage)).State);
+
+        async Task<GrainState<T>> ReadAsync<T>(IGrainStorage from)
+        {
+            var state = new GrainState<T>();
+            await from.ReadStateAsync("s", grain, state);
+            return state;
+        }
+    }
+
+    [Fact]
+    public void In_any_order_of_edits_each_object_keeps_its_members_or_the_write_is_refused() => CheckEdits(_build);
+
+    [Fact]
+    public void A_member_that_was_removed_on_purpose_is_discarded()
+    {
+        var state = _build.Read<TripRemoved>(_build.Write(new Trip(1, 2)));
+
+        Assert.Equal("""{"From":1}""", BinaryBuild.TextOf(_build.Rewrite(state)));
+    }
+
+    [Fact]
+    public void A_write_that_cannot_keep_a_member_is_refused()
+    {
+        var item = new Item(2.5);
+
+        AssertRefused(_build.Read<List<LeftStruct>>(_build.Write(new List<TwoStruct> { new(1, 2) })), "struct");
+        AssertRefused(_build.Read<LeftOnly<Item>>(_build.Write(new Two<Item, Item>(item, item))), "shares");
+        AssertRefused(_build.Read<LeftOnly<object>>(_build.Write(new Two<object, Type>(item, typeof(Item)))), "Type");
+        AssertRefused(new Square(_build.Read<LeftOnly<int>>(_build.Write(new Two<int, int>(1, 2))).Left), "another");
+
+        void AssertRefused(object state, string cause) => Assert.Matches(
+            $@"\.Right is stored.*RemovedMembers.*because.*{cause}",
+            Assert.Throws<InvalidDataException>(() => _build.Rewrite(state)).Message);
+    }
+
+    /// <summary>The lines of the newer build have numbers from 0, and those that the older one adds from -1.</summary>
+    internal static void CheckEdits(BinaryBuild older)
+    {
+        var newer = new BinaryBuild();
+        for (var seed = 0; seed < 20; seed++)
+        {
+            var random = new Random(seed);
+            var record = newer.Write(Enumerable.Range(0, random.Next(25, 100)).Select(LineOf).ToList());
+            var lines = older.Read<List<LeftOnly<int>>>(record);
+            for (var step = 1; step <= 20; step++)
+            {
+                var at = random.Next(lines.Count);
+                switch (random.Next(5))
+                {
+                    case 0:
+                        lines.RemoveAt(at);
+                        break;
+                    case 1:
+                        lines.Insert(at, new(-step));
+                        break;
+                    case 2 when lines[at].Left >= 0:
+                        lines[at] = lines[at] with { };
+                        Assert.Throws<InvalidDataException>(() => older.Rewrite(lines));
+                        lines = older.Read<List<LeftOnly<int>>>(record);
+                        break;
+                    default:
+                        lines = [.. lines.OrderBy(_ => random.Next())];
+                        break;
+                }
+
+                record = older.Rewrite(lines);
+                Assert.True(
+                    lines.Select(one => LineOf(one.Left)).SequenceEqual(newer.Read<List<Two<int, string?>>>(record)),
+                    $"Seed {seed}, step {step}: {BinaryBuild.TextOf(record)}");
+            }
+        }
+
+        static Two<int, string?> LineOf(int number) => new(number, number < 0 ? null : string.Intern($"{number / 2}"));
+    }
+}
