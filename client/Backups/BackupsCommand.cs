@@ -17,7 +17,7 @@ internal static class BackupsCommand
     public static Command Create() => CommandLineProgram.Of(
         "backups",
         "Lists the times that a continuous backup can restore. Needs no cluster. Exit code 3 if there are none, 9 if " +
-        "some files lack an earlier one.",
+        "some files are known to be damaged, or lack an earlier one.",
         RunAsync,
         Place, All);
 
@@ -28,6 +28,7 @@ internal static class BackupsCommand
         var ranges = !context.Get(All) ? place.Catalog.Ranges.ToList()
             : [.. place.Catalog.Folders.SelectMany(static folder => folder.Restorable).Select(BackupRange.Of)];
         var orphans = place.Catalog.Orphans.Select(static file => file.Name).ToList();
+        var damaged = files.Where(static file => file.IsDamaged).Select(static file => file.Name).ToList();
         var table = new TextTable("CLUSTER", "FROM", "TO", "MOMENTS");
         ranges.ForEach(range => table.Add(
             range.Cluster is "" ? "-" : range.Cluster,
@@ -36,15 +37,18 @@ internal static class BackupsCommand
             $"{range.Moments:N0}"));
         var (bytes, encrypted) = (files.Sum(static file => file.Bytes), files.Count(static file => file.IsEncrypted));
         return context.Finish(
-            orphans.Count > 0 ? ExitCodes.Problems : ranges.Count == 0 ? ExitCodes.Absent : ExitCodes.Applied,
-            new { ranges, files = files.Count, encrypted, bytes, orphans },
+            orphans.Count + damaged.Count > 0 ? ExitCodes.Problems
+                : ranges.Count == 0 ? ExitCodes.Absent
+                : ExitCodes.Applied,
+            new { ranges, files = files.Count, encrypted, bytes, orphans, damaged },
             !PlaceSource.IsPlace(context.Get(Place)) && files.Count == 0 ? ["There is no such folder."] :
             files.Count == 0 ? ["There is no continuous backup in this place."] :
             [
                 .. table.Lines(),
                 $"Files: {files.Count:N0}, of which {encrypted:N0} are encrypted. Bytes: {bytes:N0}.",
+                .. damaged.Select(static name => $"DAMAGED: {name}"),
                 .. orphans.Take(1).Select(first =>
-                    $"{orphans.Count:N0} files cannot be restored, because an earlier one is missing. " +
+                    $"{orphans.Count:N0} files cannot be restored, because an earlier one is missing or damaged. " +
                     $"The first: {first}"),
             ]);
     }

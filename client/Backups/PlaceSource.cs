@@ -58,11 +58,11 @@ internal sealed class PlaceSource : IDisposable
     /// <summary>Chooses the moment of <see cref="At"/>, says which one it is, and begins to read it.</summary>
     /// <param name="own">The cluster whose backup comes first; null for none.</param>
     /// <exception cref="InvalidDataException">A file is damaged, or needs another key.</exception>
-    public Task<ChainReader> OpenAsync(Guid? own = null)
+    public async Task<ChainReader> OpenAsync(Guid? own = null)
     {
         var now = TimeProvider.System.GetUtcNow();
-        var choice = Catalog.Choose(
-            _context.Get(At) is { } at ? MomentText.Read(at, now, TimeZoneInfo.Local) : null, own);
+        var time = _context.Get(At) is { } at ? MomentText.Read(at, now, TimeZoneInfo.Local) : null;
+        var choice = await Catalog.ChooseAsync(_store, time, own, _context.Token);
         _context.Printer.Note(
             $"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {choice.Chain.Count - 1:N0} " +
             $"increments, {choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
@@ -73,7 +73,7 @@ internal sealed class PlaceSource : IDisposable
             _context.Printer.Note($"Warning: {warning}");
         }
 
-        return ChainReader.OpenAsync(_store, choice.Chain, new Pace(TimeProvider.System), _context.Token);
+        return await ChainReader.OpenAsync(_store, choice.Chain, new Pace(TimeProvider.System), _context.Token);
     }
 
     public void Dispose() => _store.Dispose();

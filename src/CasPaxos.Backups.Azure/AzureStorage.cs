@@ -40,19 +40,16 @@ internal sealed class AzureStorage : IBackupStorage
         BlobOf(name).DownloadToAsync(
             target, new BlobDownloadToOptions { TransferOptions = Blocks }, cancellationToken));
 
-    public async Task<List<(string Name, long Bytes)>> ListAsync(string folder, CancellationToken cancellationToken)
-    {
-        var files = new List<(string, long)>();
-        await RunAsync(async () =>
+    public Task ListAsync(
+        string folder, Action<IEnumerable<(string Name, long Bytes)>> addPage, CancellationToken cancellationToken) =>
+        RunAsync(async () =>
         {
-            await foreach (var blob in _container.GetBlobsAsync(
-                BlobTraits.None, BlobStates.None, _prefix + folder, cancellationToken))
+            await foreach (var page in _container.GetBlobsAsync(
+                BlobTraits.None, BlobStates.None, _prefix + folder, cancellationToken).AsPages())
             {
-                files.Add((blob.Name[_prefix.Length..], blob.Properties.ContentLength ?? 0));
+                addPage(page.Values.Select(blob => (blob.Name[_prefix.Length..], blob.Properties.ContentLength ?? 0)));
             }
         });
-        return files;
-    }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
         RunAsync(() => BlobOf(name).DeleteIfExistsAsync(cancellationToken: cancellationToken));

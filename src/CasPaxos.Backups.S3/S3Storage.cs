@@ -38,6 +38,12 @@ internal sealed class S3Storage : IBackupStorage
 
     public Task CreateAsync(string name, Stream content, CancellationToken cancellationToken) => RunAsync(async s3 =>
     {
+        if (s3.Config.RequestChecksumCalculation == RequestChecksumCalculation.WHEN_REQUIRED)
+        {
+            await new PortableUpload(s3, _bucket, _prefix + name).SendAsync(content, cancellationToken);
+            return;
+        }
+
         // It uploads a large file in parts, and removes them if it fails.
         using var transfer = new TransferUtility(s3, new TransferUtilityConfig { ConcurrentServiceRequests = 2 });
         await transfer.UploadAsync(
@@ -57,19 +63,16 @@ internal sealed class S3Storage : IBackupStorage
         await response.ResponseStream.CopyToAsync(target, cancellationToken);
     });
 
-    public async Task<List<(string Name, long Bytes)>> ListAsync(string folder, CancellationToken cancellationToken)
-    {
-        var files = new List<(string, long)>();
-        await RunAsync(async client =>
+    public Task ListAsync(
+        string folder, Action<IEnumerable<(string Name, long Bytes)>> addPage, CancellationToken cancellationToken) =>
+        RunAsync(async client =>
         {
             var pages = client.Paginators.ListObjectsV2(new() { BucketName = _bucket, Prefix = _prefix + folder });
             await foreach (var page in pages.Responses.WithCancellation(cancellationToken))
             {
-                files.AddRange((page.S3Objects ?? []).Select(one => (one.Key[_prefix.Length..], one.Size ?? 0)));
+                addPage((page.S3Objects ?? []).Select(one => (one.Key[_prefix.Length..], one.Size ?? 0)));
             }
         });
-        return files;
-    }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) => RunAsync(client =>
         client.DeleteObjectAsync(

@@ -28,9 +28,23 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
     /// </summary>
     public bool IsInFuture { get; init; }
 
-    internal bool NeedsAttention => IsOverdue || LastAttemptFailed || IsInFuture;
+    /// <summary>
+    /// True if the last moment that the continuous backup has written needs a missing, damaged or unreadable file.
+    /// </summary>
+    public bool IsBroken { get; init; }
 
-    internal bool Degrades => IsOverdue || IsInFuture || (IsContinuous && LastAttemptFailed);
+    /// <summary>How many files of the continuous backup have failed their verification; null for none.</summary>
+    public int? DamagedFiles { get; init; }
+
+    /// <summary>How many expired files the storage refuses to delete; null for none.</summary>
+    public int? UndeletedFiles { get; init; }
+
+    /// <summary>The newest moment whose files were all read back from the storage; null for none.</summary>
+    internal DateTimeOffset? Verified { get; init; }
+
+    internal bool NeedsAttention => Degrades || LastAttemptFailed || DamagedFiles > 0 || UndeletedFiles > 0;
+
+    internal bool Degrades => IsOverdue || IsInFuture || IsBroken || (IsContinuous && LastAttemptFailed);
 
     /// <summary>Describes the state. The text names no places.</summary>
     public override string ToString() =>
@@ -43,6 +57,9 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
             _ => $"There is no good backup yet, after {Age:c}.",
         }
         + (IsInFuture ? " Its date is in the future, so it may be older. Check the clocks." : "")
+        + (IsBroken ? " The latest files of the backup cannot be restored; log event 2788 says why." : "")
+        + (DamagedFiles > 0 ? $" Damaged files: {DamagedFiles}. 'caspaxos backups' shows what is left." : "")
+        + (UndeletedFiles > 0 ? $" Expired files that cannot be deleted: {UndeletedFiles}; see log event 2788." : "")
         + (IsOverdue ? " The next one is overdue." : "")
         + (LastAttemptFailed ? $" The last attempt failed; log event {(IsContinuous ? 2787 : 2783)} says why." : "");
 }

@@ -61,8 +61,8 @@ internal sealed class HistoryPage(
     {
         var place = backup.Place;
         using var store = new ChainStore(place.Open()) { Keys = backup.ReadKeys() };
-        var choice = new BackupCatalog(place, await store.ListAsync("", visit.Aborted))
-            .Choose(time, registers.Client.Configuration.ClusterId);
+        var choice = await new BackupCatalog(place, await store.ListAsync("", visit.Aborted))
+            .ChooseAsync(store, time, registers.Client.Configuration.ClusterId, visit.Aborted);
         using var reader =
             await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), visit.Aborted);
         var lines = PastRegisters.Select(reader.Lines, (key, value) =>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
 using CasPaxos.Logs.Formats;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Backups;
@@ -40,6 +41,9 @@ internal sealed class BackupFolder(string folder, Guid cluster)
         Guid run, Func<ExportWriter, Task> write, CancellationToken cancellationToken)
     {
         DiskSync.CreateFolder(folder);
+        var last = Find(@".*\.gz").Select(static path => new FileInfo(path)).Where(static file => file.Exists)
+            .MaxBy(static file => file.LastWriteTimeUtc);
+        FolderStorage.RequireRoom(Path.GetFullPath(folder), last?.Length ?? 0);
         var partial = PartialOf(run);
         try
         {
@@ -69,9 +73,29 @@ internal sealed class BackupFolder(string folder, Guid cluster)
         var files = BackupOrder.NewestFirst(own, latest, timeAt: _prefix.Length);
         var complete = files.FindAll(static path => !path.EndsWith($"{Incomplete}.jsonl.gz", StringComparison.Ordinal));
         var moment = complete.Find(static path => !path.EndsWith($"{Listing}.jsonl.gz", StringComparison.Ordinal));
-        foreach (var path in files.Skip(kept).Where(path => path != complete.FirstOrDefault() && path != moment))
+        DeleteAll(files.Skip(kept).Where(path => path != complete.FirstOrDefault() && path != moment));
+    }
+
+    /// <summary>Deletes each file that can be deleted, so that an immutable one does not keep the others.</summary>
+    /// <exception cref="IOException">Some file is left.</exception>
+    public static void DeleteAll(IEnumerable<string> paths)
+    {
+        Exception? first = null;
+        foreach (var path in paths)
         {
-            File.Delete(path);
+            try
+            {
+                File.Delete(path);
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                first ??= failure;
+            }
+        }
+
+        if (first is not null)
+        {
+            throw new IOException(first.Message, first);
         }
     }
 

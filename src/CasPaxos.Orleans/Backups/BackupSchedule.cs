@@ -49,6 +49,8 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         OnWritten = _watch.Show,
     };
 
+    private LastBackupCheck LastBackup => field ??= new(Client.Time, _options.BackupRate);
+
     private BackupFolder Folder => new(_options.BackupFolder!, Client.Configuration.ClusterId);
 
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -65,6 +67,11 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         var now = Client.Time.GetUtcNow();
         var record = stored ?? new BackupRecord(now);
         _watch.Show(record);
+        if (await IsDamagedAsync(record, stop))
+        {
+            record = record with { Good = null, Written = null };
+        }
+
         var run = new RunningBackup(Guid.NewGuid(), _silo);
 
         // A backup from a clock that was ahead has no known age, so it is made again. But not while clocks differ, and
@@ -82,6 +89,24 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
             _isTidy = true; // This silo may have died in a backup, and no other one may share its folder.
             await TidyAsync(stop);
         }
+    }
+
+    /// <summary>Checks the last good backup, unless the next one is on its way anyhow.</summary>
+    private async Task<bool> IsDamagedAsync(BackupRecord record, CancellationToken stop)
+    {
+        if (record is not { Good: { } good, Running: null, FailedOn: null })
+        {
+            return false;
+        }
+
+        var path = Path.Combine(_options.BackupFolder!, good.File);
+        if (await LastBackup.FindDamageAsync(path, isOwn: good.Silo == _silo, stop) is not { } damage)
+        {
+            return false;
+        }
+
+        Fail($"{path} is damaged. {damage.Message}", damage);
+        return true;
     }
 
     private Task RunAsync(RunningBackup run, CancellationToken stop)
@@ -111,21 +136,14 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
         var (path, content) = await Folder.WriteAsync(
             run.Id, writer => backup.WriteAsync(writer, header, earlier: null, stop), stop);
-        try
-        {
-            Folder.Prune(path, _options.BackupsKept);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            LogWarning($"Older files cannot be deleted. {failure.Message}");
-        }
-
+        TryDelete(() => Folder.Prune(path, _options.BackupsKept));
         if (content.UnreadableCount > 0)
         {
             Fail($"{path} lacks {content.UnreadableCount} registers. 'caspaxos check backup' names them.");
             return record => record with { Written = header.Began, FailedOn = _silo };
         }
 
+        LastBackup.Trust(path);
         LogWritten(path, content.Trailer.Registers, content.Header.OneMoment);
         _job!.Report(problem: null);
         var good = new GoodBackup(content.Header.Began, _silo, Path.GetFileName(path), content.Header.OneMoment);
@@ -140,7 +158,19 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         {
             var (stored, _) = await Lease.ReadAsync(stop);
             files.Remove(Folder.PartialOf(stored?.Running?.Id ?? Guid.Empty));
-            files.ForEach(File.Delete);
+            TryDelete(() => BackupFolder.DeleteAll(files));
+        }
+    }
+
+    private void TryDelete(Action delete)
+    {
+        try
+        {
+            delete();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            LogWarning($"Older files cannot be deleted. {failure.Message}");
         }
     }
 

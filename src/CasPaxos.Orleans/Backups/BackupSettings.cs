@@ -16,6 +16,7 @@ internal sealed class BackupSettings(IOptions<CasPaxosOptions> options) : IConfi
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupSchedule>();
         services.AddTransient<IConfigurationValidator, BackupSettings>();
         ContinuousSettings.AddTo(services);
+        BackupCoverage.AddTo(services);
     }
 
     public static void Check(CasPaxosOptions options, ValidateOptionsResultBuilder errors)

@@ -142,5 +142,5 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
     private partial void LogFailed(Exception? failure, BackupPlace place, string reason);
 
     [LoggerMessage(2788, LogLevel.Warning, "The continuous backup: {Warning}")]
-    private partial void LogWarning(string warning);
+    private partial void LogWarning(string warning, Exception? failure);
 }

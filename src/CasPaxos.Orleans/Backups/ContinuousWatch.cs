@@ -47,6 +47,10 @@ internal sealed class ContinuousWatch(ContinuousSettings settings, IServiceProvi
             {
                 IsContinuous = true,
                 Oldest = record.Chain.Oldest,
+                Verified = record.Chain.Verified,
+                IsBroken = record.Chain.IsBroken,
+                DamagedFiles = record.Chain.DamagedFiles is > 0 and var damaged ? damaged : null,
+                UndeletedFiles = record.Chain.UndeletedFiles is > 0 and var undeleted ? undeleted : null,
             };
         }
     }

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
@@ -38,6 +39,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddProviderOptions<CasPaxosGrainStorageOptions, CasPaxosGrainStorageOptionsValidator>(name));
         AddSharedServices(services);
+        BackupCoverage.AddTo(services);
         ProviderHosts.AddTo(services, provider => provider.GetKeyedService<IGrainStorage>(name));
         services.AddStorageParts(name, Make);
         services.AddStorageMove(name);

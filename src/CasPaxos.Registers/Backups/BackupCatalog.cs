@@ -32,7 +32,7 @@ internal sealed class BackupCatalog(BackupPlace place, IEnumerable<ChainFile> fi
 
     public IEnumerable<BackupRange> Ranges => Folders.SelectMany(RangesOf);
 
-    /// <summary>The files that cannot be restored, because an earlier one is missing.</summary>
+    /// <summary>The files that cannot be restored, because they need a missing or damaged one.</summary>
     public IEnumerable<ChainFile> Orphans =>
         Folders.SelectMany(static folder => folder.Files.Where(file => !folder.CanRestore(file.Id)));
 
@@ -40,13 +40,19 @@ internal sealed class BackupCatalog(BackupPlace place, IEnumerable<ChainFile> fi
     public static string Format(DateTimeOffset moment) =>
         moment.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
+    /// <summary>Reads which cluster was restored from which, and then does what <see cref="Choose"/> does.</summary>
+    public async Task<BackupChoice> ChooseAsync(
+        ChainStore store, DateTimeOffset? time, Guid? own, CancellationToken stop) =>
+        Choose(time, own, await ClustersAt(time, own).ReadOriginsAsync(store, stop));
+
     /// <summary>Chooses the last moment up to a time.</summary>
     /// <param name="time">Null for the newest moment.</param>
     /// <param name="own">The cluster whose backup comes first if it has that time; null for none.</param>
+    /// <param name="origins">The result of <see cref="ClusterChoice.ReadOriginsAsync"/>.</param>
     /// <exception cref="ArgumentException">No moment fits, or the choice of the cluster is not clear.</exception>
-    public BackupChoice Choose(DateTimeOffset? time, Guid? own = null)
+    public BackupChoice Choose(DateTimeOffset? time, Guid? own = null, Dictionary<string, string>? origins = null)
     {
-        var folder = ChooseFolder(time, own);
+        var folder = ClustersAt(time, own).Choose(origins ?? []);
         var chosen = time is null
             ? folder.Restorable[^1]
             : folder.Restorable.Where(file => file.Moment <= time).MaxBy(static file => (file.Moment, file.Number))!;
@@ -75,6 +81,16 @@ internal sealed class BackupCatalog(BackupPlace place, IEnumerable<ChainFile> fi
             warnings.Add("The times of the files are out of order here. The clock of a silo was probably wrong.");
         }
 
+        var sound = Folders.First(one => one.Files[0].Folder == chosen.Folder);
+        if (sound.CanRestore(chosen.Id))
+        {
+            return new BackupChoice(sound.ChainOf(chosen.Id), warnings);
+        }
+
+        warnings.Add("This moment needs a file that was found damaged. " +
+            (sound.Restorable.LastOrDefault(file => file.Number < chosen.Number) is { } whole
+                ? $"The last whole moment before it is {Format(whole.Moment)}."
+                : "No earlier moment is whole."));
         return new BackupChoice(folder.ChainOf(chosen.Id), warnings);
     }
 
@@ -103,38 +119,13 @@ internal sealed class BackupCatalog(BackupPlace place, IEnumerable<ChainFile> fi
         return ranges;
     }
 
-    private static DateTimeOffset FirstOf(ChainFolder folder) => folder.Restorable.Min(static file => file.Moment);
-
-    /// <summary>When its first file is deleted, nothing says since when a cluster has written.</summary>
-    private static DateTimeOffset StartOf(ChainFolder folder) =>
-        folder.Files[0].Number > 1 ? DateTimeOffset.MinValue : FirstOf(folder);
-
-    private static DateTimeOffset LastOf(ChainFolder folder) => folder.Restorable.Max(static file => file.Moment);
-
-    /// <summary>A copy for staging may write into the same place, and must never be taken for its original.</summary>
-    private ChainFolder ChooseFolder(DateTimeOffset? time, Guid? own)
-    {
-        var usable = Folders.Where(static folder => folder.Restorable.Count > 0).ToList();
-        var begun = usable.FindAll(folder => !(FirstOf(folder) > time));
-        var mine = begun.Find(folder => own is { } id && folder.Files[0].Folder == ChainFile.FolderOf(id));
-        var chosen = mine ?? begun.MaxBy(FirstOf);
-        if (mine is null && chosen is not null && usable.Exists(
-            other => other != chosen && !(StartOf(other) > time) && LastOf(other) > StartOf(chosen)))
-        {
-            throw new ArgumentException(
-                $"Several clusters may have written to {place} at that time. Add the id of the right one to the " +
-                $"place, as in {place.ToString().TrimEnd('/')}/ID. {Describe(usable)}");
-        }
-
-        return usable.Count == 0 ? throw new ArgumentException(
-                $"There is no continuous backup in {place}" +
-                (Folders.Count == 0 ? ". Check the place, or name a file." : " whose base still exists."))
-            : chosen is null || time > LastOf(chosen)
-                ? throw new ArgumentException($"{Format(time!.Value)} cannot be restored. {Describe(usable)}")
-            : chosen;
-    }
-
-    private static string Describe(List<ChainFolder> folders) => string.Join(' ', folders.Select(folder =>
-        $"The backup{(folder.Files[0].Folder is [_, ..] name ? $" of cluster {name[..^1]}" : "")} reaches from " +
-        $"{Format(FirstOf(folder))} to {Format(LastOf(folder))}."));
+    /// <summary>
+    /// A file that is marked as damaged may have been replaced by a good copy. The reader checks it anyway, so a mark
+    /// never forbids a restore.
+    /// </summary>
+    private ClusterChoice ClustersAt(DateTimeOffset? time, Guid? own) => new(
+        place,
+        [.. Folders.Select(folder => new ChainFolder(folder.Files.Select(file => file with { IsDamaged = false })))],
+        time,
+        own);
 }

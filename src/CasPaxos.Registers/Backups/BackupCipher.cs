@@ -70,17 +70,23 @@ internal static class BackupCipher
         }
     }
 
+    /// <summary>True if another key or version may read the file, so that the failure proves no damage.</summary>
+    public static bool LacksKey(InvalidDataException failure) => failure.GetBaseException() is CryptographicException;
+
+    private static InvalidDataException CannotOpen(string why) => new(why, new CryptographicException(why));
+
     private static byte[] FindKey(byte[] header, BackupKeys? keys)
     {
         var id = Convert.ToHexStringLower(header.AsSpan(IdAt..SaltAt));
         return !header.AsSpan().StartsWith(Magic) ? throw Changed()
-            : header[IdAt - 1] != Format ? throw new InvalidDataException(
+            : header[IdAt - 1] != Format ? throw CannotOpen(
                 $"It is encrypted in format {header[IdAt - 1]}, but this version reads only format {Format}.")
-            : keys is null ? throw new InvalidDataException(
+            : keys is null ? throw CannotOpen(
                 "It is encrypted. Name its key file, with --backup-key-file or CasPaxos:ContinuousBackupKeyFile.")
-            : keys.Find(id) ?? throw new InvalidDataException(
+            : keys.Find(id) ?? throw CannotOpen(
                 $"It is encrypted with another key than those in '{keys.Path}'. Add the key that the silos " +
-                $"used at the time of this file. All its files have the key id {id}.");
+                $"used at the time of this file. All its files have the key id {id}. If their key file began " +
+                "with a title, add that line too, without a #.");
     }
 
     private static AesGcm CipherOf(byte[] key, byte[] header) =>

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace CasPaxos.Registers.Backups;
 
-/// <summary>The keys of a key file, one on each line. The first one encrypts, and each one decrypts.</summary>
+/// <summary>
+/// The keys of a key file, one on each line. The first one encrypts, but a title above it does not. Each line decrypts,
+/// also as a whole, because release 0.4 encrypted with the first line whatever it was.
+/// </summary>
 internal sealed class BackupKeys
 {
     public const int IdBytes = 8;
@@ -14,7 +17,25 @@ internal sealed class BackupKeys
 
     private readonly List<(string Id, byte[] Key)> _keys;
 
-    private BackupKeys(string path, List<(string Id, byte[] Key)> keys) => (Path, _keys) = (path, keys);
+    private BackupKeys(string path, List<KeyLine> lines)
+    {
+        var current = lines.MaxBy(static line => line.Likeness)!;
+        Path = path;
+        _keys = [.. lines.Prepend(current).SelectMany(static line => new[] { line.Key, line.Text }).Select(Derive)];
+        if (current.Likeness != KeyLikeness.Generated)
+        {
+            Warning = $"New files are encrypted with {current} of '{path}', which looks like a title or other text " +
+                $"that can be guessed. Put a random key on the first line. {Advice}";
+        }
+        else if (current != lines[0])
+        {
+            Warning = $"New files are encrypted with {current} of '{path}', because {lines[0]} looks like a title. " +
+                "Put a # before the title, unless files of release 0.4 still need it as their key.";
+        }
+    }
+
+    /// <summary>Says which line encrypts, if that may not be the intended one; otherwise null.</summary>
+    public string? Warning { get; }
 
     public string Path { get; }
 
@@ -24,7 +45,7 @@ internal sealed class BackupKeys
     /// <exception cref="FormatException">The file cannot be read, or has no valid keys.</exception>
     public static BackupKeys Read(string path)
     {
-        var keys = new List<(string, byte[])>();
+        var keys = new List<KeyLine>();
         foreach (var (index, line)
             in ReadText(path).Split(["\r\n", "\r", "\n"], StringSplitOptions.TrimEntries).Index())
         {
@@ -37,12 +58,11 @@ internal sealed class BackupKeys
             {
                 throw new FormatException(
                     $"Line {index + 1} of the key file '{path}' is no key. A key is text of at least {KeyCharsMin} " +
-                    $"ASCII characters, and this line has {line.Length} characters. {Advice}");
+                    $"ASCII characters, and this line has {line.Length} characters. Put a # before a title or a " +
+                    $"comment. {Advice}");
             }
 
-            var key = Encoding.ASCII.GetBytes(line);
-            var id = HKDF.DeriveKey(HashAlgorithmName.SHA256, key, IdBytes, salt: null, [.. "caspaxos key id"u8]);
-            keys.Add((Convert.ToHexStringLower(id), key));
+            keys.Add(new KeyLine(index + 1, line));
         }
 
         return keys.Count > 0
@@ -52,6 +72,13 @@ internal sealed class BackupKeys
 
     /// <summary>Returns the key with an id; null if the file lacks it.</summary>
     public byte[]? Find(string id) => _keys.Find(key => key.Id == id).Key;
+
+    private static (string Id, byte[] Key) Derive(string text)
+    {
+        var key = Encoding.ASCII.GetBytes(text);
+        var id = HKDF.DeriveKey(HashAlgorithmName.SHA256, key, IdBytes, salt: null, [.. "caspaxos key id"u8]);
+        return (Convert.ToHexStringLower(id), key);
+    }
 
     /// <summary>The file may be a pipe, and an editor may have saved it as UTF-16.</summary>
     private static string ReadText(string path)

@@ -1,37 +1,6 @@
 using CasPaxos.Increments;
-using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Registers.Backups;
-
-/// <summary>How a continuous backup is written.</summary>
-/// <param name="Interval">The time between two increments.</param>
-/// <param name="FullInterval">The time between two bases, if the members have no journals.</param>
-/// <param name="Kept">How far back a restore must reach.</param>
-/// <param name="Rate">The registers that a base reads in a second.</param>
-/// <param name="NewLogs">Returns what checks the logs of one base; it may return null.</param>
-internal sealed record ChainSettings(
-    TimeSpan Interval, TimeSpan FullInterval, TimeSpan Kept, int Rate, Func<ILogSurvey?> NewLogs);
-
-/// <summary>What one writer of a continuous backup hands over to the next.</summary>
-internal sealed record ChainState
-{
-    public ChainHead? Head { get; init; }
-
-    /// <summary>The id of the key with which the head's chain began; null for none.</summary>
-    public string? KeyId { get; init; }
-
-    /// <summary>When the last base was read from the cluster. A merged one keeps all mistakes of its chain.</summary>
-    public DateTimeOffset? BaseAt { get; init; }
-
-    /// <summary>The first and the last moment whose whole chain a listing has shown (rule 48).</summary>
-    public DateTimeOffset? Oldest { get; init; }
-
-    /// <inheritdoc cref="Oldest"/>
-    public DateTimeOffset? Newest { get; init; }
-
-    /// <summary>True if the members have no journals, so that there are only bases.</summary>
-    public bool OnlyBases { get; init; }
-}
 
 /// <summary>
 /// Keeps the continuous backup of a cluster going: an increment at each step, and bases, merges and deletions when they
@@ -39,8 +8,8 @@ internal sealed record ChainState
 /// </summary>
 internal sealed class ChainKeeper : IAsyncDisposable
 {
-    /// <summary>So that deletions delay no increment for long.</summary>
-    private const int DeletionsMax = 200;
+    /// <summary>The longest pause after bases or merges that did not help, in intervals.</summary>
+    private const int PauseIntervalsMax = 60;
 
     private static readonly TimeSpan BaseAgeMax = TimeSpan.FromDays(30);
     private static readonly TimeSpan MissedNodePause = TimeSpan.FromHours(6);
@@ -50,19 +19,26 @@ internal sealed class ChainKeeper : IAsyncDisposable
     private readonly ChainStore _store;
     private readonly ChainSettings _settings;
     private readonly ChainWriter _writer;
+    private readonly ChainVerifier _verifier;
+    private readonly ChainPruner _pruner;
     private JournalTails _tails;
     private ChainFolder? _folder;
     private RunningBase? _base;
-    private Task<(ChainFile File, long Unreadable)>? _merge;
+    private RunningMerge? _merge;
     private (long From, TimeSpan Length) _rest;
     private string? _baseProblem;
     private bool _needsBase;
     private long? _missedNodeAt;
+    private long? _expiryFailedAt;
+    private int _unverifiedBases;
+    private bool _hasReplacedUnreadable;
 
     public ChainKeeper(RegisterClient registers, ChainStore store, ChainSettings settings, ChainState state)
     {
         (_registers, _store, _settings, State) = (registers, store, settings, state);
         (_writer, _tails) = (new ChainWriter(registers, store, settings), NewTails());
+        _verifier = new ChainVerifier(store, settings, Time, Report);
+        _pruner = new ChainPruner(store, settings.Interval, Time, Report);
     }
 
     public ChainState State { get; private set; }
@@ -70,8 +46,8 @@ internal sealed class ChainKeeper : IAsyncDisposable
     /// <summary>Gets each base that is in the storage.</summary>
     public Action<ChainFile>? WroteBase { get; init; }
 
-    /// <summary>Gets a problem that stops no backup.</summary>
-    public Action<string>? Warn { get; init; }
+    /// <summary>Gets a problem that stops no backup, on any thread.</summary>
+    public Action<string, Exception?>? Warn { get; init; }
 
     /// <summary>True if this keeper has written a file.</summary>
     public bool HasWritten { get; private set; }
@@ -80,9 +56,13 @@ internal sealed class ChainKeeper : IAsyncDisposable
     public Task? Base => _base?.Work;
 
     /// <summary>The merge that is under way; null for none.</summary>
-    public Task? Merge => _merge;
+    public Task? Merge => _merge?.Work;
 
     private TimeProvider Time => _registers.Time;
+
+    /// <summary>A step may take longer than a short interval, which is no outage.</summary>
+    private TimeSpan GapMax =>
+        2 * new[] { State.OnlyBases ? _settings.FullInterval : _settings.Interval, TimeSpan.FromMinutes(1) }.Max();
 
     /// <summary>Does what is due. Throws if the cluster or the storage fails, and can then be repeated.</summary>
     /// <param name="readKeys">Returns the present keys; null for none. So a new key needs no restart.</param>
@@ -92,7 +72,13 @@ internal sealed class ChainKeeper : IAsyncDisposable
     {
         await EndBaseAsync();
         await EndMergeAsync();
-        _store.Keys = readKeys();
+        var keys = readKeys();
+        if (keys?.Warning is { } warning && warning != _store.Keys?.Warning)
+        {
+            Report(warning);
+        }
+
+        _store.Keys = keys;
         var (folder, lacking) = (_folder ?? await ListAsync(stop), 0L);
         _folder = null;
         try
@@ -111,6 +97,7 @@ internal sealed class ChainKeeper : IAsyncDisposable
         }
 
         _folder = await ListAsync(stop);
+        await VerifyAsync(_folder);
         await BeginJobsAsync(_folder, stop);
         return _baseProblem ?? (lacking > 0 ? DescribeLack(lacking) : null);
     }
@@ -118,7 +105,7 @@ internal sealed class ChainKeeper : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _end.CancelAsync();
-        await Task.WhenAll(Base ?? Task.CompletedTask, Merge ?? Task.CompletedTask)
+        await Task.WhenAll(Base ?? Task.CompletedTask, Merge ?? Task.CompletedTask, _verifier.Work)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (_base?.Tails.DisposeAsync() ?? ValueTask.CompletedTask);
         await _tails.DisposeAsync();
@@ -146,8 +133,13 @@ internal sealed class ChainKeeper : IAsyncDisposable
     private void Announce(ChainFile file, long lacking)
     {
         WroteBase?.Invoke(file);
-        (lacking > 0 ? Warn : null)?.Invoke(DescribeLack(lacking));
+        if (lacking > 0)
+        {
+            Report(DescribeLack(lacking));
+        }
     }
+
+    private void Report(string warning, Exception? failure = null) => Warn?.Invoke(warning, failure);
 
     private JournalTails NewTails() =>
         new(_registers, TimeSpan.FromSeconds(Math.Clamp(_settings.Interval.TotalSeconds / 30, 0.2, 2)));
@@ -155,31 +147,48 @@ internal sealed class ChainKeeper : IAsyncDisposable
     /// <summary>Finds out what can be restored, and deletes what is no longer needed.</summary>
     private async Task<ChainFolder> ListAsync(CancellationToken stop)
     {
-        var folder = new ChainFolder(
-            await _store.ListAsync(ChainFile.FolderOf(_registers.Configuration.ClusterId), stop));
+        var files = await _store.ListAsync(ChainFile.FolderOf(_registers.Configuration.ClusterId), stop);
+
+        // A merged base replaces no file until it has been read back.
+        var folder = new ChainFolder(files.Where(file => file.Parent is not null || file.Id != _merge?.Id));
         if (State.Head is { } head && !folder.CanRestore(head.Id))
         {
-            Warn?.Invoke("The place lacks files of the latest chain, so a new base begins. Do all silos share it?");
+            Report(files.FindLast(static file => file.IsDamaged) is { } damaged
+                ? $"The latest chain is broken, so a new base begins. {damaged.Name} is damaged."
+                : "The place lacks files of the latest chain, so a new base begins. Do all silos share it?");
             State = State with { Head = null };
         }
 
-        var gapMax = 2 * (State.OnlyBases ? _settings.FullInterval : _settings.Interval);
-        var unneeded = folder.FindUnneeded(State.Head?.Id, _settings.Kept, gapMax).Take(DeletionsMax).ToHashSet();
-        var kept = folder.Restorable.Where(file => !unneeded.Contains(file)).ToList();
-        State = State with { Oldest = kept.FirstOrDefault()?.Moment, Newest = kept.LastOrDefault()?.Moment };
-        try
+        var unneeded = folder.FindUnneeded(State.Head?.Id, _settings.Kept, GapMax);
+        var kept = folder.Restorable.Except(unneeded).ToList();
+        var deleted = await _pruner.DeleteAsync(unneeded, stop);
+        State = State with
         {
-            foreach (var file in folder.Files.Reverse().Where(unneeded.Contains))
-            {
-                await _store.DeleteAsync(file, stop);
-            }
-        }
-        catch (IOException failure)
+            Oldest = kept.FirstOrDefault()?.Moment,
+            Newest = kept.LastOrDefault()?.Moment,
+            DamagedFiles = files.Count(static file => file.IsDamaged),
+            UndeletedFiles = _pruner.Refused,
+            Retention = State.OnlyBases ? _settings.Kept + GapMax : ChainFolder.RetentionOf(_settings.Kept),
+        };
+        return deleted.Count == 0 ? folder : new ChainFolder(folder.Files.Except(deleted));
+    }
+
+    private async Task VerifyAsync(ChainFolder folder)
+    {
+        State = await _verifier.StepAsync(folder, State, _end.Token);
+        State = State with { IsBroken = folder.EndsBroken || _verifier.IsStuck };
+        if (!State.IsBroken && State.Verified >= State.BaseAt)
         {
-            Warn?.Invoke($"Old files cannot be deleted. {failure.Message}");
+            _unverifiedBases = 0;
+            _hasReplacedUnreadable = false;
         }
 
-        return folder;
+        // A base helps against a bad sector. But it does not if the silo may read nothing, so there is only one.
+        if (_verifier.IsStuck && !_hasReplacedUnreadable)
+        {
+            _needsBase = true;
+            _hasReplacedUnreadable = true;
+        }
     }
 
     private async Task BeginJobsAsync(ChainFolder folder, CancellationToken stop)
@@ -195,17 +204,41 @@ internal sealed class ChainKeeper : IAsyncDisposable
         var (age, keyId) = ((Time.GetUtcNow() - State.BaseAt)?.Duration(), _store.Keys?.Current.Id);
         if (_needsBase || keyId != State.KeyId || State.Newest is null
             || !(age < (State.OnlyBases ? _settings.FullInterval : BaseAgeMax))
-            || State is { Head: null, OnlyBases: false })
+            || (State.OnlyBases ? !folder.Restorable.Any(file => file.Moment == State.BaseAt) : State.Head is null))
         {
             var tails = NewTails();
             var work = Task.Run(
                 () => _writer.WriteBaseAsync(folder.NextNumber, tails, _end.Token), CancellationToken.None);
             _base = new RunningBase(work, tails, keyId, Time.GetTimestamp());
         }
-        else if (_merge is null && State.Head is { } head && folder.IsMergeDue(head.Id, _settings.Kept))
+        else
         {
-            _merge = Task.Run(() => _writer.MergeAsync(folder.ChainOf(head.Id), _end.Token), CancellationToken.None);
+            _merge ??= BeginDueMerge(folder);
         }
+    }
+
+    private RunningMerge? BeginDueMerge(ChainFolder folder)
+    {
+        var pauses = _expiryFailedAt is { } at && Time.GetElapsedTime(at) < PauseIntervalsMax * _settings.Interval;
+        if (!pauses && folder.FindExpiredChain(_settings.Kept, GapMax) is { } expired)
+        {
+            return BeginMerge(expired, isOfHead: false);
+        }
+
+        return State.Head is { } head && folder.IsMergeDue(head.Id, _settings.Kept)
+            ? BeginMerge(folder.ChainOf(head.Id), isOfHead: true)
+            : null;
+    }
+
+    private RunningMerge BeginMerge(List<ChainFile> chain, bool isOfHead)
+    {
+        var work = Task.Run(async () =>
+        {
+            var merged = await _writer.MergeAsync(chain, _end.Token);
+            await _verifier.VerifyAsync(merged.File, _end.Token);
+            return merged;
+        });
+        return new RunningMerge(work, chain[^1].Id, isOfHead);
     }
 
     private async Task EndBaseAsync()
@@ -226,6 +259,9 @@ internal sealed class ChainKeeper : IAsyncDisposable
             _baseProblem = lacking > 0 && State.OnlyBases ? DescribeLack(lacking) : null;
             _missedNodeAt = head?.Stores.Count == _registers.Configuration.All.Count ? null : _missedNodeAt;
             Announce(file, lacking);
+
+            // A storage that damages every file must not be filled with bases.
+            _rest.Length += Math.Min(Math.Pow(2, _unverifiedBases++) - 1, PauseIntervalsMax) * _settings.Interval;
         }
         else
         {
@@ -238,23 +274,35 @@ internal sealed class ChainKeeper : IAsyncDisposable
 
     private async Task EndMergeAsync()
     {
-        if (_merge is not { IsCompleted: true } ended)
+        if (_merge is not { Work.IsCompleted: true } ended)
         {
             return;
         }
 
         (_merge, _folder) = (null, null);
-        if (ended.IsCompletedSuccessfully)
+        if (ended.Work.IsCompletedSuccessfully)
         {
-            var (file, lacking) = await ended;
+            var (file, lacking) = await ended.Work;
+            _verifier.Trust(file);
             Announce(file, lacking);
             return;
         }
 
-        // A base needs less room than a merge, and none of the earlier files.
-        _needsBase = true;
-        Warn?.Invoke($"The files cannot be merged, so a new base begins. {ended.Exception?.InnerException?.Message}");
+        var failure = ended.Work.Exception?.InnerException;
+        if (ended.IsOfHead)
+        {
+            // A base needs less room than a merge, and none of the earlier files.
+            _needsBase = true;
+            Report($"The files cannot be merged, so a new base begins. {failure?.Message}", failure);
+        }
+        else
+        {
+            _expiryFailedAt = Time.GetTimestamp();
+            Report($"The oldest files cannot be merged, so deleted data stays longer. {failure?.Message}", failure);
+        }
     }
+
+    private sealed record RunningMerge(Task<(ChainFile File, long Unreadable)> Work, string Id, bool IsOfHead);
 
     private sealed record RunningBase(Task<WrittenCut> Work, JournalTails Tails, string? KeyId, long Began);
 }

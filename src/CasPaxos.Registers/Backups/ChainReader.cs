@@ -60,6 +60,17 @@ internal sealed class ChainReader : IDisposable
         }
     }
 
+    /// <summary>Reads one file to its end, with all checks of a restore.</summary>
+    public static async Task VerifyAsync(ChainStore store, ChainFile file, Pace pace, CancellationToken stop)
+    {
+        using var reader = await OpenAsync(store, [file], pace, stop);
+        await foreach (var page in new ExportContent(reader.Last, reader.Merged).Pages)
+        {
+            stop.ThrowIfCancellationRequested();
+            await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), stop);
+        }
+    }
+
     public void Dispose()
     {
         foreach (var (_, file, reader) in _files)

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text;
 using CasPaxos.Increments;
 using CasPaxos.Registers.Maintenance;
 
@@ -8,7 +9,7 @@ namespace CasPaxos.Registers.Backups;
 /// The files of continuous backups in one place. It packs and encrypts them in the temporary folder, and limits the
 /// time of each transfer. Each method throws <see cref="IOException"/> if the storage fails. Safe for concurrent use.
 /// </summary>
-internal sealed class ChainStore(IBackupStorage storage) : IDisposable
+internal sealed class ChainStore(IBackupStorage storage, TimeProvider? time = null) : IDisposable
 {
     private const int ReadsMax = 3;
 
@@ -26,13 +27,43 @@ internal sealed class ChainStore(IBackupStorage storage) : IDisposable
     /// <summary>Lists the files of one cluster; for an empty folder name, of all clusters.</summary>
     public async Task<List<ChainFile>> ListAsync(string folder, CancellationToken stop)
     {
-        List<(string Name, long Bytes)> found = [];
-        await LimitAsync(async token => found = await storage.ListAsync(folder, token), bytes: 0, stop);
-        return [.. found.Select(static one => ChainFile.Parse(one.Name, one.Bytes)).OfType<ChainFile>()];
+        var found = new Dictionary<string, long>();
+        await LimitAsync(
+            (extend, token) => storage.ListAsync(
+                folder,
+                page =>
+                {
+                    page.ToList().ForEach(one => found[one.Name] = one.Bytes);
+                    extend(); // A listing may take any time, as long as its pages keep coming.
+                },
+                token),
+            Patience,
+            stop);
+        return
+        [
+            .. found.Select(static one => ChainFile.Parse(one.Key, one.Value)).OfType<ChainFile>()
+                .Select(file => file with { IsDamaged = file.Bytes == 0 || found.ContainsKey(file.NoteName) }),
+        ];
     }
 
-    public Task DeleteAsync(ChainFile file, CancellationToken stop) =>
-        LimitAsync(token => storage.DeleteAsync(file.Name, token), bytes: 0, stop);
+    public async Task DeleteAsync(ChainFile file, CancellationToken stop)
+    {
+        await LimitAsync(token => storage.DeleteAsync(file.Name, token), bytes: 0, stop);
+        if (file.IsDamaged)
+        {
+            await DeleteNoteAsync(file, stop);
+        }
+    }
+
+    /// <summary>Marks a file as damaged in the storage, so that this is known after the cluster is lost.</summary>
+    public async Task WriteNoteAsync(ChainFile file, string reason, CancellationToken stop)
+    {
+        using var text = new MemoryStream(Encoding.UTF8.GetBytes($"{reason}\n"));
+        await LimitAsync(token => storage.CreateAsync(file.NoteName, text, token), bytes: 0, stop);
+    }
+
+    public Task DeleteNoteAsync(ChainFile file, CancellationToken stop) =>
+        LimitAsync(token => storage.DeleteAsync(file.NoteName, token), bytes: 0, stop);
 
     /// <summary>Writes a file. A base is read again before it gets into the storage.</summary>
     /// <returns>The file with its name, and the number of registers that it lacks.</returns>
@@ -98,14 +129,17 @@ internal sealed class ChainStore(IBackupStorage storage) : IDisposable
         }
     }
 
-    private static async Task LimitAsync(Func<CancellationToken, Task> call, long bytes, CancellationToken stop)
+    private Task LimitAsync(Func<CancellationToken, Task> call, long bytes, CancellationToken stop) =>
+        LimitAsync((_, token) => call(token), Patience + TimeSpan.FromSeconds(bytes / BytesPerSecondMin), stop);
+
+    /// <summary>The call gets an action that starts its time again.</summary>
+    private async Task LimitAsync(Func<Action, CancellationToken, Task> call, TimeSpan limit, CancellationToken stop)
     {
-        var limit = Patience + TimeSpan.FromSeconds(bytes / BytesPerSecondMin);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        deadline.CancelAfter(limit);
+        using var deadline = new CancellationTokenSource(limit, time ?? TimeProvider.System);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
-            await call(deadline.Token);
+            await call(() => deadline.CancelAfter(limit), either.Token);
         }
         catch (OperationCanceledException late) when (!stop.IsCancellationRequested)
         {

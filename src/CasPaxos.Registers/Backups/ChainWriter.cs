@@ -105,7 +105,7 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
     public async Task<(ChainFile File, long Unreadable)> MergeAsync(
         IReadOnlyList<ChainFile> chain, CancellationToken stop)
     {
-        var pace = new Pace(registers.Time, (int)Math.Min(int.MaxValue, 2L * settings.Rate));
+        var pace = new Pace(registers.Time, settings.ReadRate);
         using var reader = await ChainReader.OpenAsync(store, chain, pace, stop);
         var content = new ExportContent(reader.Header, reader.Lines);
         return await store.WriteAsync(chain[^1] with { Parent = null }, content, pace, settings.NewLogs(), stop);

@@ -6,6 +6,8 @@ namespace CasPaxos.Registers.Backups;
 internal sealed class FolderStorage(string root) : IBackupStorage
 {
     private const string Partial = ".partial";
+    private const int PageFiles = 100;
+    private const long FreeBytesMin = 64 * 1024 * 1024;
 
     /// <summary>A copy that has stood still for so long belongs to a process that has died.</summary>
     private static readonly TimeSpan Abandoned = TimeSpan.FromHours(1);
@@ -18,7 +20,8 @@ internal sealed class FolderStorage(string root) : IBackupStorage
             DiskSync.CreateFolder(folder);
             Directory.GetFiles(folder, $"*{Partial}")
                 .Where(static left => DateTime.UtcNow - File.GetLastWriteTimeUtc(left) > Abandoned)
-                .ToList().ForEach(File.Delete);
+                .ToList().ForEach(TryDelete);
+            RequireRoom(folder, content.Length);
             Copy(content, Path.Combine(folder, $"{Guid.NewGuid():n}{Partial}"), path);
         },
         cancellationToken);
@@ -31,30 +34,57 @@ internal sealed class FolderStorage(string root) : IBackupStorage
         },
         cancellationToken);
 
-    public async Task<List<(string Name, long Bytes)>> ListAsync(string folder, CancellationToken cancellationToken)
-    {
-        var files = new List<(string, long)>();
-        await RunAsync(
+    public Task ListAsync(
+        string folder, Action<IEnumerable<(string Name, long Bytes)>> addPage, CancellationToken cancellationToken) =>
+        RunAsync(
             () =>
             {
                 var top = new DirectoryInfo(Path.Combine(root, folder));
                 var clusters = top.Exists ? top.GetDirectories().Where(one => Guid.TryParse(one.Name, out _)) : [];
-                foreach (var file in clusters.Prepend(top).Where(one => one.Exists).SelectMany(one => one.GetFiles()))
+                var files = clusters.Prepend(top).Where(one => one.Exists).SelectMany(one => one.EnumerateFiles());
+
+                // Another silo may delete a file meanwhile.
+                foreach (var page in files.Where(file => file.Exists).Chunk(PageFiles))
                 {
-                    // Another silo may delete the file meanwhile.
-                    var name = Path.GetRelativePath(root, file.FullName).Replace('\\', '/');
-                    files.AddRange(file.Exists ? [(name, file.Length)] : []);
+                    cancellationToken.ThrowIfCancellationRequested();
+                    addPage(page.Select(
+                        file => (Path.GetRelativePath(root, file.FullName).Replace('\\', '/'), file.Length)));
                 }
             },
             cancellationToken);
-        return files;
-    }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
         RunAsync(() => File.Delete(Path.Combine(root, name)), cancellationToken);
 
     public void Dispose()
     {
+    }
+
+    /// <summary>Refuses a file that would fill the disk of a folder, because a store may be on the same disk.</summary>
+    /// <exception cref="IOException">There is too little room.</exception>
+    public static void RequireRoom(string folder, long bytes)
+    {
+        // Windows has no figures for a network path, and some mounted buckets report a size of 0.
+        if (!folder.StartsWith(@"\\", StringComparison.Ordinal)
+            && new DriveInfo(folder) is { IsReady: true, TotalSize: > FreeBytesMin, AvailableFreeSpace: var free }
+            && free - bytes < FreeBytesMin)
+        {
+            throw new IOException(
+                $"The disk of '{folder}' has {free:N0} bytes free, but the backup needs {bytes:N0} and must leave " +
+                $"{FreeBytesMin:N0}. Free some space, or keep fewer backups.");
+        }
+    }
+
+    private static void TryDelete(string path)
+    {
+        try
+        {
+            File.Delete(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // An immutable leftover must not stop the backup. The next write tries again.
+        }
     }
 
     private static void Copy(Stream content, string partial, string path)

@@ -17,7 +17,8 @@ internal interface IBackupStorage : IDisposable
     Task ReadAsync(string name, Stream target, CancellationToken cancellationToken);
 
     /// <summary>Lists the files in a folder, which ends with a slash; for an empty text, all files.</summary>
-    Task<List<(string Name, long Bytes)>> ListAsync(string folder, CancellationToken cancellationToken);
+    Task ListAsync(
+        string folder, Action<IEnumerable<(string Name, long Bytes)>> addPage, CancellationToken cancellationToken);
 
     /// <summary>Has no effect if the file does not exist.</summary>
     Task DeleteAsync(string name, CancellationToken cancellationToken);

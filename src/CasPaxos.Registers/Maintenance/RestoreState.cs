@@ -33,6 +33,13 @@ internal static class RestoreState
     public static bool MayBePending(Configuration configuration) =>
         configuration.ClusterId.Version == IdVersion || configuration.Floors.Version > 0;
 
+    /// <summary>Returns the cluster from whose backup this one was restored; null if the history shows none.</summary>
+    public static Guid? FindOrigin(ConfigurationRecord record) =>
+        record.History.LastOrDefault(static one => one.What.StartsWith(Finished, StringComparison.Ordinal))
+            ?.What.Split(" from cluster ") is [_, var rest] && Guid.TryParse(rest.Split(',')[0], out var origin)
+            ? origin
+            : null;
+
     /// <summary>Says why silos must wait; null if they need not.</summary>
     public static string? FindPending(ConfigurationRecord record)
     {

@@ -22,6 +22,12 @@ internal sealed record ChainFile(string Folder, long Number, DateTimeOffset Mome
     /// <summary>The size in a listing.</summary>
     public long Bytes { get; init; }
 
+    /// <summary>True if the file is empty, or if the listing has its <see cref="NoteName"/>.</summary>
+    public bool IsDamaged { get; init; }
+
+    /// <summary>The name of the note that says why this file has failed its verification.</summary>
+    public string NoteName => $"{Name}.damaged";
+
     public string Name => string.Create(
         CultureInfo.InvariantCulture,
         $"{Folder}{Number:D10}-{Moment.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{Id}-" +

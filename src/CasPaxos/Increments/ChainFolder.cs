@@ -11,6 +11,9 @@ internal sealed class ChainFolder
     /// <summary>So many increments slow a restore down even if they are small.</summary>
     private const int ManyIncrements = 1440;
 
+    /// <summary>Leaves four hours of a day for the merge and the deletions.</summary>
+    private static readonly TimeSpan OverhangMax = TimeSpan.FromHours(20);
+
     /// <summary>
     /// For each cut whose chain is whole, the file that restores it. A base saves reading increments.
     /// </summary>
@@ -20,7 +23,7 @@ internal sealed class ChainFolder
     {
         Files = [.. files.OrderBy(static file => (file.Number, file.Moment)).ThenBy(
             static file => file.Name, StringComparer.Ordinal)];
-        var children = Files.ToLookup(static file => file.Parent);
+        var children = Files.Where(static file => !file.IsDamaged).ToLookup(static file => file.Parent);
         var reached = new Queue<ChainFile>(children[null]);
         while (reached.TryDequeue(out var file))
         {
@@ -36,10 +39,19 @@ internal sealed class ChainFolder
     /// <summary>All files, the oldest first.</summary>
     public IReadOnlyList<ChainFile> Files { get; }
 
-    /// <summary>One file for each cut whose whole chain is listed, the oldest first.</summary>
+    /// <summary>One file for each cut whose whole chain is listed and not damaged, the oldest first.</summary>
     public IReadOnlyList<ChainFile> Restorable { get; }
 
     public long NextNumber => Files is [.., var last] ? last.Number + 1 : 1;
+
+    /// <summary>The files of the newest cut that can be restored; empty if there is none.</summary>
+    public List<ChainFile> NewestChain => Restorable is [.., var last] ? ChainOf(last.Id) : [];
+
+    /// <summary>True if the last cut that was written cannot be restored.</summary>
+    public bool EndsBroken => Files is [.., var last] && !CanRestore(last.Id);
+
+    /// <summary>For how long the files of an unbroken backup hold a value after its deletion.</summary>
+    public static TimeSpan RetentionOf(TimeSpan kept) => kept + (1.2 * OverhangOf(kept));
 
     public bool CanRestore(string id) => _whole.ContainsKey(id);
 
@@ -66,21 +78,47 @@ internal sealed class ChainFolder
     /// </param>
     public List<ChainFile> FindUnneeded(string? head, TimeSpan kept, TimeSpan gapMax)
     {
-        var (first, age) = (Restorable.Count - 1, TimeSpan.Zero);
-        for (; first > 0 && age < kept; first--)
-        {
-            var gap = Restorable[first].Moment - Restorable[first - 1].Moment;
-            age += TimeSpan.FromTicks(Math.Clamp(gap.Ticks, 0, gapMax.Ticks));
-        }
-
+        var first = FindFirstKept(Restorable, kept, gapMax);
         var needed = new HashSet<ChainFile>();
         foreach (var id in Restorable.Skip(first).Select(static file => file.Id).Append(head).OfType<string>())
         {
             _ = WalkBack(id).All(needed.Add);
         }
 
-        var oldest = first < 0 ? 0 : Restorable[first].Number;
+        // The rest of a broken chain gets its full time too, because somebody may bring the lost file back.
+        var oldest = first < 0 ? 0
+            : Math.Min(Restorable[first].Number, Files[FindFirstKept(Files, kept, gapMax)].Number);
         return [.. Files.Where(file => file.Number < oldest && !needed.Contains(file)).Reverse()];
+    }
+
+    /// <summary>
+    /// Returns the chain of the oldest kept cut, if its base is so much older that they must be merged; otherwise null.
+    /// That base holds values that were deleted before any kept moment.
+    /// </summary>
+    public List<ChainFile>? FindExpiredChain(TimeSpan kept, TimeSpan gapMax)
+    {
+        if (Restorable.Count == 0)
+        {
+            return null;
+        }
+
+        var chain = ChainOf(Restorable[FindFirstKept(Restorable, kept, gapMax)].Id);
+        return (chain[^1].Moment - chain[0].Moment).Duration() > OverhangOf(kept) ? chain : null;
+    }
+
+    /// <summary>By how much a base may be older than the oldest kept cut.</summary>
+    private static TimeSpan OverhangOf(TimeSpan kept) => kept / 4 < OverhangMax ? kept / 4 : OverhangMax;
+
+    private static int FindFirstKept(IReadOnlyList<ChainFile> files, TimeSpan kept, TimeSpan gapMax)
+    {
+        var first = files.Count - 1;
+        for (var age = TimeSpan.Zero; first > 0 && age < kept; first--)
+        {
+            var gap = files[first].Moment - files[first - 1].Moment;
+            age += TimeSpan.FromTicks(Math.Clamp(gap.Ticks, 0, gapMax.Ticks));
+        }
+
+        return first;
     }
 
     private IEnumerable<ChainFile> WalkBack(string? id)

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
@@ -63,6 +64,58 @@ public sealed class EncryptionTests : IDisposable
 
         Assert.Contains(message, refusal, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", refusal, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Backup key of the shop (production)\n{0}")]
+    [InlineData("shop-production-backup-key-2026-12\r\n==================================\r\n{0}")]
+    [InlineData("[CasPaxos.ContinuousBackupKeyFile]\n{0}")]
+    [InlineData("-----BEGIN CASPAXOS BACKUP KEY-----\n{0}\n-----END CASPAXOS BACKUP KEY-----")]
+    [InlineData("Cluster: a423b273a423b273a423b273a423b273\nKey: {0}")]
+    [InlineData("export BACKUP_KEY='{0}'")]
+    [InlineData("\"{0}\"")]
+    [InlineData("{0} # since March")]
+    public void The_key_encrypts_and_not_the_text_around_it_but_the_whole_first_line_still_decrypts(string form)
+    {
+        const string Key = "9f2c41d07be35a6688c1f0e4d2b7a953";
+        var text = form.Replace("{0}", Key, StringComparison.Ordinal);
+        var former = Encoding.ASCII.GetBytes(text.Split('\n')[0].Trim());
+        var formerId = HKDF.DeriveKey(HashAlgorithmName.SHA256, former, 8, salt: null, [.. "caspaxos key id"u8]);
+
+        var keys = Keys(text);
+
+        Assert.Equal(Key, Encoding.ASCII.GetString(keys.Current.Key));
+        Assert.Equal(former, keys.Find(Convert.ToHexStringLower(formerId)));
+        Assert.Equal(text.Contains('\n'), keys.Warning is not null);
+        Assert.DoesNotContain(Key, $"{keys.Warning}");
+    }
+
+    [Fact]
+    public void A_passphrase_still_encrypts_with_a_warning()
+    {
+        var keys = Keys("a long sentence that only we know of\nthe sentence that we have used before");
+
+        Assert.StartsWith("a long", Encoding.ASCII.GetString(keys.Current.Key));
+        Assert.Contains("line 1", keys.Warning);
+    }
+
+    [Fact]
+    public void No_generated_key_is_changed_or_taken_for_a_title()
+    {
+        var random = new Random(1);
+        var bytes = new byte[32];
+        for (var round = 0; round < 2_000; round++)
+        {
+            random.NextBytes(bytes);
+            string[] keys =
+            [
+                Convert.ToHexStringLower(bytes), Convert.ToBase64String(bytes), $"{new Guid(bytes[..16])}",
+                string.Concat(bytes.Select(one => (char)('!' + (one % 94)))),
+            ];
+            Assert.All(
+                keys.Select(key => new KeyLine(1, key)),
+                line => Assert.Equal((line.Text, KeyLikeness.Generated), (line.Key, line.Likeness)));
+        }
     }
 
     public void Dispose() => _folder.Dispose();

@@ -116,8 +116,38 @@ public sealed class MomentTests
         Assert.Contains("Several clusters", Assert.Throws<ArgumentException>(() => beside.Choose(time: null)).Message);
         Assert.Equal(Shop, beside.Choose(At(4)).Chain[0].Folder);
         Assert.Equal(Shop, beside.Choose(At(7), own: Guid.Parse(Shop[..^1])).Chain[0].Folder);
-        Assert.Equal((At(29), At(9)), (after.Choose(time: null).Moment, after.Choose(At(9)).Moment));
+        Assert.Equal(At(29), after.Choose(time: null, origins: new() { [Staging] = Shop }).Moment);
+        Assert.Equal(At(9), after.Choose(At(9)).Moment);
         Assert.Throws<ArgumentException>(() => after.Choose(At(15)));
+    }
+
+    [Fact]
+    public void A_later_cluster_is_taken_only_if_it_descends_from_all_earlier_ones()
+    {
+        var third = ChainFile.FolderOf(Guid.NewGuid());
+        var three = Catalog([.. Chain(Shop, 0, 10), .. Chain(Staging, 20, 10), .. Chain(third, 40, 10)]);
+        var baseless = Catalog([.. Chain(Shop, 0, 10).Skip(1), .. Chain(Staging, 20, 10)]);
+
+        Assert.Equal(At(49), three.Choose(null, origins: new() { [third] = Staging, [Staging] = Shop }).Moment);
+        Assert.All<Func<object>>(
+            [
+                () => three.Choose(At(25)), () => baseless.Choose(time: null),
+                () => three.Choose(null, origins: new() { [third] = Staging }),
+            ],
+            choose => Assert.Contains($"restored from {Shop[..^1]}", Assert.Throws<ArgumentException>(choose).Message));
+    }
+
+    [Fact]
+    public void A_damaged_file_is_avoided_if_possible_and_is_otherwise_tried_with_a_warning()
+    {
+        var files = Chain(Shop, 0, 10).ToList();
+        var merged = Catalog([.. files, files[5] with { Parent = null, IsDamaged = true }]);
+        var broken = Catalog(files.Select(file => file with { IsDamaged = file.Number == 5 }));
+
+        Assert.Equal(files, merged.Choose(time: null).Chain);
+        Assert.Equal(At(4), Assert.Single(broken.Ranges).To);
+        Assert.Equal(files, broken.Choose(time: null).Chain);
+        Assert.Contains(BackupCatalog.Format(At(4)), Assert.Single(broken.Choose(time: null).Warnings));
     }
 
     [Fact]

@@ -38,9 +38,9 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains("reaches from", await RunAsync(1, [.. restore, "2 days ago"]));
         var file = Directory.GetFiles(place, "*-base.*", SearchOption.AllDirectories).Order().First();
         var stored = await File.ReadAllBytesAsync(file);
-        await File.WriteAllBytesAsync(file, [.. stored[..^1], (byte)~stored[^1]]);
+        await ReplaceAsync(file, [.. stored[..^1], (byte)~stored[^1]]);
         Assert.Contains(Path.GetFileName(file), await RunAsync(1, [.. restore, $"{at:O}"]));
-        await File.WriteAllBytesAsync(file, stored);
+        await ReplaceAsync(file, stored);
         var printed = await RunAsync(0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}"]);
 
         Assert.Contains(
@@ -49,6 +49,44 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains(
             "Silos that have deactivated the grains: 3",
             await UndoGrainAsync(cluster, place, at));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_restored_cluster_succeeds_the_lost_one_but_one_that_was_initialised_by_mistake_does_not()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var place = _folder.PathOf("place");
+        await using var target = await PostgresServer.StartAsync();
+        await BackUpAsync("lost", ["init"], ["put", "basket", "apples"]);
+        var lost = Path.GetFileName(Directory.GetDirectories(place).Single());
+        await BackUpAsync("restored", ["restore", place, "--init"], ["put", "basket", "pears"]);
+        Assert.Contains("pears", await RunAsync(0, "undo", place, "--at", "latest", "--key", "basket", "--show"));
+
+        await BackUpAsync("mistaken", ["init"]);
+        _environment["CASPAXOS_DIRECT"] = await target.CreateDatabaseAsync("last");
+
+        Assert.Contains($"restored from {lost}", await RunAsync(1, "restore", place, "--init"));
+        await RunAsync(0, "restore", Path.Combine(place, lost), "--init");
+        Assert.Equal("apples", (await RunAsync(0, "get", "basket")).Trim());
+
+        async Task BackUpAsync(string name, params string[][] commands)
+        {
+            var settings = SiloProcessCluster.CommonSettings(0);
+            settings["Silo:Clustering"] = "CasPaxos";
+            settings["CasPaxos:ContinuousBackup"] = place;
+            settings["CasPaxos:ContinuousBackupInterval"] = "00:00:01";
+            settings["CasPaxos:Slots:0:ConnectionString"] =
+                _environment["CASPAXOS_DIRECT"] = await target.CreateDatabaseAsync(name);
+            foreach (var command in commands)
+            {
+                await RunAsync(0, command);
+            }
+
+            await using var silo = SiloProcess.Start(settings, _folder.PathOf($"{name}.log"));
+            await silo.WaitUntilReadyAsync();
+            await Eventually.HoldsAsync(() => Task.FromResult(silo.ReadLog().Contains("has a new base")));
+        }
     }
 
     [SkippableTheory]
@@ -95,6 +133,13 @@ public sealed class RestoreTests : IDisposable
     {
         _http.Dispose();
         _folder.Dispose();
+    }
+
+    /// <summary>A silo may have the file open, to verify it.</summary>
+    private static async Task ReplaceAsync(string path, byte[] content)
+    {
+        await File.WriteAllBytesAsync($"{path}.new", content);
+        File.Move($"{path}.new", path, overwrite: true);
     }
 
     /// <summary>The silos have no grains with state, so the marker of a cleared state stands for one.</summary>

@@ -21,6 +21,17 @@ public sealed class StorageTests
         await CheckAsync($" '{folder.PathOf("our shop")}' ", files: 3, largeBytes: 100_000);
     }
 
+    [Fact]
+    public void A_file_that_would_fill_the_disk_is_refused()
+    {
+        var folder = Path.GetTempPath();
+
+        var refusal = Assert.Throws<IOException>(
+            () => FolderStorage.RequireRoom(folder, new DriveInfo(folder).TotalSize));
+
+        Assert.Contains("Free some space", refusal.Message, StringComparison.Ordinal);
+    }
+
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task S3_keeps_more_files_than_a_page_and_one_in_several_parts_and_refuses_a_wrong_secret()

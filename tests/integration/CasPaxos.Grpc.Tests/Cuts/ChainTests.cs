@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using CasPaxos.Changes;
@@ -15,7 +16,7 @@ public sealed class ChainTests : IAsyncLifetime
 #pragma warning restore CA1001
 {
     private readonly TemporaryFolder _folder = new("caspaxos-chain-");
-    private readonly List<string> _warnings = [];
+    private readonly ConcurrentQueue<string> _warnings = [];
     private CutCluster _cluster = null!;
     private ChainStore _store = null!;
     private ChainKeeper _keeper = null!;
@@ -115,7 +116,7 @@ public sealed class ChainTests : IAsyncLifetime
         Assert.Single((await ListAsync()).Files, file => file.Parent is null);
 
         File.Delete(Path.Combine(Place, (await ListAsync()).Files[1].Name));
-        id = await Eventually.ReachedAsync(StepAsync, _ => _warnings.Count > 0);
+        id = await Eventually.ReachedAsync(StepAsync, _ => !_warnings.IsEmpty);
         Assert.Equal(values, await RestoreAsync((await ListAsync()).ChainOf(id)));
 
         await File.WriteAllTextAsync(_folder.PathOf("key"), new string('k', 32));
@@ -143,8 +144,54 @@ public sealed class ChainTests : IAsyncLifetime
         Assert.Equal(values, await RestoreAsync((await ListAsync()).ChainOf(id)));
     }
 
+    [Theory]
+    [InlineData(0, "emptied")]
+    [InlineData(0, "flipped")]
+    [InlineData(1, "halved")]
+    public async Task A_damaged_file_leads_to_a_new_base_and_its_moments_return_with_a_good_copy(int index, string how)
+    {
+        var values = await StartAsync("n");
+        var first = await StepAsync();
+        await Eventually.ReachedAsync(StepAsync, _ => _keeper.State.Verified > _keeper.State.BaseAt);
+        var file = (await ListAsync()).Files[index];
+        var path = Path.Combine(Place, file.Name);
+        var good = await File.ReadAllBytesAsync(path);
+        var half = good.Length / 2;
+        byte[] flipped = [.. good[..half], (byte)~good[half], .. good[(half + 1)..]];
+
+        await ReplaceAsync(path, how == "emptied" ? [] : how == "halved" ? good[..half] : flipped);
+        var id = await Eventually.ReachedAsync(StepAsync, _ => _keeper.State is { DamagedFiles: 1, IsBroken: false });
+
+        Assert.Equal(values, await RestoreAsync((await ListAsync()).ChainOf(id)));
+        Assert.False((await ListAsync()).CanRestore(first));
+        Assert.Contains(_warnings, warning => warning.Contains(file.Name, StringComparison.Ordinal));
+
+        await ReplaceAsync(path, good);
+        await Eventually.ReachedAsync(StepAsync, _ => _keeper.State.DamagedFiles == 0);
+        Assert.Equal(values, await RestoreAsync((await ListAsync()).ChainOf(first)));
+    }
+
+    [Fact]
+    public async Task The_oldest_kept_moment_becomes_a_base_so_that_a_deleted_value_leaves_all_files()
+    {
+        var values = await StartAsync("n");
+        await StepAsync();
+        await _cluster.ApplyAsync("m/0001", new Change.Delete(null));
+        values.Remove("m/0001");
+        var oldest = await StepAsync();
+
+        await BeginAsync(_keeper.State, kept: TimeSpan.FromTicks(1));
+        await StepAsync();
+        await _keeper.Merge!;
+        await StepAsync();
+
+        var folder = await ListAsync();
+        Assert.Equal(oldest, folder.Files[0].Id);
+        Assert.Equal(values, await RestoreAsync([Assert.Single(folder.ChainOf(oldest))]));
+    }
+
     [SkippableFact]
-    public async Task Databases_get_one_base_in_their_interval()
+    public async Task Databases_get_one_base_in_their_interval_and_another_if_that_is_damaged()
     {
         var values = await StartAsync("ppp");
 
@@ -154,6 +201,18 @@ public sealed class ChainTests : IAsyncLifetime
 
         Assert.Equal((true, null, null), (_keeper.State.OnlyBases, _keeper.State.Head, _keeper.Base));
         Assert.Equal(values, await RestoreAsync([Assert.Single((await ListAsync()).Files)]));
+
+        await ReplaceAsync(Path.Combine(Place, (await ListAsync()).Files[0].Name), [1, 2, 3]);
+        await Eventually.ReachedAsync(
+            () => _keeper.StepAsync(() => null, default), _ => _keeper.State is { DamagedFiles: 1, IsBroken: false });
+        Assert.Equal(values, await RestoreAsync((await ListAsync()).NewestChain));
+    }
+
+    /// <summary>The keeper may have the file open.</summary>
+    private static async Task ReplaceAsync(string path, byte[] content)
+    {
+        await File.WriteAllBytesAsync($"{path}.new", content);
+        File.Move($"{path}.new", path, overwrite: true);
     }
 
     private async Task<Dictionary<string, string>> StartAsync(string kinds, TimeSpan? kept = null)
@@ -171,7 +230,7 @@ public sealed class ChainTests : IAsyncLifetime
             TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), kept ?? TimeSpan.FromDays(1), Rate: 100_000, () => null);
         _keeper = new ChainKeeper(_cluster.Client, _store, settings, Documents.Read<ChainState>(Documents.Write(state)))
         {
-            Warn = _warnings.Add,
+            Warn = (warning, _) => _warnings.Enqueue(warning),
         };
     }
 

@@ -46,6 +46,8 @@ internal sealed class ChainRun(SimulationRandom random)
         }
 
         run.LoseFile();
+        run.DamageFile();
+        run.Expire();
         return (run._violation, run._increments, run._deleted);
     }
 
@@ -130,6 +132,51 @@ internal sealed class ChainRun(SimulationRandom random)
             is { } offered)
         {
             _violation ??= $"Moment {offered.Number} is offered, but needs the lost file {lost?.Number}";
+        }
+    }
+
+    /// <summary>A file is found damaged. No offered moment may need it, and no recent file may go for that.</summary>
+    private void DamageFile()
+    {
+        var damaged = _files.Count == 0 ? null : random.Pick<ChainFile>([.. _files.Keys]);
+        var folder = new ChainFolder(_files.Keys.Select(file => file with { IsDamaged = file == damaged }));
+        if (folder.Restorable.Any(file => folder.ChainOf(file.Id).Exists(static one => one.IsDamaged)))
+        {
+            _violation ??= $"A moment is offered, but needs the damaged file {damaged?.Number}";
+        }
+
+        if (folder.FindUnneeded(null, Kept, 2 * Interval).Intersect(folder.Files.TakeLast(CutsKeptMin)).Any())
+        {
+            _violation ??= $"Recent files are deleted, although a copy of file {damaged?.Number} would mend them";
+        }
+    }
+
+    /// <summary>
+    /// One writer goes on with a steady clock. The kept time must stay restorable, and no file may stay much longer.
+    /// </summary>
+    private void Expire()
+    {
+        var files = _files.Keys.ToList();
+        var first = new ChainFolder(files).NextNumber;
+        var limit = (int)(ChainFolder.RetentionOf(Kept) / Interval);
+        for (var step = 0; step < 2 * limit && _violation is null; step++)
+        {
+            var parent = step == 0 || random.Chance(0.02) ? null : $"{step - 1}";
+            files.Add(new ChainFile("", first + step, _clock += Interval, $"{step}", parent));
+            if (new ChainFolder(files).FindExpiredChain(Kept, 2 * Interval) is [.., var last])
+            {
+                files.Add(last with { Parent = null });
+            }
+
+            files = [.. files.Except(new ChainFolder(files).FindUnneeded($"{step}", Kept, 2 * Interval))];
+            if (files.Find(file => step > limit && file.Number < first + step - limit) is { } old)
+            {
+                _violation = $"File {old.Number} still exists when file {first + step} is written";
+            }
+            else if (!new ChainFolder(files).CanRestore($"{Math.Max(0, step - (int)(Kept / Interval))}"))
+            {
+                _violation = $"The oldest kept moment is lost when file {first + step} is written";
+            }
         }
     }
 

@@ -56,5 +56,17 @@ internal static class ChainMutants
             "chain-trusts-the-clock",
             "A jump of the clock makes all earlier files old.",
             new Patch(Folder, "Math.Clamp(gap.Ticks, 0, gapMax.Ticks)", "gap.Ticks")),
+        new(
+            "chain-counts-a-damaged-file",
+            "A moment counts as restorable although one of its files has failed its verification.",
+            new Patch(Folder, "!file.IsDamaged", "true")),
+        new(
+            "chain-deletes-a-broken-chain",
+            "The recent files of a broken chain are deleted as soon as there is a new base.",
+            new Patch(Folder, "Files[FindFirstKept(Files, kept, gapMax)].Number", "long.MaxValue")),
+        new(
+            "chain-keeps-an-old-base",
+            "A base stays, with its deleted values, for as long as any kept moment follows it.",
+            new Patch(Folder, "> OverhangOf(kept) ? chain : null", "> TimeSpan.MaxValue ? chain : null")),
     ];
 }

@@ -1,0 +1,109 @@
+using CasPaxos.Orleans;
+using CasPaxos.Postgres;
+using CasPaxos.Registers.Backups;
+using CasPaxos.Testing;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Backups.Tests;
+
+/// <summary>An application whose providers have databases of their own, as in docs/databases.md.</summary>
+public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
+{
+    private readonly TemporaryFolder _folder = new("caspaxos-application-");
+    private readonly RecordingLogger _log = new();
+    private PostgresServer? _server;
+
+    private string Place => _folder.PathOf("place");
+
+    [SkippableFact]
+    public async Task Backup_settings_without_the_register_service_log_an_error_and_degrade_the_health()
+    {
+        using var host = await StartAsync(await InitializeAsync("shop"), service: null);
+
+        var health = await Eventually.ReachedAsync(
+            () => host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
+            report => report.Status == HealthStatus.Degraded);
+
+        Assert.Contains("ContinuousBackup is set, but no backup is made", health.Entries["caspaxos"].Description);
+        Assert.Contains(2800, _log.Ids);
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_provider_outside_the_slots_of_the_service_is_named()
+    {
+        using var host = await StartAsync(await InitializeAsync("shop"), await InitializeAsync("other"));
+
+        Assert.Contains("Default", Assert.Single(_log.Messages, text => text.Contains("does not cover")));
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task With_the_service_backups_are_made_and_a_damaged_scheduled_backup_is_made_again()
+    {
+        var database = await InitializeAsync("shop");
+        using var host = await StartAsync(database, database);
+        await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Contains(2782) && _log.Ids.Contains(2786)));
+        var file = Directory.GetFiles(_folder.PathOf("daily"), "*.gz").Single();
+
+        await File.WriteAllBytesAsync(file, (await File.ReadAllBytesAsync(file))[..100]);
+
+        await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Count(id => id == 2782) == 2));
+        Assert.Contains(_log.Messages, text => text.Contains($"{file} is damaged"));
+        Assert.DoesNotContain(_log.Ids, id => id is 2800 or 2801);
+        var registers = host.Services.GetRequiredService<Orleans.Service.SiloRegisters>().Client;
+        var retention = await BackupRetention.ReadAsync(registers, default);
+        Assert.Equal(9, (retention!.Until!.Value - DateTimeOffset.UtcNow).TotalDays, tolerance: 0.1);
+        await host.StopAsync();
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
+
+    public void Dispose()
+    {
+        _folder.Dispose();
+        _log.Dispose();
+    }
+
+    private async Task<string> InitializeAsync(string name)
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        _server ??= await PostgresServer.StartAsync();
+        var database = await _server.CreateDatabaseAsync(name);
+        await PostgresCluster.InitializeAsync([database]);
+        return database;
+    }
+
+    private async Task<IHost> StartAsync(string storage, string? service)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Configuration.AddInMemoryCollection();
+        builder.Configuration["CasPaxos:ContinuousBackup"] = Place;
+        builder.Configuration["CasPaxos:BackupDirectory"] = _folder.PathOf("daily");
+        builder.Logging.AddProvider(_log);
+        builder.Services.AddHealthChecks().AddCasPaxos();
+        builder.UseOrleans(siloBuilder =>
+        {
+            siloBuilder.ConfigureEndpoints(System.Net.IPAddress.Loopback, FreePorts.Next(), FreePorts.Next());
+            siloBuilder.UseCasPaxosClustering(options => options.ConnectionStrings.Add(storage));
+            siloBuilder.AddCasPaxosGrainStorageAsDefault(options => options.ConnectionStrings.Add(storage));
+            if (service is not null)
+            {
+                List<string> databases = [service];
+                siloBuilder.AddCasPaxos(options => databases.ForEach(
+                    database => options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database })));
+            }
+        });
+        var host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+}
