@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Client.Production;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Storage;
 
@@ -39,7 +40,7 @@ internal static class CheckCommand
         Description = "Lets a file system pass that a node uses only with AllowAnyFileSystem.",
     };
 
-    public static Command Create() => new("check", "Checks whether this machine is fit for a slot, or checks a backup.")
+    public static Command Create() => new("check", "Checks this machine, a backup, or a cluster for production.")
     {
         CommandLineProgram.Of(
             "perf",
@@ -47,6 +48,7 @@ internal static class CheckCommand
             RunAsync,
             Folder, Peer, Seconds, SyncMax, RoundTripMax, AnyFileSystem),
         CheckFileCommand.Create(),
+        ProductionCommand.Create(),
     };
 
     private static Option<double> Number(string name, string description, double usual) =>

@@ -42,6 +42,9 @@ internal sealed record Overview(
     /// <summary>Says whether the cluster heals itself; null if it has no nodes, or if that is not known.</summary>
     public string? Healing { get; init; }
 
+    /// <summary>True if self-healing is on, and not paused; null if that is not known.</summary>
+    public bool? Heals { get; init; }
+
     /// <summary>The latest events of the members, the newest first; null if they are not known.</summary>
     public IReadOnlyList<ConfigurationEvent>? History { get; init; }
 
@@ -106,7 +109,7 @@ internal sealed record Overview(
     /// <summary>Removes what only admins may see: names, addresses, and the messages of stores and sockets.</summary>
     public Overview WithoutPlaces() => this with
     {
-        Silos = [.. Silos.Select(static (silo, i) => silo with { Name = $"Silo {i + 1}" })],
+        Silos = [.. Silos.Select(static (silo, i) => silo with { Name = $"Silo {i + 1}", Setup = null })],
         Slots =
         [
             .. Slots.Select(static slot => slot with
@@ -127,6 +130,9 @@ internal sealed record SiloView(string Name, string Health, string? Version, IRe
 {
     /// <summary>What the silo's store is used for; null if the silo has not said.</summary>
     public string? Role { get; init; }
+
+    /// <summary>Its settings; null if the silo has not said, and for a caller who is no admin.</summary>
+    public SiloSetup? Setup { get; init; }
 
     public Way? FindWay(int slot) => Ways?.FirstOrDefault(way => way.Slot == slot);
 }

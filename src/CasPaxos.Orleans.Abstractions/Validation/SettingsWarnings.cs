@@ -29,9 +29,11 @@ internal static partial class SettingsWarnings
         ? refusals.Where(static one => one.Value()).Select(static one => one.Key)
         : [];
 
+    public static IEnumerable<string> Of(object options) => Warnings.TryGetValue(options, out var found) ? found : [];
+
     public static void Log(object options, ILogger logger)
     {
-        foreach (var warning in Warnings.TryGetValue(options, out var warnings) ? warnings : [])
+        foreach (var warning in Of(options))
         {
             LogIgnored(logger, warning);
         }

@@ -110,6 +110,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton(ClusterSections.KeepToNodes);
+        services.AddSingleton(NodeSetup.Describe);
         return builder.AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
             (registers, cluster) => cluster.Value.ApplyTo(registers, guardsSilos: OwnsMembership(services))));
     }

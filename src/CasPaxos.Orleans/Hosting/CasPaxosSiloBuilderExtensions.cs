@@ -73,6 +73,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<ServiceReporter>();
         services.AddSingleton<ClusterMonitor>();
+        services.AddSingleton<SetupReporter>();
         services.AddSingleton<StoreProbes>();
         services.AddSingleton<ClientKeys>();
         services.AddSingleton<ClientRequests>();

@@ -14,7 +14,8 @@ using CasPaxos.Registers.Membership;
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
-internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts, string? Role = null);
+internal sealed record SiloReport(
+    SlotCheck[] Slots, OperationCounts Counts, string? Role = null, SiloSetup? Setup = null);
 
 /// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
 internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
@@ -32,6 +33,7 @@ internal sealed class ClusterMonitor(
     BackupWatch backups,
     ContinuousWatch continuous,
     ClockWatch clocks,
+    SetupReporter setup,
     IClusterMembershipService membership,
     ILocalSiloDetails self)
 {
@@ -88,7 +90,8 @@ internal sealed class ClusterMonitor(
     {
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
-        return new(await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot))), counts, Role());
+        var checks = await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot)));
+        return new(checks, counts, Role(), setup.Describe());
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
@@ -152,6 +155,7 @@ internal sealed class ClusterMonitor(
             Healing = slots.Any(static slot => HealingSurvey.IsNode(slot.Address))
                 ? (await healing)?.Describe(clocks.Time.GetUtcNow())
                 : null,
+            Heals = (await healing)?.IsActive(clocks.Time.GetUtcNow()),
             History = (await record)?.History.Reverse().Take(EventsShown).ToList(),
         };
     }
@@ -163,6 +167,7 @@ internal sealed class ClusterMonitor(
         report?.Slots.Select(static check => check.Way).ToList())
     {
         Role = report?.Role,
+        Setup = report?.Setup,
     };
 
     private SlotView Describe(

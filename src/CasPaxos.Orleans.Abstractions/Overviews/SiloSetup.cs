@@ -1,0 +1,30 @@
+namespace CasPaxos.Orleans.Overviews;
+
+/// <summary>What the production check must know of one silo's settings. It has no secrets, but is for admins.</summary>
+internal sealed record SiloSetup
+{
+    public bool HasClusterSecret { get; init; }
+
+    public bool HasAccessRules { get; init; }
+
+    /// <summary>Says that a certificate has expired or will soon; null if none does.</summary>
+    public string? CertificateWarning { get; init; }
+
+    /// <summary>The settings in use that lift a safety check for development.</summary>
+    public IReadOnlyList<string> Relaxed { get; init; } = [];
+
+    /// <summary>The warnings about settings that the silo has logged at its start.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>The backups that this silo takes part in.</summary>
+    public IReadOnlyList<BackupView> Backups { get; init; } = [];
+
+    /// <summary>Why the backups lack data or have a doubtful key; null if they do not.</summary>
+    public string? BackupProblem { get; init; }
+}
+
+/// <summary>The scheduled or the continuous backup, as one silo sees it.</summary>
+/// <param name="Summary">Its health, in words.</param>
+/// <param name="NeedsAttention">True if the health check warns of it.</param>
+/// <param name="Verified">The newest backup that was read back; null if there is no recent one.</param>
+internal sealed record BackupView(string Summary, bool NeedsAttention, DateTimeOffset? Verified);

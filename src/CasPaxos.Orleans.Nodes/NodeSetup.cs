@@ -1,0 +1,20 @@
+using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Validation;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>Adds the settings of a node to what the production check sees of its silo.</summary>
+internal static class NodeSetup
+{
+    public static SetupPart Describe(IServiceProvider services)
+    {
+        var node = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;
+        return setup => setup with
+        {
+            Relaxed = node.AllowAnyFileSystem ? [.. setup.Relaxed, nameof(node.AllowAnyFileSystem)] : setup.Relaxed,
+            Warnings = [.. setup.Warnings, .. SettingsWarnings.Of(node)],
+        };
+    }
+}

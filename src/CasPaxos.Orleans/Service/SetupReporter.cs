@@ -1,0 +1,67 @@
+using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Backups;
+using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Overviews;
+using CasPaxos.Orleans.Validation;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans.Service;
+
+/// <summary>Adds what only another package knows, such as the settings of a node.</summary>
+internal delegate SiloSetup SetupPart(SiloSetup setup);
+
+/// <summary>Describes the settings of this silo for <c>caspaxos check production</c>.</summary>
+internal sealed class SetupReporter(
+    IOptions<CasPaxosOptions> options,
+    AccessControl access,
+    BackupWatch scheduled,
+    ContinuousWatch continuous,
+    ContinuousSettings settings,
+    BackupCoverage coverage,
+    IEnumerable<ICertificateSource> certificates,
+    IEnumerable<SetupPart> parts)
+{
+    /// <summary>By how much the verification may lag. Reading a large base takes hours.</summary>
+    private static readonly TimeSpan LagMax = TimeSpan.FromDays(2);
+
+    public SiloSetup Describe() => parts.Aggregate(
+        new SiloSetup
+        {
+            HasClusterSecret = options.Value.ClusterSecrets.Count > 0,
+            HasAccessRules = !access.IsOpen,
+            CertificateWarning = certificates.FindFirst()?.FindWarning(TimeProvider.System.GetUtcNow()),
+            Relaxed = options.Value.AllowSharedServer ? [nameof(CasPaxosOptions.AllowSharedServer)] : [],
+            Warnings = [.. SettingsWarnings.Of(options.Value)],
+            Backups =
+            [
+                .. settings.IsOn ? new[] { ViewOf(continuous.Health) } : [],
+                .. options.Value.BackupFolder is null ? [] : new[] { ViewOf(scheduled.Health) },
+            ],
+            BackupProblem = coverage.Gap ?? (settings.IsOn ? FindKeyProblem() : null),
+        },
+        static (setup, part) => part(setup));
+
+    private static BackupView ViewOf(BackupHealth? health)
+    {
+        if (health is null)
+        {
+            return new("The silo has not read the state of the backup yet.", NeedsAttention: false, Verified: null);
+        }
+
+        // A scheduled backup gets its name only after it was read back.
+        var verified = health.IsContinuous ? health.Verified : health.LastGood;
+        return new($"{health}", health.NeedsAttention, health.LastGood - verified < LagMax ? verified : null);
+    }
+
+    private string? FindKeyProblem()
+    {
+        try
+        {
+            return settings.ReadKeys()?.Warning;
+        }
+        catch (FormatException wrong)
+        {
+            return wrong.Message;
+        }
+    }
+}

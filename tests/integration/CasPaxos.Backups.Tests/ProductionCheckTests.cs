@@ -1,0 +1,110 @@
+using CasPaxos.Client.Production;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Overviews;
+
+namespace CasPaxos.Backups.Tests;
+
+public sealed class ProductionCheckTests
+{
+    private const long Gibibyte = 1L << 30;
+
+    private static readonly SiloSetup Good = new()
+    {
+        HasClusterSecret = true,
+        HasAccessRules = true,
+        Backups = [new("Recent.", NeedsAttention: false, DateTimeOffset.UnixEpoch)],
+    };
+
+    private static readonly Func<ClusterFacts, Finding>[] Checks =
+    [
+        MachineChecks.Replicas, MachineChecks.Zones, MachineChecks.Spare, MachineChecks.Disks, MachineChecks.Clocks,
+        SetupChecks.Secrets, SetupChecks.Access, SetupChecks.Tls, SetupChecks.Backup, SetupChecks.Settings,
+    ];
+
+    [Fact]
+    public void One_wrong_silo_fails_just_its_check()
+    {
+        Assert.Equal("", Judge(Facts(Good)));
+        Assert.Equal("Secrets Fail", Judge(Facts(Good with { HasClusterSecret = false })));
+        Assert.Equal("Access Fail", Judge(Facts(Good with { HasAccessRules = false })));
+        Assert.Equal("Tls Fail", Judge(Facts(Good with { CertificateWarning = "It expires." })));
+        Assert.Equal("Settings Fail", Judge(Facts(Good with { Relaxed = ["AllowSharedServer"] })));
+        Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [] })));
+        Assert.Equal("Backup Fail", Judge(Facts(Good with { BackupProblem = "The key is a title." })));
+        Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { Verified = null }] })));
+        Assert.Equal(
+            "Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { NeedsAttention = true }] })));
+    }
+
+    [Fact]
+    public void Zones_disks_clocks_and_healing_are_judged()
+    {
+        var good = Facts(Good);
+
+        Assert.Equal("Zones Fail", Judge(Facts(Good, "aab")));
+        Assert.Equal("", Judge(Facts(Good, "aabbc")));
+        Assert.Equal("Replicas Fail, Zones Fail", Judge(Facts(Good, "ab")));
+        Assert.Equal("Disks Fail", Judge(Facts(Good, fileBytes: 11 * Gibibyte)));
+        Assert.Equal("Clocks Fail", Judge(Facts(Good, skewSeconds: 6)));
+        Assert.Equal("Tls Fail", Judge(good with { UsesTls = false }));
+        Assert.Equal("Spare Fail", Judge(good with { Overview = good.Overview! with { Heals = false } }));
+    }
+
+    [Theory]
+    [InlineData("abcabc", "")]
+    [InlineData("abcdde", "Zones Fail")]
+    public void Each_team_must_survive_a_zone(string zones, string expected)
+    {
+        var facts = Facts(Good, zones);
+        var status = facts.Status with { Teams = [new(0, [0, 1, 2], 2, 512), new(1, [3, 4, 5], 2, 512)] };
+
+        Assert.Equal(expected, Judge(facts with { Status = status }));
+    }
+
+    [Fact]
+    public void What_cannot_be_seen_is_unknown()
+    {
+        const string OfSilos = "Secrets Unknown, Access Unknown, Tls Unknown, Backup Unknown, Settings Unknown";
+        var good = Facts(Good);
+        var hidden = new ClusterFacts(good.Status.WithoutPlaces(), good.Overview!.WithoutPlaces(), UsesTls: true);
+
+        Assert.Equal("Zones Unknown", Judge(Facts(Good, "ab?")));
+        Assert.Equal(OfSilos, Judge(Facts(setup: null)));
+        Assert.Equal($"Spare Unknown, Clocks Unknown, {OfSilos}", Judge(good with { Overview = null }));
+        Assert.Equal($"Zones Unknown, {OfSilos}", Judge(hidden));
+        Assert.Empty(hidden.Setups);
+    }
+
+    private static string Judge(ClusterFacts facts) => string.Join(", ", Checks
+        .Where(check => check(facts).Result != Verdict.Pass)
+        .Select(check => $"{check.Method.Name} {check(facts).Result}"));
+
+    /// <summary>A cluster with a slot for each letter, a spare that makes no backups, and one more silo.</summary>
+    private static ClusterFacts Facts(SiloSetup? setup, string zones = "abc", long fileBytes = 0, int skewSeconds = 0)
+    {
+        var store = new StoreStatusInfo(fileBytes, 0, FreeBytes: 10 * Gibibyte, default, Guid.Empty, 1);
+        var silo = new SiloStatusInfo("address", "name", "Active", null) { ClockOffset = TimeSpan.Zero };
+        var status = new ServiceStatus
+        {
+            ClusterId = Guid.Empty,
+            Epoch = 1,
+            PrepareQuorum = (zones.Length / 2) + 1,
+            AcceptQuorum = (zones.Length / 2) + 1,
+            Silos = [silo, silo with { ClockOffset = TimeSpan.FromSeconds(skewSeconds) }],
+            Slots =
+            [
+                .. zones.Select((zone, slot) => new SlotStatusInfo(slot, null, 1, null, 0, 0, [])
+                {
+                    Store = store with { Zone = zone == '?' ? null : $"{zone}" },
+                }),
+            ],
+        };
+        SiloView[] silos =
+        [
+            new("first", "active", null, []) { Role = "spare", Setup = Good with { Backups = [] } },
+            new("second", "active", null, []) { Setup = setup },
+        ];
+        SlotView[] slots = [.. zones.Select((_, slot) => new SlotView(slot, default, "https://n", null, 1, 0, 0, 0))];
+        return new(status, new(1, true, silos, slots, [], [], null, null) { Heals = true, Healing = "State." }, true);
+    }
+}
