@@ -157,6 +157,7 @@ internal static partial class CommandLineProgram
             root.Add(option);
         }
 
+        TypedOptions.AddReaders(root);
         root.Directives.Clear(); // A key may begin with a bracket.
         var help = root.Options.OfType<HelpOption>().Single();
         help.Action = new HelpWithExamples((HelpAction)help.Action!);

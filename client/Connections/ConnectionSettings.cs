@@ -81,6 +81,9 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
     public static ConnectionSettings Read(ParseResult parsed, Func<string, string?> environment, string? gateway = null)
     {
         string? Exact(Option<string?> option, string variable) => parsed.GetValue(option) ?? environment(variable);
+        string? PathOf(Option<string?> option, string name) =>
+            Text(option, name) is { } path ? PathText.Read(path) : null;
+
         string? Text(Option<string?> option, string variable) => Exact(option, variable)?.Trim();
         bool Flag(Option<bool> option, string variable) =>
             parsed.GetValue(option) || environment(variable)?.Trim().ToUpperInvariant() is "1" or "TRUE";
@@ -95,10 +98,10 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         var tls = TlsSettings.Read(
             new TlsFileOptions
             {
-                CertificatePath = Text(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
-                CertificateKeyPath = Text(GlobalOptions.TlsKey, "CASPAXOS_TLS_KEY"),
+                CertificatePath = PathOf(GlobalOptions.TlsCertificate, "CASPAXOS_TLS_CERTIFICATE"),
+                CertificateKeyPath = PathOf(GlobalOptions.TlsKey, "CASPAXOS_TLS_KEY"),
                 CertificatePassword = Exact(GlobalOptions.TlsPassword, "CASPAXOS_TLS_PASSWORD")?.TrimEnd('\r', '\n'),
-                AuthorityPath = Text(GlobalOptions.TlsAuthority, "CASPAXOS_TLS_CA"),
+                AuthorityPath = PathOf(GlobalOptions.TlsAuthority, "CASPAXOS_TLS_CA"),
             },
             Flag(GlobalOptions.TlsInsecure, "CASPAXOS_TLS_INSECURE"),
             Text(GlobalOptions.TlsHost, "CASPAXOS_TLS_HOST"));

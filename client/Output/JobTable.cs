@@ -25,12 +25,15 @@ internal static class JobTable
         foreach (var (silo, job) in rows.OrderBy(static row => row.Job.Name, StringComparer.Ordinal))
         {
             table.Add(
-                job.Name, job.RunsOn, silo.Name ?? "-", Text(job.LastSuccess), Text(job.LastFailure), ErrorOf(job));
+                job.Name, job.RunsOn, NameOf(silo), Text(job.LastSuccess), Text(job.LastFailure), ErrorOf(job));
         }
 
         return table.Lines().Concat(silos.Where(static silo => silo.Jobs is null).Select(static silo =>
             $"The jobs of {silo.Name ?? "one silo"} are not known. It has not answered, or a silo is older than 0.5."));
     }
+
+    /// <summary>A caller without the right Admin can tell silos apart only by their slots.</summary>
+    private static string NameOf(SiloStatusInfo silo) => silo.Name ?? (silo.Slot is { } slot ? $"slot {slot}" : "-");
 
     private static string ErrorOf(JobStatusInfo job) => job.LastError?.ReplaceLineEndings(" ") ?? "-";
 

@@ -36,7 +36,7 @@ internal static class ConfigurationReference
             "ClientSecretsFile": "/run/secrets/client" } } }
         ```
 
-        The items of a list are numbered (`Nodes:0`), and times are written `00:00:05`. An
+        The items of a list are numbered (`Nodes:0`), and [values](values.md) have units, as in `6h` or `4MiB`. An
         `OrleansConfigurationException` at the start names every invalid setting and its limits.
 
         `UseCasPaxosCluster` and `AddCasPaxos` read the section `CasPaxos` of the application's configuration, in
@@ -48,7 +48,7 @@ internal static class ConfigurationReference
           it takes only `Access` from there. Pass the parent to `AddCasPaxos` for the other settings.
         - The sections under `Orleans` also apply to the providers that `UseCasPaxosCluster` adds to a silo.
         - A key that has no effect, such as a misspelt one, is logged as a warning (event 6100). `caspaxos-silo`
-          refuses it.
+          refuses it, and so does an application if the key [could delete or allow more](values.md#misspelt-keys).
         - Access rules and a client's `Token` follow the settings files without a restart.
 
         """;
