@@ -122,10 +122,24 @@ internal static class LogCommand
         : RunAsync(context, static async (context, logs) =>
         {
             var (log, state) = await OpenAsync(context, logs);
+            RequireSnapshot(state, context.Get(Before));
             var trimmed = await ChangeAsync(
                 context, log, state, () => log.TrimAsync(state, context.Get(Before), context.Token));
             return context.Finish(ExitCodes.Applied, DocumentOf(trimmed), [$"first index: {trimmed.First}"]);
         });
+
+    /// <summary>Only the grain's own code can say what its entries have done, so no option overrides this.</summary>
+    private static void RequireSnapshot(LogState state, long before)
+    {
+        if (state.Name.Split('/') is ["orleans", "events" or "journals", _, ..]
+            && state.SnapshotBytes == 0 && before > state.First)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused,
+                $"Log {ShellText.Quote(state.Name)} is a journal without a snapshot, so its state needs every entry. " +
+                "Nothing was changed. Let the grain trim it, with KeepEvents or CompactionBytes, or delete the log.");
+        }
+    }
 
     private static async Task<int> DeleteAsync(CommandContext context, LogClient logs)
     {

@@ -37,6 +37,12 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
     public IList<string> FormerSerializers { get; } = [];
 
     /// <summary>
+    /// What may not hold a trim back, by the names in warning 4900: members that may be lost, such as
+    /// <c>Cart.Coupon</c>, and events that need no effect. Default none.
+    /// </summary>
+    public IList<string> AcceptedChanges { get; } = [];
+
+    /// <summary>
     /// True if a grain without events takes over what a built-in provider has stored in its grain storage. Default
     /// true.
     /// </summary>
@@ -92,6 +98,11 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
             if (options.FormerSerializers.Any(string.IsNullOrWhiteSpace))
             {
                 errors.AddError("a name is empty. Give the full name of each type.", nameof(FormerSerializers));
+            }
+
+            if (options.AcceptedChanges.Any(string.IsNullOrWhiteSpace))
+            {
+                errors.AddError("a name is empty. Copy each name from warning 4900.", nameof(AcceptedChanges));
             }
         }
     }

@@ -1,4 +1,5 @@
 using CasPaxos.Logs.Rules;
+using Metadata = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
 namespace CasPaxos.Logs.Storage;
 
@@ -13,8 +14,9 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
 {
     private LogContext Context => register.Context;
 
+    /// <remarks>With <paramref name="mark"/>, the same change sets the metadata.</remarks>
     public async Task<AppendResult> AppendAsync(
-        LogBatch batch, Condition condition, CancellationToken cancellationToken)
+        LogBatch batch, Condition condition, CancellationToken cancellationToken, Func<Metadata, Metadata>? mark = null)
     {
         var (expectedIndex, claim, seen) = condition;
         if (batch.HasGivenId && expectedIndex is null)
@@ -42,7 +44,9 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
                     && (seen is null || WriterRules.Continues(seen, root, root.Next)) ? null
                 : new Step.Keep(),
             (root, content) => ContentRules.Append(
-                root,
+                mark?.Invoke(root.Metadata) is { } marked && marked != root.Metadata
+                    ? root with { Metadata = marked, MetadataTag = batch.Id }
+                    : root,
                 new Batch(batch.Id, default, batch.Count, batch.Bytes, Context.UtcNow, content),
                 Context.Options.TailBytes),
             RecallOf(batch, cancellationToken));

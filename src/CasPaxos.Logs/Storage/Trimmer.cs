@@ -27,14 +27,14 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
             : new Step.Write(ContentRules.Trim(root, boundary));
     }
 
-    /// <remarks>With <paramref name="needsFrom"/>, nothing happens if the log is trimmed beyond that index.</remarks>
+    /// <remarks>With <paramref name="fits"/>, nothing happens to a root for which it is false.</remarks>
     public async Task<LogRoot> SaveSnapshotAsync(
         LogRoot seen,
         long index,
         ReadOnlyMemory<byte> data,
         long? trimBefore,
         CancellationToken cancellationToken,
-        long? needsFrom = null)
+        Func<LogRoot, bool>? fits = null)
     {
         var (log, version) = (seen.Id, seen.Version);
         var boundary = trimBefore is { } before
@@ -44,7 +44,7 @@ internal sealed class Trimmer(RootRegister register, EntryReader reader, Uploade
             Own(data),
             IsBatch: false,
             root => (Step?)Refuse(root, seen, index)
-                ?? (root!.First > needsFrom ? new Step.Keep() : null)
+                ?? (fits?.Invoke(root!) == false ? new Step.Keep() : null)
                 ?? (ContentRules.TakesSnapshot(root!, index, version) ? null : new Step.Keep()),
             (root, content) => ContentRules.SetSnapshot(root, new(index, version, content), boundary));
         return (await uploader.ChangeAsync(new Attempt(Context.NewId()), change, cancellationToken)).Root!;

@@ -17,6 +17,9 @@ internal sealed record BackgroundJob(string Name, TimeSpan Interval, Func<Cancel
     /// <summary>Replaces the interval after each run; null to keep it. It must not throw.</summary>
     public Func<TimeSpan>? NextInterval { get; init; }
 
+    /// <summary>The job keeps failing if all its runs have failed for so long.</summary>
+    public TimeSpan Tolerance { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>Writes the job's own log event for a failure; null for that of the runner.</summary>
     public Action<Exception>? LogFailure { get; init; }
 

@@ -9,9 +9,6 @@ internal sealed partial class JobLoop(
     BackgroundJob job, TimeProvider time, TaskScheduler scheduler, ILogger logger, Action afterRun)
 #pragma warning restore CA1001
 {
-    /// <summary>A job keeps failing if all its runs have failed for so long.</summary>
-    private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
-
     /// <summary>The longest wait after a failure, and the shortest between two log entries about failures.</summary>
     private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
@@ -148,7 +145,7 @@ internal sealed partial class JobLoop(
     {
         var now = time.GetTimestamp();
         var before = _failures ?? new(now, now, IsLasting: false);
-        _failures = new(before.First, now, IsLasting: time.GetElapsedTime(before.First, now) >= Tolerance);
+        _failures = new(before.First, now, IsLasting: time.GetElapsedTime(before.First, now) >= job.Tolerance);
         Record(failure.Message);
         if (_failures.IsLasting && !before.IsLasting)
         {

@@ -1,6 +1,7 @@
 using CasPaxos.Logs;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Logs.Storage;
+using Metadata = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
 namespace CasPaxos.Orleans.EventSourcing;
 
@@ -16,9 +17,10 @@ namespace CasPaxos.Orleans.EventSourcing;
 internal sealed class EventLog<TView, TEvent>(
     Log log,
     EventRecords records,
-    Snapshots<TView> snapshots,
+    Replayer<TView, TEvent> replayer,
+    Snapshots<TView, TEvent> snapshots,
+    BuildMarks marks,
     BuiltInLog<TView, TEvent>? builtIn,
-    Action<TView, TEvent> apply,
     EventReports reports,
     CancellationToken stop) : ISnapshotSource<TView>
     where TView : class, new()
@@ -29,6 +31,7 @@ internal sealed class EventLog<TView, TEvent>(
 
     private LogState? _state;
     private EventPosition _at;
+    private Provenance _made = new();
     private int _replacements;
 
     public TView View { get; set; } = null!;
@@ -42,7 +45,7 @@ internal sealed class EventLog<TView, TEvent>(
     /// <summary>Changes when versions begin again, so that an equal version no longer means an equal state.</summary>
     public (int Replacements, long Start) History => (_replacements, _at.Start);
 
-    public (LogState? Log, EventPosition At, TView View) Confirmed => (_state, _at, View);
+    public (LogState? Log, Replayed<TView> State) Confirmed => (_state, new(View, _at, _made));
 
     /// <summary>The root whose entries have made the state; null if none has.</summary>
     private LogRoot? Seen => HasEntries ? _state?.Root : null;
@@ -85,7 +88,8 @@ internal sealed class EventLog<TView, TEvent>(
         if (state is not { Next: > 0 } && builtIn is not null && await builtIn.ReadAsync() is [_, ..] earlier)
         {
             // Only one append is ever applied at index 0, and not even a clear leads back there.
-            var result = await log.AppendAsync(NewBatch(earlier), expectedIndex: 0, stop);
+            var result = await log.Appender.AppendAsync(
+                NewBatch(earlier), new(Index: 0), stop, static stored => stored.SetItem("takenOver", "true"));
             state = result.State;
             if (result.Applied)
             {
@@ -97,7 +101,7 @@ internal sealed class EventLog<TView, TEvent>(
         var version = Version;
         if (state is not { Next: > 0 })
         {
-            (View, _at) = (_at.Next == 0 ? View : new TView(), default);
+            (View, _at, _made) = (_at.Next == 0 ? View : new TView(), default, new());
         }
         else if (Seen is not null && !isReplaced && state.First <= _at.Next && state.Next - _at.Next <= CatchUpMax)
         {
@@ -105,7 +109,7 @@ internal sealed class EventLog<TView, TEvent>(
         }
         else
         {
-            await LoadAsync(state);
+            (View, _at, _made) = await replayer.LoadAsync(state, snapshots.AreUsed);
         }
 
         (_state, IsLoaded) = (state, true);
@@ -129,18 +133,18 @@ internal sealed class EventLog<TView, TEvent>(
                 $"The grain has {Version} events, and Orleans counts only to {int.MaxValue}. Clear its log.");
         }
 
-        if (!Take(await AppendAsync(batch, stop)))
+        if (!Take(await AppendAsync(batch, stored => marks.AddTo(stored, events), stop)))
         {
             return false;
         }
 
         foreach (var raised in events)
         {
-            apply(View, raised);
+            replayer.Apply(View, raised, _made);
         }
 
         _at = _at with { Next = _at.Next + batch.Count };
-        snapshots.Count(batch.Count, batch.Bytes);
+        _made.Count(batch.Count, batch.Bytes);
         snapshots.SaveIfDue(this);
         return true;
     }
@@ -155,7 +159,7 @@ internal sealed class EventLog<TView, TEvent>(
         {
             cancellation.ThrowIfCancellationRequested();
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stop);
-            result = await AppendAsync(batch, either.Token);
+            result = await AppendAsync(batch, BuildMarks.RemoveFrom, either.Token);
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
@@ -167,8 +171,8 @@ internal sealed class EventLog<TView, TEvent>(
             return false;
         }
 
-        (View, _at) = (new TView(), new EventPosition(_at.Next + 1, _at.Next + 1, 0));
-        snapshots.Forget();
+        (View, _at, _made) = (new TView(), new EventPosition(_at.Next + 1, _at.Next + 1, 0), new());
+        reports.Held.Remove(log.Name);
         await DeleteClearedAsync();
         return true;
     }
@@ -197,7 +201,7 @@ internal sealed class EventLog<TView, TEvent>(
             {
                 var count = (int)Math.Min(end - next, 1000);
                 var page = await log.ReadPageAsync(state!, next, count, cancellationToken: stop);
-                events.AddRange(page.Entries.Select(entry => Decode(entry, records.ReadEvent<TEvent>)));
+                events.AddRange(page.Entries.Select(replayer.ReadEvent));
                 next = page.Next;
             }
         }
@@ -211,8 +215,9 @@ internal sealed class EventLog<TView, TEvent>(
         return events;
     }
 
-    private Task<AppendResult> AppendAsync(LogBatch batch, CancellationToken cancellation) =>
-        log.Appender.AppendAsync(batch, new Condition(_at.Next, Seen: Seen), cancellation);
+    private Task<AppendResult> AppendAsync(
+        LogBatch batch, Func<Metadata, Metadata> mark, CancellationToken cancellation) =>
+        log.Appender.AppendAsync(batch, new Condition(_at.Next, Seen: Seen), cancellation, mark);
 
     private bool Take(AppendResult? result)
     {
@@ -222,45 +227,13 @@ internal sealed class EventLog<TView, TEvent>(
 
     private async Task CatchUpAsync(LogState state)
     {
+        replayer.RequirePlaces(state, includesState: false);
         foreach (var entry in await log.ReadAsync(state, _at.Next, stop).ToListAsync(stop))
         {
-            (View, _at) = Step(View, _at, entry);
+            (View, _at, _made) = replayer.Step(Confirmed.State, entry);
         }
 
         _state = state;
-    }
-
-    private async Task LoadAsync(LogState state)
-    {
-        var (view, at, refusal) = await snapshots.LoadAsync(state);
-        await foreach (var entry in log.ReadAsync(state, Math.Max(at.Next, state.First), stop))
-        {
-            // After a gap, a clear may still follow whose deletion was interrupted.
-            if (TrimRules.Follows(at, entry.Index, EventRecords.IsOrigin(entry.Data)))
-            {
-                (view, at) = Step(view, at, entry);
-            }
-        }
-
-        (View, _at, _state) = at.Next == state.Next ? (view, at, state) : throw snapshots.Explain(state, refusal);
-        if (refusal is not null)
-        {
-            reports.SnapshotDiscarded(typeof(TView), log.Name, refusal);
-        }
-    }
-
-    private (TView, EventPosition) Step(TView view, EventPosition at, LogEntry entry)
-    {
-        if (EventRecords.IsOrigin(entry.Data))
-        {
-            var (version, origin) = Decode(entry, records.ReadOrigin<TView>);
-            snapshots.Forget();
-            return (origin, new EventPosition(entry.Index + 1, entry.Index + 1, version));
-        }
-
-        apply(view, Decode(entry, records.ReadEvent<TEvent>));
-        snapshots.Count(1, entry.Data.Length);
-        return (view, at with { Next = entry.Index + 1 });
     }
 
     /// <summary>Deletes what a clear has made void. If that fails or is interrupted, the next read does it.</summary>
@@ -286,20 +259,6 @@ internal sealed class EventLog<TView, TEvent>(
         catch (Exception failure)
         {
             reports.NotDeleted(log.Name, failure.Message);
-        }
-    }
-
-    private T Decode<T>(LogEntry entry, Func<ReadOnlyMemory<byte>, T> read)
-    {
-        try
-        {
-            return read(entry.Data);
-        }
-        catch (Exception failure)
-        {
-            throw new OrleansException(
-                $"Entry {entry.Index} of the log '{log.Name}' cannot be read. Keep the types of stored events, and " +
-                $"their serializer. {failure.Message}");
         }
     }
 

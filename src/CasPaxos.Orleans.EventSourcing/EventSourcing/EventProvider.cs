@@ -1,9 +1,8 @@
-using System.Net;
+using System.Collections.Concurrent;
 using System.Reflection;
-using System.Security.Cryptography;
-using System.Text;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -26,6 +25,7 @@ internal sealed class EventProvider(
 
     private readonly EventReports _reports = new(services.GetRequiredService<ILogger<EventProvider>>());
 
+    private readonly ConcurrentDictionary<Type, RunningBuild> _builds = [];
     private AgeClock? _clock;
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
@@ -34,15 +34,7 @@ internal sealed class EventProvider(
     /// <summary>False, or Orleans would refuse a silo without grain storage. Only a takeover needs one.</summary>
     public bool UsesStorageProvider => false;
 
-    /// <summary>Returns the name of a grain's log. Names are stored forever, so this format must not change.</summary>
-    public static string NameOf(string serviceId, GrainId grain)
-    {
-        var name = $"orleans/events/{Escape(Encoding.UTF8.GetBytes(serviceId))}/" +
-            $"{Escape(grain.Type.AsSpan())}/{Escape(grain.Key.AsSpan())}";
-        return name.Length <= LogKeys.NameBytesMax
-            ? name
-            : $"orleans/events/#{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(name)))}";
-    }
+    public HeldJournals Held => _reports.Held;
 
     ILogViewAdaptor<TView, TEvent> ILogViewAdaptorFactory.MakeLogViewAdaptor<TView, TEvent>(
         ILogViewAdaptorHost<TView, TEvent> hostGrain,
@@ -52,25 +44,12 @@ internal sealed class EventProvider(
         ILogConsistencyProtocolServices protocol)
     {
         var grain = protocol.GrainId;
-        var log = _logs.Client.GetLog(NameOf(serviceId, grain));
-        var records = new EventRecords(options.GrainStorageSerializer);
-        var codec = new SnapshotCodec<TView>(services.GetRequiredService<Serializer>(), options.SnapshotVersion);
-        var lasting = new LastingCodec<TView>(
-            options.GrainStorageSerializer, options.FormerSerializers, options.SnapshotVersion);
-        var clock = _clock ??= new AgeClock(registers.Time, () => Task.Run(AskClocksAsync));
-        var trims = new Trims(log, new(options.KeepEvents, options.KeepEventsFor), clock, _reports, _stop.Token);
+        var log = _logs.Client.GetLog(GrainLogNames.EventsOf(serviceId, grain));
+        var parts = Assemble<TView, TEvent>(log, hostGrain.GetType(), Apply);
         var source = options.TakeOver ? grainStorage ?? FindStorage(hostGrain.GetType()) : null;
-        var events = new EventLog<TView, TEvent>(
-            log,
-            records,
-            new Snapshots<TView>(log, codec, lasting, trims, options.SnapshotEvents, _reports, _stop.Token),
-            source is null ? null : new BuiltInLog<TView, TEvent>(source, grainTypeName, grain, records),
-            Apply,
-            _reports,
-            _stop.Token);
+        var events = parts.Open(source is null ? null : new(source, grainTypeName, grain, parts.Records));
         return new EventAdaptor<TView, TEvent>(hostGrain, initialState, protocol, events, _reports, _stop.Token);
 
-        // As with the built-in providers, an event counts even if its transition throws.
         void Apply(TView view, TEvent raised)
         {
             try
@@ -80,6 +59,7 @@ internal sealed class EventProvider(
             catch (Exception failure)
             {
                 protocol.CaughtUserCodeException(nameof(hostGrain.UpdateView), nameof(Apply), failure);
+                throw;
             }
         }
     }
@@ -90,8 +70,15 @@ internal sealed class EventProvider(
         _logs.Dispose();
     }
 
-    private static string Escape(ReadOnlySpan<byte> bytes) =>
-        Encoding.ASCII.GetString(WebUtility.UrlEncodeToBytes(bytes.ToArray(), 0, bytes.Length));
+    private JournalParts<TView, TEvent> Assemble<TView, TEvent>(Log log, Type grainClass, Action<TView, TEvent> apply)
+        where TView : class, new()
+        where TEvent : class
+    {
+        var binary = services.GetRequiredService<Serializer>();
+        var build = _builds.GetOrAdd(grainClass, type => new(type, typeof(TView), typeof(TEvent), options, binary));
+        var clock = _clock ??= new AgeClock(registers.Time, () => Task.Run(AskClocksAsync));
+        return new(log, options, binary, build, apply, clock, _reports, _stop.Token);
+    }
 
     /// <summary>Only silos with the register service tell their time.</summary>
     private async Task<DateTimeOffset?[]> AskClocksAsync() => services.GetService<IPeerClocks>() is { } peers

@@ -29,6 +29,10 @@ internal sealed class EventRecords(IGrainStorageSerializer serializer)
 
     public static bool IsOrigin(ReadOnlyMemory<byte> record) => record.Span is [OriginKind, _, _, _, _, ..];
 
+    /// <summary>Returns what the serializer has written; empty for a clear.</summary>
+    public static ReadOnlyMemory<byte> PayloadOf(ReadOnlyMemory<byte> record) =>
+        record[(IsOrigin(record) ? OriginHeadBytes : 1)..];
+
     public ReadOnlyMemory<byte> OfEvent<TEvent>(TEvent raised) =>
         (byte[])[EventKind, .. serializer.Serialize(raised).ToMemory().Span];
 

@@ -14,8 +14,31 @@ internal sealed partial class EventReports(ILogger logger)
     /// <summary>By type of event, how many were read back.</summary>
     private readonly ConcurrentDictionary<Type, int> _checks = [];
     private readonly ConcurrentDictionary<(Type, string Report), bool> _reported = [];
+    private readonly ConcurrentDictionary<(HoldCause, string Name), bool> _reportedHolds = [];
     private long _quietUntil;
     private long _trimsQuietUntil;
+
+    public HeldJournals Held { get; } = new(TimeProvider.System);
+
+    public void HeldBack(string log, IReadOnlyList<TrimHold> holds, bool isTrim)
+    {
+        foreach (var hold in holds.Where(one => isTrim || one.Cause == HoldCause.ApplyThrows))
+        {
+            var level = _reportedHolds.TryAdd((hold.Cause, hold.Name), true) ? LogLevel.Warning : LogLevel.Debug;
+            LogHeldBack(level, hold.Failure, log, hold);
+        }
+
+        if (isTrim)
+        {
+            Held.Add(log, $"{holds[0]}");
+        }
+    }
+
+    public void PrivateCache(Type state, string log, TrimHold hold)
+    {
+        var level = Once(LogLevel.Information, state);
+        LogPrivateCache(level, log, hold);
+    }
 
     public void Retrying(GrainId grain, Exception failure)
     {
@@ -48,6 +71,7 @@ internal sealed partial class EventReports(ILogger logger)
     {
         var level = Once(LogLevel.Warning, state);
         LogNoLastingSnapshot(level, state, log, failure.Message);
+        Held.Add(log, $"GrainStorageSerializer would not keep the whole {state.Name}. Warning 4880 names the field.");
     }
 
     public void NotReplayed(Type state, string log)
@@ -124,4 +148,14 @@ internal sealed partial class EventReports(ILogger logger)
         "keeps the effect that the old events had. If that effect is wrong, raise an event that corrects it. If you " +
         "have only added a field, nothing needs to be done.")]
     private partial void LogNotReplayed(LogLevel level, string log, Type state);
+
+    [LoggerMessage(EventId = 4900, Message =
+        "Journals such as log {Log} are not trimmed and get no new snapshot, because this build has not understood " +
+        "all of their data. Nothing is lost. {Reason}")]
+    private partial void LogHeldBack(LogLevel level, Exception? failure, string log, TrimHold reason);
+
+    [LoggerMessage(EventId = 4901, Message =
+        "Only this build will use the snapshots of journals such as log {Log}, so the next one replays their " +
+        "events. {Reason}")]
+    private partial void LogPrivateCache(LogLevel level, string log, TrimHold reason);
 }

@@ -12,8 +12,13 @@ internal sealed class SnapshotCodec<TView>(Serializer serializer, int version)
 {
     private const byte Format = 1;
 
+    /// <summary>
+    /// Follows the name of the type in a cache that only one build may use. Release 0.4 takes it for another type.
+    /// </summary>
+    private const string OwnerPrefix = " of build ";
+
     /// <exception cref="Exception">The state cannot be serialized, or would not come back as it is.</exception>
-    public ReadOnlyMemory<byte> Encode(EventPosition at, TView state)
+    public ReadOnlyMemory<byte> Encode(EventPosition at, TView state, string? owner = null)
     {
         // This comes first: a graph that is too deep would overflow the stack of the serializer, and end the process.
         var types = StateGraph.TypesOf(state);
@@ -26,7 +31,7 @@ internal sealed class SnapshotCodec<TView>(Serializer serializer, int version)
         writer.Write(version);
         writer.Write(at.Start);
         writer.Write(at.StartVersion);
-        writer.Write(typeof(TView).ToString());
+        writer.Write(owner is null ? $"{typeof(TView)}" : $"{typeof(TView)}{OwnerPrefix}{owner}");
         writer.Write(types.Count);
         foreach (var type in types)
         {
@@ -39,14 +44,19 @@ internal sealed class SnapshotCodec<TView>(Serializer serializer, int version)
     }
 
     /// <exception cref="Exception">The snapshot does not fit today's types or settings.</exception>
-    public (TView State, EventPosition At) Decode(long index, ReadOnlyMemory<byte> data)
+    public (TView State, EventPosition At) Decode(long index, ReadOnlyMemory<byte> data) => Decode(index, data, out _);
+
+    /// <summary>Also returns the only build that may use the snapshot; null for any.</summary>
+    public (TView State, EventPosition At) Decode(long index, ReadOnlyMemory<byte> data, out string? owner)
     {
         var bytes = MemoryMarshal.TryGetArray(data, out var array) ? array : data.ToArray();
         using var reader = new BinaryReader(new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count));
         Require(reader.ReadByte() == Format, "The format of snapshots");
         Require(reader.ReadInt32() == version, nameof(CasPaxosLogConsistencyOptions.SnapshotVersion));
         var at = new EventPosition(index, reader.ReadInt64(), reader.ReadInt32());
-        Require(reader.ReadString() == typeof(TView).ToString(), "The type of the state");
+        var names = reader.ReadString().Split(OwnerPrefix);
+        owner = names.ElementAtOrDefault(1);
+        Require(names[0] == typeof(TView).ToString(), "The type of the state");
         for (var left = reader.ReadInt32(); left > 0; left--)
         {
             var name = reader.ReadString();

@@ -1,5 +1,6 @@
 using CasPaxos.Logs;
 using CasPaxos.Logs.Rules;
+using CasPaxos.Logs.Storage;
 
 namespace CasPaxos.Orleans.EventSourcing;
 
@@ -7,76 +8,36 @@ namespace CasPaxos.Orleans.EventSourcing;
 internal interface ISnapshotSource<TView>
 {
     /// <summary>The confirmed state, with the log whose entries have made it. It changes during each wait.</summary>
-    (LogState? Log, EventPosition At, TView View) Confirmed { get; }
+    (LogState? Log, Replayed<TView> State) Confirmed { get; }
 
     /// <summary>Gets the log as it was after a snapshot.</summary>
     void TakeSaved(LogState saved);
 }
 
 /// <summary>
-/// Saves and loads the snapshots of one activation. While all events are kept, a snapshot is only a cache: whatever is
-/// wrong with one costs a replay, and nothing else. A trimmed journal has a lasting one instead (rule 51).
+/// Saves the snapshots of one activation. While all events are kept, a snapshot is only a cache: whatever is wrong
+/// with one costs a replay, and nothing else. A trimmed journal has a lasting one instead (rule 51).
 /// </summary>
-internal sealed class Snapshots<TView>(
+internal sealed class Snapshots<TView, TEvent>(
     Log log,
     SnapshotCodec<TView> codec,
     LastingCodec<TView> lasting,
     Trims trims,
+    JournalAudit<TView, TEvent> audit,
+    RunningBuild build,
     int eventsMin,
     EventReports reports,
     CancellationToken stop)
     where TView : class, new()
+    where TEvent : class
 {
     /// <summary>Large events get their snapshot before there are enough of them.</summary>
     private const int BytesEnough = 1024 * 1024;
 
-    private long _events;
-    private long _bytes;
-    private long _bytesMin;
-
-    /// <summary>True if a cache is all that stands for trimmed events, as after a trim by the command line.</summary>
-    private bool _lacksLasting;
-
-    /// <summary>True if newer code has saved the lasting snapshot. This code may have dropped fields of it.</summary>
-    private bool _isOutdated;
-
     /// <summary>The snapshot in flight. It never fails, and may outlast its activation.</summary>
-    private Task _saving = Task.CompletedTask;
+    public Task Saving { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Counts events that an activation would have to replay.</summary>
-    public void Count(int events, long bytes) => (_events, _bytes) = (_events + events, _bytes + bytes);
-
-    public void Forget() => (_events, _bytes, _bytesMin, _lacksLasting, _isOutdated) = (0, 0, 0, false, false);
-
-    /// <returns>Without a usable snapshot: the state before the first entry, and why one was refused.</returns>
-    public async Task<(TView State, EventPosition At, Exception? Refusal)> LoadAsync(LogState state)
-    {
-        Forget();
-        try
-        {
-            if (eventsMin == 0 || await log.ReadSnapshotAsync(state, stop) is not { Data.IsEmpty: false } snapshot)
-            {
-                return (new TView(), default, null);
-            }
-
-            var (view, at) = Decode(snapshot);
-            _bytesMin = snapshot.Data.Length / 2;
-            _lacksLasting = !LastingCodec<TView>.IsLasting(snapshot.Data) && TrimRules.IsTrimmed(state.First, at);
-            return (view, at, null);
-        }
-        catch (Exception failure)
-            when (failure is LogDamagedException or not (LogException or OperationCanceledException))
-        {
-            return (new TView(), default, failure);
-        }
-    }
-
-    /// <summary>Says why a trimmed journal gives no state.</summary>
-    public OrleansException Explain(LogState state, Exception? refusal) => new(
-        $"The log '{log.Name}' is trimmed before entry {state.First}, and its snapshot cannot be used. Nothing was " +
-        "changed. " + (refusal?.Message ?? (eventsMin == 0 && state.SnapshotBytes > 0
-            ? $"{nameof(CasPaxosLogConsistencyOptions.SnapshotEvents)} is 0. Set it to 1 or more."
-            : "It has none for the trimmed entries. Restore the log from a backup.")));
+    public bool AreUsed => eventsMin > 0;
 
     /// <summary>
     /// Saves the state in the background, and trims with it. The events since the last snapshot must have half its
@@ -84,35 +45,21 @@ internal sealed class Snapshots<TView>(
     /// </summary>
     public void SaveIfDue(ISnapshotSource<TView> source)
     {
-        var isDue = _lacksLasting || (_bytes >= _bytesMin && (_events >= eventsMin || _bytes >= BytesEnough));
-        if (eventsMin > 0 && !_isOutdated && _saving.IsCompleted && (isDue || trims.IsLookDue))
+        var made = source.Confirmed.State.Made;
+        var (events, bytes) = made.Unsaved;
+        var isDue = made.LacksLasting || (bytes >= made.BytesMin && (events >= eventsMin || bytes >= BytesEnough));
+        if (AreUsed && Saving.IsCompleted && (isDue || trims.IsLookDue))
         {
-            _saving = SaveAsync(source, isDue);
+            Saving = SaveAsync(source, isDue);
         }
-    }
-
-    private (TView State, EventPosition At) Decode(LogSnapshot snapshot)
-    {
-        if (!LastingCodec<TView>.IsLasting(snapshot.Data))
-        {
-            return codec.Decode(snapshot.Index, snapshot.Data);
-        }
-
-        var (view, at, order) = lasting.Decode(snapshot.Index, snapshot.Data);
-        _isOutdated = order > 0;
-        if (order != 0)
-        {
-            reports.NotReplayed(typeof(TView), log.Name);
-        }
-
-        return (view, at);
     }
 
     private async Task SaveAsync(ISnapshotSource<TView> source, bool isDue)
     {
         try
         {
-            if (source.Confirmed is not ({ } seen, { Next: > 0 } seenAt, _))
+            await MarkAsync(source);
+            if (source.Confirmed is not ({ } seen, { At: { Next: > 0 } seenAt }))
             {
                 return;
             }
@@ -122,26 +69,29 @@ internal sealed class Snapshots<TView>(
             var mustLast = (before is not null || (isDue && isTrimmed)) && await trims.DoAllSilosReadAsync();
 
             // After a clear or an import, the limit is one of other events.
-            if (source.Confirmed is not ({ } state, var at, var view)
-                || at.Start != seenAt.Start || !WriterRules.Continues(seen.Root, state.Root, seenAt.Next))
+            if (source.Confirmed is not ({ } state, var now)
+                || now.At.Start != seenAt.Start || !WriterRules.Continues(seen.Root, state.Root, seenAt.Next))
             {
                 return;
             }
 
-            if (mustLast && TryEncode(at, view, isLasting: true) is { } kept)
+            if (!(mustLast || isDue) || Decide(state, now) == SavePermit.Nothing)
             {
-                source.TakeSaved(new(await log.Trimmer.SaveSnapshotAsync(state.Root, at.Next, kept, before, stop)));
+                return;
             }
-            else if (isDue && !isTrimmed && TryEncode(at, view, isLasting: false) is { } cache)
+
+            if (mustLast && TryEncode(now, isLasting: true) is { } kept)
             {
-                // Another activation may trim first, and a cache must never take the place of its snapshot.
-                source.TakeSaved(new(await log.Trimmer.SaveSnapshotAsync(
-                    state.Root, at.Next, cache, trimBefore: null, stop, needsFrom: TrimRules.ReplayFrom(at))));
+                await SaveLastingAsync(source, state, now, kept, before);
+            }
+            else if (isDue && !isTrimmed && TryEncode(now, isLasting: false) is { } cache)
+            {
+                await SaveCacheAsync(source, state, now, cache);
             }
         }
-        catch (Exception) when (stop.IsCancellationRequested)
+        catch (Exception failure) when (stop.IsCancellationRequested || failure is LogTrimmedException)
         {
-            // The silo has ended.
+            // The silo has ended, or another activation has saved first.
         }
         catch (Exception failure)
         {
@@ -149,20 +99,102 @@ internal sealed class Snapshots<TView>(
         }
     }
 
-    /// <returns>Null if the state would not come back as it is.</returns>
-    private ReadOnlyMemory<byte>? TryEncode(EventPosition at, TView view, bool isLasting)
+    /// <summary>Appends carry the marks. A build that only reads must keep others from trimming too.</summary>
+    private async Task MarkAsync(ISnapshotSource<TView> source)
     {
-        _lacksLasting = false;
+        if (trims.AreWanted && source.Confirmed.Log is { Next: > 0, Root: var seen } && Mark(seen) is Step.Write
+            && await log.Register.ChangeAsync(Mark, stop) is ({ } marked, _))
+        {
+            source.TakeSaved(new(marked));
+        }
+
+        Step Mark(LogRoot? root) =>
+            root is not null && build.Marks.AddTo(root.Metadata, events: []) is var marks && marks != root.Metadata
+                ? new Step.Write(root with { Metadata = marks, MetadataTag = log.Register.Context.NewId() })
+                : new Step.Keep();
+    }
+
+    private async Task SaveLastingAsync(
+        ISnapshotSource<TView> source, LogState state, Replayed<TView> now, ReadOnlyMemory<byte> kept, long? before)
+    {
+        var at = now.At;
+        await audit.CheckAllAsync(state, at, now.Made, () => lasting.Decode(at.Next, kept).State);
+        if (Decide(state, now) == SavePermit.Everything)
+        {
+            var saved = await log.Trimmer.SaveSnapshotAsync(state.Root, at.Next, kept, before, stop, Fits);
+            Take(source, now, saved);
+            reports.Held.Remove(log.Name);
+        }
+
+        // Another build may leave its marks while the snapshot is on its way.
+        bool Fits(LogRoot root) => !audit.ListMarkedHolds(root).Any();
+    }
+
+    private async Task SaveCacheAsync(
+        ISnapshotSource<TView> source, LogState state, Replayed<TView> now, ReadOnlyMemory<byte> cache)
+    {
+        var at = now.At;
+        await audit.CheckEntriesAsync(state, now.Made);
+        var permit = Decide(state, now);
+        if (permit == SavePermit.Nothing)
+        {
+            return;
+        }
+
+        if (permit == SavePermit.PrivateCache || now.Made.IsPrivate)
+        {
+            cache = codec.Encode(at, codec.Decode(at.Next, cache).State, build.Id);
+        }
+
+        // Another activation may trim first, and a cache must never take the place of its snapshot.
+        Take(source, now, await log.Trimmer.SaveSnapshotAsync(
+            state.Root, at.Next, cache, trimBefore: null, stop, root => !TrimRules.IsTrimmed(root.First, at)));
+    }
+
+    private static void Take(ISnapshotSource<TView> source, Replayed<TView> now, LogRoot saved)
+    {
+        if (saved.Snapshot?.Index == now.At.Next)
+        {
+            (now.Made.SnapshotIndex, now.Made.IsSnapshotChecked) = (now.At.Next, true);
+        }
+
+        source.TakeSaved(new(saved));
+    }
+
+    /// <summary>Asks the rule, and reports its holds. What is held back is not due again at the next event.</summary>
+    private SavePermit Decide(LogState state, Replayed<TView> now)
+    {
+        var holds = audit.ListHolds(state.Root, now.Made);
+        var keepsAllEvents = !trims.AreWanted && !TrimRules.IsTrimmed(state.First, now.At);
+        var permit = HoldRules.Decide(holds, keepsAllEvents);
+        if (permit == SavePermit.Nothing)
+        {
+            (now.Made.Unsaved, now.Made.LacksLasting) = (default, false);
+            reports.HeldBack(log.Name, holds, isTrim: !keepsAllEvents);
+        }
+        else if (permit == SavePermit.PrivateCache)
+        {
+            reports.PrivateCache(typeof(TView), log.Name, holds[0]);
+        }
+
+        return permit;
+    }
+
+    /// <returns>Null if the state would not come back as it is.</returns>
+    private ReadOnlyMemory<byte>? TryEncode(Replayed<TView> now, bool isLasting)
+    {
+        var (view, at, made) = now;
+        made.LacksLasting = false;
         try
         {
             var data = isLasting ? lasting.Encode(at, view) : codec.Encode(at, view);
-            (_events, _bytes, _bytesMin) = (0, 0, data.Length / 2);
+            (made.Unsaved, made.BytesMin) = (default, data.Length / 2);
             return data;
         }
         catch (Exception failure)
         {
             // It may depend on the values, so try again, but ever more rarely.
-            _bytesMin = Math.Max(_bytesMin, 2 * _bytes);
+            made.BytesMin = Math.Max(made.BytesMin, 2 * made.Unsaved.Bytes);
             if (isLasting)
             {
                 reports.NoLastingSnapshot(typeof(TView), log.Name, failure);

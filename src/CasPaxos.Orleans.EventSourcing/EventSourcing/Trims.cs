@@ -2,10 +2,12 @@ using CasPaxos.Logs;
 
 namespace CasPaxos.Orleans.EventSourcing;
 
-/// <summary>Finds out how far one activation may trim its journal. <see cref="Snapshots{TView}"/> does it.</summary>
+/// <summary>Finds out how far one activation may trim its journal. Its next snapshot does it.</summary>
 internal sealed class Trims(Log log, Retention keep, AgeClock clock, EventReports reports, CancellationToken stop)
 {
     private TimeSpan? _lookedAt;
+
+    public bool AreWanted => keep.Trims;
 
     /// <summary>True at the activation, and whenever further events may have become too old.</summary>
     public bool IsLookDue => keep.Trims && (_lookedAt is not { } last || Elapsed - last >= keep.Slack);

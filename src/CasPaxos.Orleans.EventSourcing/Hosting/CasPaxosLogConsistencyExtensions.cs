@@ -67,10 +67,12 @@ public static class CasPaxosLogConsistencyExtensions
         var own = !options.HasDatabases
             ? null
             : options.ToHostOptions($"event sourcing {name}") with { EraseInterval = TimeSpan.FromMinutes(10) };
-        return new EventProvider(
+        var provider = new EventProvider(
             services.GetProviderClusterOptions(name).Value.ServiceId,
             options,
             services.GetRequiredService<ProviderHosts>().Connect(own),
             services);
+        JobRunner.Of(services).Add(services.GetRequiredService<ISiloLifecycle>(), provider.Held.ToJob(name));
+        return provider;
     }
 }

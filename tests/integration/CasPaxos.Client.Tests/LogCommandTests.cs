@@ -46,6 +46,20 @@ public sealed class LogCommandTests(PostgresFixture postgres)
     }
 
     [SkippableFact]
+    public async Task A_journal_without_a_snapshot_is_not_trimmed_even_by_force()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var logs = LogsOf(postgres.Cluster);
+        var log = logs.GetLog("orleans/events/cli/account/ada");
+        await log.AppendAsync(new LogBatch("one"u8.ToArray()));
+
+        var result = await postgres.RunAsync("log", "trim", log.Name, "--before", "1", "--force");
+
+        Assert.Equal((2, 0), (result.ExitCode, (await log.GetStateAsync())!.First));
+        await log.DeleteAsync();
+    }
+
+    [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task A_log_goes_on_after_a_backup_and_a_restore()
     {

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using CasPaxos.Acceptors;
-using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -52,7 +52,7 @@ public sealed class JournalSilos : IAsyncLifetime
         .Build();
 
     public static Log LogOf(IRegisterClient registers, ITallyGrain grain) =>
-        new LogClient(registers).GetLog(EventProvider.NameOf("s", grain.GetGrainId()));
+        new LogClient(registers).GetLog(GrainLogNames.EventsOf("s", grain.GetGrainId()));
 
     /// <summary>Waits for a snapshot, and returns it. No call and no deactivation waits for one.</summary>
     public static async Task<byte[]> SnapshotAsync(Log log, long index) => (await Eventually.ReachedAsync(
@@ -98,6 +98,12 @@ public sealed class JournalSilos : IAsyncLifetime
             .AddCasPaxosLogConsistencyProvider(
                 "next version keeps 10", options => (options.SnapshotVersion, options.KeepEvents) = (1, 10))
             .AddCasPaxosLogConsistencyProvider("keeps a day", options => options.KeepEventsFor = TimeSpan.FromDays(1))
+            .AddCasPaxosLogConsistencyProvider("accepts changes", options =>
+            {
+                options.KeepEvents = 10;
+                options.AcceptedChanges.Add("Viewed");
+                options.AcceptedChanges.Add("Tally.Points");
+            })
             .AddCasPaxosLogConsistencyProvider("no snapshots", options => options.SnapshotEvents = 0)
             .AddCasPaxosLogConsistencyProvider(
                 "other serializer", options => options.GrainStorageSerializer = new LenientSerializer())
@@ -157,7 +163,7 @@ public sealed class JournalSilos : IAsyncLifetime
             Exception? exception,
             Func<TState, Exception?, string> formatter)
         {
-            if (eventId.Id is >= 4860 and < 4890)
+            if (eventId.Id is >= 4860 and < 4920)
             {
                 lines.Enqueue($"{eventId.Id} {formatter(state, exception)}");
             }

@@ -2,6 +2,7 @@ using System.Text;
 using CasPaxos.Logs.Storage;
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Testing;
@@ -53,7 +54,7 @@ public sealed class TrimAgeTests
         {
             Shift = TimeSpan.FromDays(-2),
         };
-        var log = registers.Open(EventProvider.NameOf(service, Grain().GetGrainId()));
+        var log = registers.Open(GrainLogNames.EventsOf(service, Grain().GetGrainId()));
         await log.AppendAsync(ShiftedRegisters.Events(Tallies.Range(0, 1000)));
 
         await Grain().LookAsync();

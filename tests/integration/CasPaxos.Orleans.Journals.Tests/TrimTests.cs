@@ -322,16 +322,11 @@ public sealed class TrimTests(JournalSilos silos)
         var (services, reports) = (silos.First.Services, new EventReports(NullLogger.Instance));
         var json = services.GetRequiredService<IGrainStorageSerializer>();
         var clock = new AgeClock(TimeProvider.System, static () => Task.FromResult<DateTimeOffset?[]>([]));
-        var snapshots = new Snapshots<Tally>(
-            log,
-            new(services.GetRequiredService<Serializer>(), version: 0),
-            new(json, formerSerializers: [], version: 0),
-            new Trims(log, new(Events: 10, Age: null), clock, reports, default),
-            eventsMin: 100,
-            reports,
-            default);
-        return new EventLog<Tally, Counted>(
-            log, new(json), snapshots, builtIn: null, static (state, one) => state.Apply(one), reports, default)
+        var binary = services.GetRequiredService<Serializer>();
+        var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = json, KeepEvents = 10 };
+        var build = new RunningBuild(typeof(JsonTallyGrain), typeof(Tally), typeof(Counted), options, binary);
+        return new JournalParts<Tally, Counted>(
+            log, options, binary, build, static (state, one) => state.Apply(one), clock, reports, default).Open()
             .RefreshAsync();
     }
 

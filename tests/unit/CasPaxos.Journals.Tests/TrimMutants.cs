@@ -11,13 +11,13 @@ internal static class TrimMutants
         Of(
             "trim-with-cache",
             "A trim saves a snapshot that a changed field discards.",
-            new Patch("Snapshots.cs", "TryEncode(at, view, isLasting: true)", "TryEncode(at, view, isLasting: false)")),
+            new Patch("Snapshots.cs", "lasting.Encode(at, view)", "codec.Encode(at, view)")),
         Of(
             "trim-before-snapshot",
             "The events are trimmed first, and their snapshot follows in a second change.",
             new Patch(
                 "Snapshots.cs",
-                "await log.Trimmer.SaveSnapshotAsync(state.Root, at.Next, kept, before, stop)",
+                "await log.Trimmer.SaveSnapshotAsync(state.Root, at.Next, kept, before, stop, Fits)",
                 """
                 await log.Trimmer.SaveSnapshotAsync(
                     await log.Trimmer.TrimAsync(state.Root, before ?? 0, stop), at.Next, kept, null, stop)
@@ -25,12 +25,12 @@ internal static class TrimMutants
         Of(
             "cache-replaces-lasting",
             "An activation that has not seen a trim replaces its snapshot by a cache.",
-            new Patch("Trimmer.cs", "root!.First > needsFrom", "root!.First < 0")),
+            new Patch("Trimmer.cs", "fits?.Invoke(root!) == false", "root is null")),
         Of(
             "trim-off-writes-cache",
             "When the setting is off again, a trimmed journal gets caches.",
             new Patch("Snapshots.cs", "TrimRules.IsTrimmed(seen.First, seenAt);", "false;"),
-            new Patch("Snapshots.cs", "needsFrom: TrimRules.ReplayFrom(at)", "needsFrom: null")),
+            new Patch("Snapshots.cs", "!TrimRules.IsTrimmed(root.First, at)", "true")),
         Of(
             "trim-replays-the-rest",
             "Without a usable snapshot, the state is made from the events that are left.",
@@ -40,7 +40,7 @@ internal static class TrimMutants
             "A trimmed journal whose clear was interrupted cannot be loaded.",
             new Patch("TrimRules.cs", "isOrigin || index == at.Next", "index == at.Next || isOrigin && index == first"),
             new Patch("TrimRules.cs", "long index, bool isOrigin)", "long index, bool isOrigin, long first)"),
-            new Patch("EventLog.cs", "IsOrigin(entry.Data)))", "IsOrigin(entry.Data), state.First))")),
+            new Patch("Replayer.cs", "IsOrigin(entry.Data)))", "IsOrigin(entry.Data), state.First))")),
         Of(
             "trim-takes-any-serializer",
             "A lasting snapshot is read by whichever serializer is set.",

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.EventSourcing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -27,18 +28,21 @@ internal sealed record Deployment(int SnapshotEvents)
 
     public EventLog<List<string>, string> Open(Process process)
     {
-        var (log, reports) = (process.OpenLog(Activation.LogName), NewReports());
+        var options = new CasPaxosLogConsistencyOptions
+        {
+            GrainStorageSerializer = Serializer,
+            SnapshotEvents = SnapshotEvents,
+            KeepEvents = Keep.Events,
+            KeepEventsFor = Keep.Age,
+        };
+
+        // The marks get no version, or they would hold most trims back. RolloutRun has those.
+        var build = new RunningBuild(typeof(Activation), typeof(List<string>), typeof(string), options, Binary);
+        options.SnapshotVersion = SnapshotVersion;
+        var log = process.OpenLog(Activation.LogName);
         var clock = new AgeClock(process.Time, () => Task.FromResult(OtherClocks()));
-        var snapshots = new Snapshots<List<string>>(
-            log,
-            new(Binary, SnapshotVersion),
-            new(Serializer, formerSerializers: [], SnapshotVersion),
-            new Trims(log, Keep, clock, reports, default),
-            SnapshotEvents,
-            reports,
-            default);
-        return new(
-            log, new(Serializer), snapshots, builtIn: null, static (view, one) => view.Add(one), reports, default);
+        return new JournalParts<List<string>, string>(
+            log, options, Binary, build, static (view, one) => view.Add(one), clock, NewReports(), default).Open();
     }
 }
 

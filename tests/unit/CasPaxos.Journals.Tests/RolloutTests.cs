@@ -1,0 +1,98 @@
+using System.Globalization;
+using CasPaxos.Journals.Tests.Simulated;
+using CasPaxos.Logs;
+using CasPaxos.Simulation;
+
+namespace CasPaxos.Journals.Tests;
+
+/// <summary>No faulty build and no rollback takes from a journal what the right build needs (rule 51).</summary>
+public sealed class RolloutTests
+{
+    private const int SearchMax = 3000;
+
+    private static readonly Mutant[] All =
+    [
+        new(
+            "trim-after-failed-apply",
+            "A transition that throws is only logged.",
+            new Patch("Replayer.cs", "made.Add(new(HoldCause.ApplyThrows, type, Failure: failure));", "")),
+        new(
+            "cache-after-failed-apply",
+            "A journal that keeps all events gets a cache, although a transition has thrown.",
+            new Patch("HoldRules.cs", "hold.Cause == HoldCause.ApplyThrows", "false")),
+        new(
+            "trim-takes-ignored-events",
+            "An event counts as applied if nothing was thrown.",
+            new Patch("EventEffects.cs", "unproven.UnionWith(kinds);", "")),
+        new(
+            "trim-drops-event-members",
+            "Stored events are not compared with the build's types.",
+            new Patch("Replayer.cs", "made.AddUnchecked(entry.Index);", "")),
+        new(
+            "trim-drops-snapshot-members",
+            "The snapshot that is replaced is not compared with the build's types.",
+            new Patch("JournalAudit.cs", " || !made.IsSnapshotChecked", "")),
+        new(
+            "append-leaves-no-marks",
+            "Other builds learn of a member or a version only from a snapshot.",
+            new Patch("EventLog.cs", "marks.AddTo(stored, events)", "stored")),
+        new(
+            "trim-ignores-marked-version",
+            "Only the version in the snapshot keeps an older build from trimming.",
+            new Patch("BuildMarks.cs", "VersionOf(marks) > version", "false")),
+        new(
+            "trim-overtakes-marks",
+            "The marks are checked before the trim, and not in its change.",
+            new Patch("Snapshots.cs", "!audit.ListMarkedHolds(root).Any()", "true")),
+        new(
+            "trim-trusts-cache",
+            "A state from a cache becomes a lasting snapshot without a replay.",
+            new Patch("HoldRules.cs", "isFromCache || neededSnapshot", "neededSnapshot")),
+        new(
+            "trim-trusts-other-trim",
+            "Events that another activation has trimmed count as understood by this one.",
+            new Patch("HoldRules.cs", " || neededSnapshot > knownSnapshot", "")),
+        new(
+            "private-cache-is-shared",
+            "Every build uses the cache of one that has ignored events.",
+            new Patch("Replayer.cs", "owner != build.Id", "false")),
+    ];
+
+    public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
+
+    [Fact]
+    public void A_few_seeds_with_several_builds_have_no_violation() =>
+        Run(long.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture), 200);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Many_seeds_with_several_builds_have_no_violation() => Run(first: 200, SearchMax);
+
+    [Theory]
+    [MemberData(nameof(Mutants))]
+    [Trait("Category", "Slow")]
+    public void A_mutant_is_caught(string name)
+    {
+        var run = MutantBuilder.Build(All.Single(one => one.Name == name), typeof(RolloutRun), typeof(Log).Assembly)
+            .GetMethod(nameof(RolloutRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int)>>();
+
+        var (seed, violation) = Enumerable.Range(0, SearchMax)
+            .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
+
+        Assert.Matches("^the right build (does not have the sum|has lost)", violation);
+        Assert.Null(RolloutRun.Run(seed).Violation);
+    }
+
+    private static void Run(long first, int count)
+    {
+        var (events, trims) = (0, 0);
+        for (var seed = first; seed < first + count; seed++)
+        {
+            var result = RolloutRun.Run(seed);
+            Assert.True(result.Violation is null, $"CASPAXOS_SEED={seed} repeats this: {result.Violation}");
+            (events, trims) = (events + result.Events, trims + result.Trims);
+        }
+
+        Assert.True(events > 10 * count && trims > 2 * count, $"{events} events, {trims} trims");
+    }
+}
