@@ -198,7 +198,7 @@ internal static class ClusterCommand
                 changes.Commands.BeginAsync(change, joining, context.Get(DryRun), context.Token));
             if (begun.Change is null)
             {
-                context.Printer.Note("The cluster has made this replacement by itself.");
+                context.Printer.Note("The cluster has already made this replacement.");
             }
 
             if (context.Get(DryRun) && begun.Change is not null)

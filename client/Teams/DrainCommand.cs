@@ -1,8 +1,8 @@
 using System.CommandLine;
 using CasPaxos.Grpc;
 using CasPaxos.Healing;
-using CasPaxos.Partitions;
 using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Teams;
 
 namespace CasPaxos.Client;
 
@@ -38,8 +38,9 @@ internal static class DrainCommand
     private static async Task<int> RunAsync(CommandContext context)
     {
         var (rate, patience) = GrowCommand.ReadPace(context);
-        var (named, cancels) = (ReadNodes(context), context.Get(Cancel));
-        if (cancels == (named.Count > 0 || context.Get(Teams) is [_, ..]))
+        var request = new DrainRequest(ReadNodes(context), context.Get(Teams) ?? []);
+        var cancels = context.Get(Cancel);
+        if (cancels == (request.Nodes.Count + request.Teams.Count > 0))
         {
             throw CommandFailedException.Usage("Name the nodes, or their --team. Or use --cancel alone.");
         }
@@ -47,54 +48,67 @@ internal static class DrainCommand
         await using var service = await context.ConnectDirectAsync();
         var run = new GrowthRun(context, service, rate, patience);
         var (view, healing) = await run.LookAsync();
-        List<string> draining = cancels ? [] : [.. healing.Draining.Union(Resolve(context, named, view, healing))];
-        var leaving = ChooseLeaving(view, healing, draining).Order().ToList();
         if (context.Get(GrowCommand.DryRun))
         {
-            return context.Finish(
-                ExitCodes.Applied,
-                new { draining, leaving },
-                [
-                    .. draining.Select(static node => $"{node} would be drained."),
-                    .. leaving.Select(static team => $"Team {team} would give its share away, and be dissolved."),
-                    .. FindFreed(view.Record.Configuration, leaving).Except(draining)
-                        .Select(static node => $"{node} would become a spare, and may replace a drained member."),
-                    .. view.Members.Where(static member => !member.Serves)
-                        .Select(static member => $"Slot {member.Slot} does not serve, so the drain may wait."),
-                    "Nothing was changed.",
-                ]);
+            return Preview(context, view, Intend(healing).ToWishes());
         }
 
-        // The teams first. Otherwise a silo could replace their members by spares, one after the other.
-        var mark = new HealingStep.Mark(leaving, "They are drained.");
-        await run.RunAsync((now, _) => IsMarked(now.Record.Configuration, leaving) ? null : mark, isFinal: false);
-        await ClusterCommand.DecideAsync(
-            HealingRecord.ChangeAsync(service.Client, record => record with { Draining = draining }, context.Token));
-        await run.RunAsync((now, _) => Growth.Plan(now, new Wishes(MayGrow: false, draining), run.MayShareMachine));
+        var draining = (await run.RecordAsync(Intend)).Draining;
+        await run.RunAsync((now, record) => Plan(now, record.ToWishes(), draining, run.MayShareMachine));
         context.Printer.Note(
-            cancels ? "No node is drained." : $"These nodes may be removed: {string.Join(", ", draining)}");
+            cancels ? "No node is drained."
+            : draining.Count == 0 ? "The team is dissolved already."
+            : $"These nodes may be removed: {string.Join(", ", draining)}");
+        await run.RecordAsync(request.Close);
         return ExitCodes.Applied;
+
+        HealingRecord Intend(HealingRecord record)
+        {
+            try
+            {
+                return cancels ? DrainRequest.Cancel(record) : request.AddTo(record, view);
+            }
+            catch (InvalidOperationException refused)
+            {
+                throw GrowCommand.Refuse(refused.Message);
+            }
+        }
     }
 
-    private static IEnumerable<string> FindFreed(Configuration configuration, List<int> leaving) => configuration.Teams
-        .Where(team => leaving.Contains(team.Holder.Team))
-        .SelectMany(static team => team.All.ToList())
-        .Select(slot => configuration.Members[slot].Address).OfType<string>();
-
-    private static bool IsMarked(Configuration configuration, List<int> leaving) =>
-        (configuration.Map?.Teams ?? []).All(team => team.IsLeaving == leaving.Contains(team.Number));
-
-    private static List<int> ChooseLeaving(HealingView view, HealingRecord healing, List<string> draining)
+    /// <summary>Follows the recorded wishes, which another command may have changed since this one began.</summary>
+    private static HealingStep? Plan(HealingView view, Wishes wishes, IReadOnlyList<string> own, bool mayShareMachine)
     {
         var configuration = view.Record.Configuration;
+        if (own.Except(wishes.Draining).Any(node => configuration.Members.Any(member => member.Address == node)))
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused, "The drain was cancelled. Remove no node. Repeat the command to begin again.");
+        }
 
-        // An earlier run has chosen. The nodes that it has freed may not be spares yet.
-        return draining.Count > 0 && draining.TrueForAll(healing.Draining.Contains)
-            ? [.. (configuration.Map?.Teams ?? []).Where(team => team.IsLeaving).Select(team => team.Number)]
-            : Growth.ChooseLeaving(configuration, draining, Growth.FindSpares(view, draining).Count)
-                ?? throw GrowCommand.Refuse(
-                    $"Team 0 keeps its {configuration.Teams[0].Slots} members, and too few other nodes would be " +
-                    "left. Start spares, or name fewer nodes.");
+        // Once the nodes have left, the trouble of some other team does not make the drain fail.
+        var step = Growth.Plan(view, wishes with { MayGrow = false }, mayShareMachine);
+        return step is HealingStep.Warn && own.Count > 0 && !Drains.IsUnderWay(configuration, wishes) ? null : step;
+    }
+
+    private static int Preview(CommandContext context, HealingView view, Wishes wishes)
+    {
+        var (draining, leaving) = (wishes.Draining, Drains.FindLeaving(view.Record.Configuration, wishes));
+        var freed = Drains.MembersOf(view.Record.Configuration, leaving).Select(static member => member.Address);
+        string[] ending =
+            Drains.FindTakeBack(view.Record, wishes) is null ? [] : ["The change under way would be taken back."];
+        return context.Finish(
+            ExitCodes.Applied,
+            new { draining, leaving },
+            [
+                .. ending,
+                .. draining.Select(static node => $"{node} would be drained."),
+                .. leaving.Select(static team => $"Team {team} would give its share away, and be dissolved."),
+                .. freed.Except(draining)
+                    .Select(static node => $"{node} would become a spare, and may replace a drained member."),
+                .. view.Members.Where(static member => !member.Serves)
+                    .Select(static member => $"Slot {member.Slot} does not serve, so the drain may wait."),
+                "Nothing was changed.",
+            ]);
     }
 
     private static List<string> ReadNodes(CommandContext context) =>
@@ -106,26 +120,4 @@ internal static class DrainCommand
                 ? NodeAddress.Of(address)
                 : throw CommandFailedException.Usage("A node is named by an address like http://node3:7070.")),
     ];
-
-    private static List<string> Resolve(
-        CommandContext context, List<string> named, HealingView view, HealingRecord healing)
-    {
-        var configuration = view.Record.Configuration;
-        var known = configuration.Members.Select(static member => member.Address)
-            .Concat(healing.Spares).Concat(healing.Draining);
-        if (named.Except(known).FirstOrDefault() is { } unknown)
-        {
-            throw GrowCommand.Refuse($"{unknown} is no member and no spare. 'caspaxos cluster auto' lists them.");
-        }
-
-        var teams = configuration.Teams.ToDictionary(static team => team.Holder.Team);
-        return
-        [
-            .. named,
-            .. (context.Get(Teams) ?? []).SelectMany(number => teams.GetValueOrDefault(number)?.All.ToList()
-                    ?? throw GrowCommand.Refuse(
-                        $"The cluster has no team {number}, but only {string.Join(", ", teams.Keys)}."))
-                .Select(slot => configuration.Members[slot].Address).OfType<string>(),
-        ];
-    }
 }

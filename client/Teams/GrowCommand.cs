@@ -10,6 +10,9 @@ internal static class GrowCommand
 {
     private const int WaitSecondsMax = 86_400;
 
+    private const string Draining =
+        "Nodes are being drained. Finish that first, or run 'caspaxos cluster drain --cancel'.";
+
     private static readonly Option<int?> To = new("--to")
     {
         Description = "How many members the cluster shall have. Waits for the spares that are needed. Default: all " +
@@ -92,10 +95,16 @@ internal static class GrowCommand
 
         HealingStep? Plan(HealingView now, HealingRecord record)
         {
+            if (Drains.IsUnderWay(now.Record.Configuration, record.ToWishes()))
+            {
+                throw new CommandFailedException(ExitCodes.Refused, $"Growing has stopped. {Draining}");
+            }
+
             var (lacking, ready) = (wanted - now.Record.Configuration.Slots, CountSpares(now, record));
+            var wishes = record.ToWishes() with { MayGrow = lacking > 0, SparesKept = ready - lacking };
             return lacking > ready
                 ? new HealingStep.Warn(ExplainLack(ready, lacking))
-                : Growth.Plan(now, new Wishes(lacking > 0, record.Draining, ready - lacking), run.MayShareMachine);
+                : Growth.Plan(now, wishes, run.MayShareMachine);
         }
     }
 
@@ -116,8 +125,6 @@ internal static class GrowCommand
             ? $"--to is {wanted}, but a cluster has at most {PartitionMap.TeamsMax} teams of {Team.Size}."
         : view.Members.FirstOrDefault(static member => !member.IsNode) is { } database
             ? $"Only a cluster of nodes can grow, but slot {database.Slot} is no node. Use 'caspaxos cluster move-to'."
-        : view.Record.Configuration.Map?.Teams.Any(static team => team.IsLeaving) == true
-            || view.Record.Configuration.Members.Any(member => healing.Draining.Contains(member.Address))
-            ? "Nodes are being drained. Finish that first, or run 'caspaxos cluster drain --cancel'."
+        : Drains.IsUnderWay(view.Record.Configuration, healing.ToWishes()) ? Draining
         : null;
 }

@@ -38,16 +38,33 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
 
     public async Task<(HealingView View, HealingRecord Healing)> LookAsync()
     {
+        // In this order, the wishes are at least as new as the configuration that follows them (rule P13).
+        var record = await _changes.ReadAsync(context.Token);
         var healing = await HealingRecord.ReadAsync(service.Client, context.Token);
         var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
-            .TakeAsync(await _changes.ReadAsync(context.Token), healing.Spares, context.Token);
+            .TakeAsync(record, healing.Spares, context.Token);
         return (healing.Recall(view), healing);
     }
 
+    /// <summary>Changes the recorded wishes in one step.</summary>
+    /// <exception cref="CommandFailedException">It is not known whether they have changed.</exception>
+    public async Task<HealingRecord> RecordAsync(Func<HealingRecord, HealingRecord> change)
+    {
+        try
+        {
+            return await HealingRecord.ChangeAsync(service.Client, change, context.Token);
+        }
+        catch (Exception unknown) when (unknown is RegisterOutcomeUnknownException or OperationCanceledException)
+        {
+            throw Stopped(
+                unknown is OperationCanceledException ? ExitCodes.Interrupted : ExitCodes.Unknown,
+                "The command may have taken effect or not.");
+        }
+    }
+
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
-    /// <param name="isFinal">True to print the members at the end.</param>
     /// <exception cref="CommandFailedException">Nothing has moved for too long, or the run was interrupted.</exception>
-    public async Task RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan, bool isFinal = true)
+    public async Task RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan)
     {
         try
         {
@@ -56,10 +73,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
                 await (obstacle is null ? Task.CompletedTask : WaitAsync(obstacle));
             }
 
-            if (isFinal)
-            {
-                _report.Members(await _changes.ReadAsync(context.Token));
-            }
+            _report.Members(await _changes.ReadAsync(context.Token));
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
         {
@@ -73,13 +87,20 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         "a drain, and fill teams that are formed already. 'caspaxos cluster abort' takes a hand-over back.");
 
     /// <summary>
-    /// A replacement needs an unchanged epoch, so the command must not begin the next step before it.
+    /// Self-healing has taken a hand-over back to replace a member, so the command must not begin the next one before
+    /// that. A member of a team without a quorum cannot be replaced, and is no reason to wait.
     /// </summary>
-    private static HealingStep.Warn? FindHealing(HealingView view) =>
-        view.Members.FirstOrDefault(static member => !member.Serves) is { } silent
-        && view.Record.History is [.., { What: MemberCommands.TakenBack, By: HealingPlanner.Name }]
-            ? new($"Self-healing has taken the hand-over back, and slot {silent.Slot} does not serve.")
+    private static HealingStep.Warn? FindHealing(HealingView view, HealingRecord healing)
+    {
+        var serving = SlotSet.Of(view.Members.Where(static one => one.Serves).Select(static one => one.Slot));
+        var silent = view.Members.FirstOrDefault(
+            member => !member.Serves && view.Record.Configuration.TeamOf(member.Slot).IsReadQuorum(serving));
+        return silent is not null && healing.IsActive(TimeProvider.System.GetUtcNow())
+            && view.Record.History is [.., { What: MemberCommands.TakenBack, By: HealingPlanner.Name }]
+            ? new($"Self-healing has taken the hand-over back, and slot {silent.Slot} does not serve. Start that " +
+                "node, or a spare.")
             : null;
+    }
 
     private async Task<(bool IsDone, string? Obstacle)> TryStepAsync(
         Func<HealingView, HealingRecord, HealingStep?> plan)
@@ -87,6 +108,14 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         try
         {
             var (view, healing) = await LookAsync();
+            if (Drains.FindTakeBack(view.Record, healing.ToWishes()) is { } unwanted)
+            {
+                _change = null; // This command wants the change to end, whoever takes it back.
+                await Commands.TakeAsync(unwanted, view, context.Token);
+                context.Printer.Note($"The change under way was taken back. {unwanted.Why}");
+                return (false, null);
+            }
+
             Observe(view.Record);
             if (view.Record.Change is not null)
             {
@@ -95,12 +124,14 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
                 return (false, null);
             }
 
-            switch (FindHealing(view) ?? plan(view, healing))
+            switch (plan(view, healing))
             {
                 case null:
                     return (true, null);
                 case HealingStep.Warn warn:
                     return (false, warn.Why);
+                case HealingStep.HandOver when FindHealing(view, healing) is { } first:
+                    return (false, first.Why);
                 case HealingStep.Replace replace:
                     await ReplaceAsync(replace, view.Record.Configuration.TeamOf(replace.Slot));
                     return (false, null);
@@ -153,7 +184,9 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             is { What: MemberCommands.TakenBack, By: not HealingPlanner.Name } abort)
         {
             throw new CommandFailedException(
-                ExitCodes.Refused, $"The change was taken back by {abort.By}. Reason: {abort.Reason ?? "none given"}.");
+                ExitCodes.Refused,
+                $"The change was taken back by {abort.By}. Reason: {abort.Reason?.TrimEnd('.') ?? "none given"}. " +
+                "Repeat the command to begin again.");
         }
 
         if (epoch != _progress.Epoch && !isFirst && record.Change is null)

@@ -74,6 +74,8 @@ internal static class Endpoints
         "/health/may-stop" =>
             Answers.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, new { mayStop = false }),
         _ when EventStream.NeedsSuccess(context.Request) => EventStream.PostponeAsync(context, "This silo starts."),
+        _ when context.RequestServices.GetService<IOptions<CasPaxosClusterOptions>>() is { Value.IsUnlisted: true } =>
+            Answers.UnavailableAsync(context, "This silo is starting. It may wait for other nodes; its log says why."),
         _ => Answers.UnavailableAsync(
             context, "This silo is starting. It may wait for other nodes, or for 'caspaxos init'; its log says which."),
     };

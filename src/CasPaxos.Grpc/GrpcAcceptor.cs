@@ -39,6 +39,8 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
 
     IJournaledStore IJournalSource.Journal => new GrpcJournal(_peer, _slot, Incarnation, _options.PageTimeout);
 
+    Task<SlotStatus> IJournalSource.StatusAsync(CancellationToken cancellationToken) => StatusAsync(cancellationToken);
+
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(

@@ -18,7 +18,7 @@ internal sealed class NodeGateways(SiloNode node, IServiceProvider services)
         try
         {
             var found = node.IsWaiting
-                ? throw new RegisterGrainUnavailableException("It waits for its init, or for other nodes.")
+                ? throw new RegisterGrainUnavailableException("It is starting. Its log says what it waits for.")
                 : asked.ClusterId.Length == 0 || asked.ClusterId == own.ClusterId
                 ? await FindOwnAsync(cancellationToken)
                 : await FindOthersAsync(asked, own, cancellationToken);

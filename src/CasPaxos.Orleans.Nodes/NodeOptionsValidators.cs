@@ -18,11 +18,12 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
     public ValidateOptionsResult Validate(string? name, CasPaxosClusterOptions options)
     {
         var errors = new ValidateOptionsResultBuilder();
-        if (options.Nodes.Count is 0 or > Configuration.SlotsMax)
+        var listed = options.Nodes.Count - (options.IsUnlisted ? 1 : 0);
+        if (listed is 0 or > Configuration.SlotsMax)
         {
             errors.AddError(
-                $"there are {options.Nodes.Count}; a cluster has 1 to {Configuration.SlotsMax}. List the addresses " +
-                "of all nodes, such as http://db0:7070.",
+                $"there are {listed}; a cluster has 1 to {Configuration.SlotsMax} in this list, such as " +
+                $"http://db0:7070. Leave further nodes out, and give them {nameof(options.CanBeSpare)}.",
                 nameof(options.Nodes));
         }
 

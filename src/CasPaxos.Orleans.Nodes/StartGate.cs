@@ -7,6 +7,8 @@ namespace CasPaxos.Orleans;
 /// <summary>Lets a silo open the slots only if its own store, if it has one, can be opened and belongs to it.</summary>
 internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions registers, NodeOffer offer)
 {
+    private const string CheckMount = "If this node has had data, check first that its volume is mounted.";
+
     private string Address => NodeAddress.Of(new Uri(cluster.Node!));
 
     private string HowToReplace =>
@@ -29,7 +31,7 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
             : null;
         if (own is { Identity: null })
         {
-            return (own.Problem is null ? await OpenAsSpareAsync(openAsync) : null)
+            return (own.Problem is null ? await OpenAsSpareAsync(openAsync, cancellationToken) : null)
                 ?? throw new ClusterException(ExplainClosed(own, isAlone: registers.Slots.Count == 1), mayPass: true);
         }
 
@@ -50,9 +52,9 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
     }
 
     /// <summary>Offers the empty store. A spare then starts, and any other node waits until it is filled.</summary>
-    private async Task<OpenedCluster?> OpenAsSpareAsync(Func<Task<OpenedCluster>> openAsync)
+    private async Task<OpenedCluster?> OpenAsSpareAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken stop)
     {
-        var opened = await offer.LookAsync(openAsync);
+        var opened = await offer.LookAsync(openAsync, stop);
         if (opened is not null && cluster.CanBeSpare && offer.IsMade
             && opened.Configuration.Members.All(member => member.Address != Address))
         {
@@ -76,14 +78,20 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
     /// <exception cref="SlotStoreException">Waiting does not help.</exception>
     private string ExplainClosed(SlotFacts own, bool isAlone) => own switch
     {
+        { Problem: null } when offer.MissingVolume is { } missing => $"{own.Place} holds no acceptor. {missing}",
         { Problem: null } when offer.IsMade =>
-            $"{own.Place} holds no acceptor. If this is the address of a member and self-healing is on, the cluster " +
+            $"{own.Place} holds no acceptor. {CheckMount} " +
+            "If this is the address of a member and self-healing is on, the cluster " +
             "fills the store by itself; 'caspaxos cluster auto' shows this. Otherwise 'caspaxos cluster replace' " +
             "puts it in the place of a lost one, 'caspaxos cluster add' adds it, and the setting CanBeSpare makes " +
             "it a spare. Do not put old files back: they lack the latest promises.",
         { Problem: null } when offer.Problem is { } problem => $"{own.Place} holds no acceptor. {problem}",
+        { Problem: null } when cluster.IsUnlisted =>
+            $"{own.Place} holds no acceptor. This node can be a spare, and waits until it finds a cluster with a " +
+            $"quorum through its Nodes. If this lasts, start the members, and check Nodes and the secret. {CheckMount}",
         { Problem: null } =>
-            $"{own.Place} holds no acceptor. If the cluster is new, initialise it once, while all nodes run. " +
+            $"{own.Place} holds no acceptor. {CheckMount} " +
+            "If the cluster is new, initialise it once, while all nodes run. " +
             "To fill a new cluster from a backup, use 'caspaxos restore --init' instead. " +
             "If an init on this machine has logged event 2660 for this node, stop this silo and move the files that " +
             "it names here. Otherwise make this store a member: 'caspaxos cluster replace' puts it in the place of a " +

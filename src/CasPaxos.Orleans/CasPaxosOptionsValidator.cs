@@ -17,7 +17,10 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
     {
         var errors = new ValidateOptionsResultBuilder();
         var slots = options.Slots.Count;
-        if (slots is 0 or > Configuration.SlotsMax)
+
+        // A spare adds its own node after those that the settings list.
+        var mayBeSpare = options.Slot == slots - 1 && options.Slots is [.., { Node: not null }];
+        if (slots == 0 || slots > Configuration.SlotsMax + (mayBeSpare ? 1 : 0))
         {
             errors.AddError(
                 $"there are {slots} slots; a cluster has 1 to {Configuration.SlotsMax}.", nameof(options.Slots));

@@ -61,7 +61,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
 
     ISnapshotStore ISnapshotSource.Snapshots => new AdmittedSnapshots(this);
 
-    IJournaledStore IJournalSource.Journal => new FollowingStore(this, _marks.Written);
+    IJournaledStore IJournalSource.Journal => new FollowingStore(this, _marks.Written, _options.ReserveBytes / 4);
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>

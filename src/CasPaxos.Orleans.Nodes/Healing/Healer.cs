@@ -78,6 +78,14 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
             var view =
                 await survey.TakeAsync(await Changes.ReadAsync(stop), healing.Spares.Union(healing.Draining), stop);
             _due = view.Members.All(static member => member.Serves) ? _due : TimeSpan.Zero;
+
+            // Wishes that are older than the configuration would take a new drain back (rule P13).
+            healing = await HealingRecord.ReadAsync(_registers.Client, stop);
+            if (!healing.IsActive(TimeProvider.System.GetUtcNow()))
+            {
+                return;
+            }
+
             if (healing.WithZones(view) != healing)
             {
                 await HealingRecord.ChangeAsync(_registers.Client, record => record.WithZones(view), stop);

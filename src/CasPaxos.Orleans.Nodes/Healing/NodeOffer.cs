@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Storage;
 
@@ -13,11 +14,16 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     /// <summary>Each look connects to all nodes. A node of a new cluster may wait long for its init.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
 
+    private readonly NodeVolume _volume = new(options);
     private volatile Configuration? _cluster;
+    private volatile string? _missingPoint;
     private long _lookedAt = Stopwatch.GetTimestamp();
 
     /// <summary>Why the node offers nothing although it has found a cluster; null if there is no such reason.</summary>
     public string? Problem { get; private set; }
+
+    /// <summary>Says that the volume of the data directory is not mounted; null if nothing shows that.</summary>
+    public string? MissingVolume => _volume.FindProblem(_missingPoint);
 
     /// <summary>True if this silo is active, and all silos that it sees know teams and weights.</summary>
     public Func<bool> AreSilosCurrent { get; init; } = static () => false;
@@ -36,33 +42,44 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     }
 
     /// <summary>Looks for the cluster of a node with an empty store.</summary>
-    /// <returns>Null if no look is due, or if no cluster has a quorum.</returns>
-    public async Task<OpenedCluster?> LookAsync(Func<Task<OpenedCluster>> openAsync)
+    /// <returns>Null if no look is due, if no cluster has a quorum, or if the volume is not mounted.</returns>
+    public async Task<OpenedCluster?> LookAsync(Func<Task<OpenedCluster>> openAsync, CancellationToken stop)
     {
         if (Stopwatch.GetElapsedTime(_lookedAt) < LookInterval)
         {
             return null;
         }
 
+        OpenedCluster? unused = null;
         try
         {
-            var opened = await openAsync();
+            var opened = unused = await openAsync();
+            var point = IsMade ? null : await _volume.RecallAsync(opened, stop);
+            if (_volume.FindProblem(point) is not null)
+            {
+                _missingPoint = point;
+                return null;
+            }
+
+            (_missingPoint, unused) = (null, null);
             Make(opened);
             return opened;
         }
-        catch (ClusterException)
+        catch (Exception failure) when (failure is ClusterException or RegisterException)
         {
             (_cluster, Problem) = (null, null);
             return null;
         }
         finally
         {
+            unused?.Dispose();
             _lookedAt = Stopwatch.GetTimestamp();
         }
     }
 
     public SlotFacts AddTo(SlotFacts facts) => facts with
     {
+        Problem = MissingVolume is { } missing ? $"{facts.Place} holds no acceptor. {missing}" : null,
         Zone = Zone,
         SilosKnowWeights = AreSilosCurrent(),
         MayBeSpare = options.CanBeSpare,

@@ -38,6 +38,8 @@ internal sealed partial class NodeRole(
     private readonly FormerStores _former = new(TimeSpan.FromDays(1));
     private readonly WaitReasons _reasons = new(TimeProvider.System);
     private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private string? _volume;
+    private TimeSpan _volumeDue;
     private TimeSpan _announceDue;
     private TimeSpan _cleanDue = CleanInterval;
 
@@ -91,6 +93,11 @@ internal sealed partial class NodeRole(
                 await OfferAsync(stop);
             }
 
+            if (_clock.Elapsed >= _volumeDue)
+            {
+                await RecordVolumeAsync(stop);
+            }
+
             if (_clock.Elapsed >= _cleanDue)
             {
                 _cleanDue = _clock.Elapsed + CleanInterval;
@@ -140,6 +147,18 @@ internal sealed partial class NodeRole(
         }
     }
 
+    /// <summary>It is repeated, because a process of release 0.4 drops the entry when it writes the record.</summary>
+    private async Task RecordVolumeAsync(CancellationToken stop)
+    {
+        var volume = await new NodeVolume(options).RecordAsync(registers, stop);
+        if (volume is not null && volume != _volume)
+        {
+            LogVolume(volume);
+        }
+
+        (_volume, _volumeDue) = (volume, _clock.Elapsed + CleanInterval);
+    }
+
     private async Task CleanAsync(CancellationToken stop)
     {
         if (server.SetAside.List(host.View.Configuration.ClusterId) is [_, ..] folders
@@ -172,6 +191,12 @@ internal sealed partial class NodeRole(
         LogLevel.Warning,
         "The store of this node has left the cluster. Its files are now in {Folder}, and the node is empty.")]
     private partial void LogSetAside(string folder);
+
+    [LoggerMessage(
+        2820,
+        LogLevel.Information,
+        "The data directory is on the volume at {MountPoint}. Without that volume, this node will make no store.")]
+    private partial void LogVolume(string mountPoint);
 
     [LoggerMessage(2057, LogLevel.Information, "{Folder} was deleted, because all members have been well for a day.")]
     private partial void LogDeleted(string folder);

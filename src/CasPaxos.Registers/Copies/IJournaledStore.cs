@@ -1,5 +1,6 @@
 using CasPaxos.Copies;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Copies;
 
@@ -9,8 +10,14 @@ internal interface IJournalSource
     IJournaledStore Journal { get; }
 
     /// <summary>Returns the store of an acceptor; null if it has no journal, or is reached through grains.</summary>
-    static IJournaledStore? Of(IAcceptor? acceptor) =>
-        (((acceptor as IntroducingAcceptor)?.Inner ?? acceptor) as IJournalSource)?.Journal;
+    static IJournaledStore? Of(IAcceptor? acceptor) => From(acceptor)?.Journal;
+
+    /// <summary>Returns the node behind an acceptor; null for any other kind.</summary>
+    static IJournalSource? From(IAcceptor? acceptor) =>
+        ((acceptor as IntroducingAcceptor)?.Inner ?? acceptor) as IJournalSource;
+
+    /// <summary>Returns the state of the store, with the figures of its disk.</summary>
+    Task<SlotStatus> StatusAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>

@@ -37,6 +37,15 @@ internal sealed record HealingRecord
     /// <summary>In a cluster with weights, the zone that each member has last told, by its address.</summary>
     public IReadOnlyDictionary<string, string> Zones { get; init; } = new Dictionary<string, string>();
 
+    /// <inheritdoc cref="Wishes.Leaving"/>
+    public IReadOnlyList<Guid>? Leaving { get; init; }
+
+    /// <summary>The nodes that each team had when a drain named it, so that a repeated command means them.</summary>
+    public IReadOnlyDictionary<int, string[]> NamedTeams { get; init; } = new Dictionary<int, string[]>();
+
+    /// <summary>Where the volume of each node is mounted, by its address. The root file system has no entry.</summary>
+    public IReadOnlyDictionary<string, string> Volumes { get; init; } = new Dictionary<string, string>();
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     /// <exception cref="InvalidOperationException">A newer version has written the register.</exception>
     public static async Task<HealingRecord> ReadAsync(RegisterClient registers, CancellationToken cancellationToken) =>
@@ -91,7 +100,7 @@ internal sealed record HealingRecord
         : Grows ? "Self-healing is on, and spares form new teams."
         : "Self-healing is on.";
 
-    public Wishes ToWishes() => new(Grows, Draining, SparesKept);
+    public Wishes ToWishes() => new(Grows, Draining, SparesKept) { Leaving = Leaving };
 
     /// <summary>Gives silent members their last known zones.</summary>
     public HealingView Recall(HealingView view) => view with
@@ -117,6 +126,23 @@ internal sealed record HealingRecord
     /// <summary>Adds a spare. If the list is full, the oldest entry makes room.</summary>
     public HealingRecord WithSpare(string address) =>
         Spares.Contains(address) ? this : this with { Spares = [.. Spares.TakeLast(SparesMax - 1), address] };
+
+    /// <summary>Sets the mount point of a node; null for none. The oldest entry of a full list makes room.</summary>
+    public HealingRecord WithVolume(string address, string? mountPoint)
+    {
+        if (Volumes.GetValueOrDefault(address) == mountPoint)
+        {
+            return this;
+        }
+
+        var volumes = Volumes.Where(one => one.Key != address).TakeLast(SparesMax - 1).ToDictionary();
+        if (mountPoint is not null)
+        {
+            volumes[address] = mountPoint;
+        }
+
+        return this with { Volumes = volumes };
+    }
 
     private static async Task<(HealingRecord Record, ETag Read)> FindAsync(
         RegisterClient registers, CancellationToken cancellationToken)

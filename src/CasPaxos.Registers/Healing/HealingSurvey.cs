@@ -1,5 +1,6 @@
 using CasPaxos.Healing;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 
@@ -53,7 +54,7 @@ internal sealed class HealingSurvey(
     private static EmptyNode? FindEmpty(Guid clusterId, string address, SlotFacts? node) =>
         node is { Problem: null, Offer: { } offer, Identity: null or { Configuration: null } }
         && offer.ClusterId == clusterId
-            ? new EmptyNode(address, node.Zone ?? node.Server ?? address, offer.FreeBytes, offer.IsSpare)
+            ? new EmptyNode(address, node.Zone ?? node.Server ?? address, RoomCheck.OfEmpty(node), offer.IsSpare)
             {
                 Machine = node.Server,
                 MayFormTeam = offer.MayFormTeam,

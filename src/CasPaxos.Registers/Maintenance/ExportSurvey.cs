@@ -58,6 +58,9 @@ internal sealed class ExportSurvey
     /// <summary>The number of wanted lines.</summary>
     public long Wanted { get; private set; }
 
+    /// <summary>The least that they take on a disk. Values that will be compressed do not count.</summary>
+    public long WantedBytes { get; private set; }
+
     /// <summary>The largest wanted value in one piece.</summary>
     public (string? Key, int Bytes) Largest { get; private set; }
 
@@ -85,6 +88,7 @@ internal sealed class ExportSurvey
         }
 
         Wanted++;
+        WantedBytes += key.Text.Length + (line.StoredCompressed ? 0 : line.Bytes);
         HasRoots |= line.IsOfPart || Root.IsRoot(line.Value.GetValueOrDefault().Span);
 
         // A state that has fitted a limit only by its compression has done so without its mark of expiry.

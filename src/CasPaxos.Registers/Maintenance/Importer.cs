@@ -4,6 +4,7 @@ using CasPaxos.Changes;
 using CasPaxos.Locks;
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Roots;
 
@@ -20,6 +21,9 @@ internal sealed class Importer
 
     private const int PageBytesMax = 4 * 1024 * 1024;
 
+    /// <summary>A smaller import is like any write. So one grain can be undone while a disk is almost full.</summary>
+    private const int BulkBytesMin = 1024 * 1024;
+
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
     private readonly Dictionary<RegisterKey, byte[]> _kept = [];
@@ -29,6 +33,7 @@ internal sealed class Importer
     private readonly string _name;
     private readonly RootImport? _roots;
     private readonly RegisterImport _writes;
+    private readonly RoomCheck? _room;
     private FirstLoad? _load;
 
     private Importer(RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options)
@@ -41,6 +46,7 @@ internal sealed class Importer
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
         _writes = new RegisterImport(registers, options, IsOwn, survey.Logs, Guid.NewGuid);
+        _room = survey.WantedBytes > BulkBytesMin ? new RoomCheck(registers, new MembershipOptions()) : null;
     }
 
     public ImportSummary Summary { get; }
@@ -94,6 +100,10 @@ internal sealed class Importer
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);
             await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), cancellationToken);
+            if (_room is not null && !_options.DryRun)
+            {
+                await _room.RequireAsync(_registers.Configuration, _registers.Configuration.All, cancellationToken);
+            }
         }
 
         foreach (var (key, part) in _kept)
@@ -131,6 +141,11 @@ internal sealed class Importer
         if (_roots is not null && _survey.HasRoots && await _roots.FindRefusalAsync(cancellationToken) is { } unfit)
         {
             return $"The file has large values or logs. {unfit}";
+        }
+
+        if (_room is not null && await _room.FindRefusalAsync(_survey.WantedBytes, cancellationToken) is { } small)
+        {
+            return small;
         }
 
         const string Instead = "Restore into a new cluster, or use import.";

@@ -2,6 +2,7 @@ using CasPaxos.Healing;
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
@@ -20,7 +21,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     /// <summary>Otherwise self-healing would begin again at once what an operator has just taken back.</summary>
     private static readonly TimeSpan PauseAfterAbort = TimeSpan.FromHours(1);
 
-    /// <summary>Checks a change, and begins it, unless it is under way or self-healing has just made it.</summary>
+    /// <summary>Checks a change, and begins it, unless it is under way or is the replacement just made.</summary>
     /// <param name="change">The change.</param>
     /// <param name="joining">The store of the new member; null for none.</param>
     /// <param name="onlyCheck">True to write nothing.</param>
@@ -41,7 +42,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         try
         {
             var now = await changes.ReadAsync(cancellationToken);
-            if (IsUnderWay(now, change, joining?.Address) || IsHealed(now, change, joining?.Address))
+            if (IsUnderWay(now, change, joining?.Address) || IsReplaced(now, change, joining?.Address))
             {
                 return await SetRateAsync(now, onlyCheck ? null : change.RegistersPerSecond, cancellationToken);
             }
@@ -61,6 +62,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             if (joining is not null)
             {
                 await joining.CheckServerAsync(planned.Configuration, member!.Value, cancellationToken);
+                await new RoomCheck(registers, options).AdmitAsync(joining, planned.Configuration, cancellationToken);
             }
 
             CheckStaysChangeable(planned.Configuration.Changing);
@@ -151,12 +153,13 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             record => Note(record, record.Abort(), by, TakenBack, reason), cancellationToken);
     }
 
-    /// <summary>Takes a change of self-healing back, if it is still under way.</summary>
+    /// <summary>Takes a change back for the planner, if it is still under way. It pauses nothing.</summary>
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
-    public Task<ConfigurationRecord> GiveUpAsync(Guid change, string reason, CancellationToken cancellationToken) =>
+    public Task<ConfigurationRecord> GiveUpAsync(
+        Guid change, string reason, CancellationToken cancellationToken, string by = HealingPlanner.Name) =>
         changes.WriteAsync(
             record => record.Change?.Id == change
-                ? Note(record, record.Abort(), HealingPlanner.Name, TakenBack, reason)
+                ? Note(record, record.Abort(), by, TakenBack, reason)
                 : throw new InvalidOperationException("That change is no longer under way."),
             cancellationToken);
 
@@ -200,15 +203,15 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             && after == meant;
     }
 
-    /// <summary>True if the latest change was this replacement, and self-healing has made it.</summary>
-    private static bool IsHealed(ConfigurationRecord record, MemberChange change, string? added) =>
+    /// <summary>True if the latest change was this replacement. A silo may have made or finished it.</summary>
+    private static bool IsReplaced(ConfigurationRecord record, MemberChange change, string? added) =>
         record is { Change: null, Configuration: var now }
         && (change.IfEpoch is null || change.IfEpoch == now.Epoch - 2)
         && (change.PrepareQuorum ?? now.PrepareQuorum, change.AcceptQuorum ?? now.AcceptQuorum)
             == (now.PrepareQuorum, now.AcceptQuorum)
         && now.Members.Any(member => member.Since == now.Epoch - 1 && member.Address == added)
-        && change.Removed is { } removed && !now.All.Contains(removed)
-        && record.History.Any(one => one.Epoch == now.Epoch - 1 && one.By == HealingPlanner.Name
+        && added is not null && change.Removed is { } removed && !now.All.Contains(removed)
+        && record.History.Any(one => one.Epoch == now.Epoch - 1
             && one.What.Contains($"slot {removed} (", StringComparison.Ordinal));
 
     private static void CheckEpoch(ConfigurationRecord record, long expected)

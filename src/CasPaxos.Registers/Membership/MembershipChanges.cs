@@ -4,6 +4,7 @@ using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -117,13 +118,9 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         }
 
         var record = current.Exists ? ConfigurationCodec.Decode(current.Payload.Span) : new ConfigurationRecord(known);
-        if (known.Map is not null && record.Configuration.Epoch < known.Epoch)
+        if (RecordedEpoch.FindProblem(known, record.Configuration) is { } problem)
         {
-            // Another change would give an epoch a second map, and stores would drop the only copies (rule P12).
-            throw new InvalidOperationException(
-                $"The cluster is in epoch {known.Epoch}, but its configuration register has epoch " +
-                $"{record.Configuration.Epoch}. The stores of team 0 were put back. Restore the cluster from a " +
-                "backup.");
+            throw new InvalidOperationException(problem);
         }
 
         registers.Configurations.Use(record.Configuration);

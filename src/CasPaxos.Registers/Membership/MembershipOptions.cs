@@ -45,4 +45,9 @@ internal sealed record MembershipOptions
     /// null, the client's own acceptors are the stores.
     /// </summary>
     public Func<int, Guid, IAcceptor?>? FindStore { get; init; }
+
+    /// <summary>Returns the store of a slot; null if this process cannot ask it directly.</summary>
+    public IAcceptor? StoreOf(RegisterClient registers, Configuration configuration, int slot) => FindStore is { } find
+        ? find(slot, configuration.Incarnations[slot])
+        : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor;
 }

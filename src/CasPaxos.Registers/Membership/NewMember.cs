@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
@@ -38,6 +39,10 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
         (Facts, var incarnation) = (facts, store.Incarnation ?? Guid.NewGuid());
         switch (facts.Identity)
         {
+            case null when facts.Offer is { } offer && offer.ClusterId != clusterId:
+                throw new ClusterException(
+                    $"{store.Address} offers its store to cluster {offer.ClusterId}, but this is cluster " +
+                    $"{clusterId}. Check which cluster the command is for, or correct the Nodes of that node.");
             case null:
                 break;
             case { Unreadable: null, Complete: true, Configuration: null } prepared
@@ -45,6 +50,10 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
                 incarnation = prepared.Incarnation; // An earlier change was interrupted before it began.
                 _isPrepared = true;
                 break;
+            case var own when own.ClusterId == clusterId && FindSlot(own) is { } slot:
+                throw new ClusterException(
+                    $"{store.Address} already holds an acceptor: it is slot {slot} of this cluster, so keep its " +
+                    "data. If you have repeated a command, its change is made. 'caspaxos cluster history' shows it.");
             default:
                 throw new ClusterException(
                     $"{store.Address} already holds an acceptor, of cluster {facts.Identity.ClusterId}. A new member " +
@@ -94,13 +103,30 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// </summary>
     public async Task PrepareAsync(Guid clusterId, Member member, CancellationToken cancellationToken)
     {
-        if (!_isPrepared)
+        if (_isPrepared)
+        {
+            return;
+        }
+
+        try
         {
             await store.CreateAsync(StoredIdentity.OfNew(clusterId, member.Incarnation), cancellationToken);
             _isPrepared = true;
+        }
+        catch (AcceptorUnavailableException failure)
+        {
+            throw new AcceptorUnavailableException(
+                $"{failure.Message} If another command has run at the same time, repeat this one.",
+                failure.MayHaveTakenEffect,
+                failure);
         }
     }
 
     /// <inheritdoc/>
     public void Dispose() => (store as IDisposable)?.Dispose();
+
+    /// <summary>The store may have joined since this process has read the configuration.</summary>
+    private int? FindSlot(StoredIdentity own) =>
+        (own.Configuration?.Epoch > servers.Configuration?.Epoch ? own.Configuration : servers.Configuration)
+        ?.FindSlot(own.Incarnation);
 }

@@ -24,19 +24,23 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
     private readonly StepListing _listing = new(registers, options);
     private readonly Dictionary<int, long> _failedAt = [];
     private readonly UsersFirst _users = new(registers.Time);
+    private readonly RoomCheck _room = new(registers, options);
 
     private TimeProvider Time => registers.Time;
 
     /// <param name="step">Is listed afterwards.</param>
     /// <param name="rate">The most registers in a second; null if nobody has chosen a rate.</param>
     /// <param name="stop">Stops the work.</param>
-    /// <exception cref="AcceptorUnavailableException">Too few slots have listed their registers.</exception>
+    /// <exception cref="AcceptorUnavailableException">Too few slots have listed, or a disk is almost full.</exception>
     public async Task ListAndCopyAsync(ChangeStep step, int? rate, CancellationToken stop)
     {
         if (step.IsListed)
         {
             return;
         }
+
+        var filled = step.Configuration.Joint.Select(static view => view.Halves[^1].Slots.Except(view.Halves[0].Slots));
+        await _room.RequireAsync(step.Configuration, SlotSet.UnionOf(filled), stop);
 
         // A step takes a second or two at most. Otherwise a slow change would look like one that rests.
         var (began, limit) = (Time.GetTimestamp(), Math.Min(options.PageSize, rate ?? int.MaxValue));
@@ -143,10 +147,8 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
     private static SlotSet SetOf(int slot) => default(SlotSet).With(slot);
 
-    private IJournaledStore? NodeOf(Configuration configuration, int slot) => IJournalSource.Of(
-        options.FindStore is { } find
-            ? find(slot, configuration.Incarnations[slot])
-            : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor);
+    private IJournaledStore? NodeOf(Configuration configuration, int slot) =>
+        IJournalSource.Of(options.StoreOf(registers, configuration, slot));
 
     private List<AgreedRow> FindAgreed(ChangeStep step, int source, List<(int Slot, ScanPage Page)> pages)
     {

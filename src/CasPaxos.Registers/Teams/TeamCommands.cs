@@ -34,6 +34,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
         {
             HealingStep.Form form => await FormAsync(form, now, stop),
             HealingStep.HandOver handOver => await BeginAsync(handOver, now, stop),
+            HealingStep.TakeBack => await _changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop, by),
             HealingStep.Clean => await CleanAsync(now, stop),
             HealingStep.Mark { Leaving: var teams } => await WriteAsync(
                 now,

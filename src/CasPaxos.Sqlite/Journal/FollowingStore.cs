@@ -10,7 +10,8 @@ namespace CasPaxos.Sqlite.Journal;
 /// <summary>The journal and the installs of a store, while it serves. So no old copy is a source (rule 5).</summary>
 /// <param name="acceptor">Admits to the store.</param>
 /// <param name="written">Called after a change of rows, so that the other slots learn of it.</param>
-internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written) : IFollowingStore
+/// <param name="freeMin">The disk space that installs leave for the writes of users, in bytes (rule M18).</param>
+internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, long freeMin) : IFollowingStore
 {
     public Task<JournalPage> ReadChangesAsync(long epoch, long? position, CancellationToken cancellationToken) =>
         RunAsync(
@@ -61,6 +62,14 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written) : 
             async store =>
             {
                 var job = new InstallJob(epoch, ticket, rows);
+                var needed = freeMin + (2 * job.Bytes); // In the log, and in the file.
+                if (store.FreeBytes is > 0 and var free && free < needed)
+                {
+                    throw new StoreException(
+                        $"it takes no copies, because its disk has {free} bytes free, and needs {needed}. Free some " +
+                        "space outside its folder.");
+                }
+
                 store.Add(job);
                 try
                 {

@@ -7,7 +7,14 @@ namespace CasPaxos.Healing;
 /// <param name="MayGrow">True if spares may form teams.</param>
 /// <param name="Draining">The addresses of nodes that are to be removed.</param>
 /// <param name="SparesKept">So many spares form no team, so that they can replace members.</param>
-internal sealed record Wishes(bool MayGrow, IReadOnlyCollection<string> Draining, int SparesKept = 0);
+internal sealed record Wishes(bool MayGrow, IReadOnlyCollection<string> Draining, int SparesKept = 0)
+{
+    /// <summary>
+    /// The incarnations of the members whose teams the drain dissolves. A team's number would not do, because a later
+    /// team gets it again. Null if release 0.4 has written the wishes; the marks in the map count then.
+    /// </summary>
+    public IReadOnlyCollection<Guid>? Leaving { get; init; }
+}
 
 /// <summary>
 /// Decides the next step of a cluster with any number of teams. Healing comes first, then draining, growing and
@@ -20,9 +27,14 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
     /// <summary>Nodes that are started together should form their teams together, so that data moves once.</summary>
     private readonly TimeSpan _settle = TimeSpan.FromMinutes(Math.Min(5, replaceAfter.TotalMinutes));
 
+    /// <summary>A change whose process has died makes no progress for a minute, until a silo continues it.</summary>
+    private readonly TimeSpan _stuckAfter = TimeSpan.FromSeconds(Math.Max(90, replaceAfter.TotalSeconds));
+
     private Dictionary<int, HealingPlanner> _teams = [];
     private Dictionary<string, TimeSpan> _spareSince = [];
     private (Guid Change, TimeSpan Since)? _stalled;
+    private (ChangeProgress? Change, TimeSpan Since) _progress;
+    private int _lastTeam = -1; // The team with the latest replacement, whether or not that has succeeded.
 
     /// <inheritdoc cref="HealingPlanner.Plan"/>
     public HealingStep? Plan(HealingView view, Wishes wishes, TimeSpan now)
@@ -34,18 +46,27 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
             team => _teams.GetValueOrDefault(team) ?? new HealingPlanner(replaceAfter, mayShareMachine));
         _spareSince = view.Empty.DistinctBy(static node => node.Address)
             .ToDictionary(static node => node.Address, node => _spareSince.GetValueOrDefault(node.Address, now));
-        var steps = configuration.Teams.Select(team => _teams[team.Holder.Team].Plan(Narrow(view, team), now)).ToList();
+
+        // The teams take turns, so that one whose replacement always fails cannot keep the others waiting.
+        var teams = configuration.Teams.OrderBy(team => team.Holder.Team <= _lastTeam).ToList();
+        var steps = teams.ConvertAll(team => _teams[team.Holder.Team].Plan(Narrow(view, team), now));
         var healing = FindStorm(view) ?? steps.Find(step => ReplacesSilent(view, step))
             ?? steps.Find(static step => step is not (null or HealingStep.Warn))
             ?? steps.Find(static step => step is not null);
+        if (Drains.FindTakeBack(view.Record, wishes) is { } unwanted)
+        {
+            return unwanted;
+        }
+
         if (view.Record.Change is { } change)
         {
             return configuration.IsHandingOver ? FindTakeBack(view, change, healing, now)
-                : steps[configuration.Teams.IndexOf(configuration.Changing)] ?? FindBlock(view, change, healing);
+                : steps[teams.IndexOf(configuration.Changing)] ?? FindBlock(view, change, healing, now);
         }
 
-        if (healing is not (null or HealingStep.Warn))
+        if (healing is HealingStep.Replace { Slot: var slot })
         {
+            _lastTeam = configuration.TeamOf(slot).Holder.Team;
             return healing;
         }
 
@@ -60,7 +81,7 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
     }
 
     /// <inheritdoc cref="HealingPlanner.Forget"/>
-    public void Forget() => (_teams, _spareSince, _stalled) = ([], [], null);
+    public void Forget() => (_teams, _spareSince, _stalled, _progress) = ([], [], null, default);
 
     /// <inheritdoc cref="HealingPlanner.Postpone"/>
     public void Postpone(string address)
@@ -80,19 +101,39 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         step is HealingStep.Replace { Slot: var slot } && view.Members.Any(one => one.Slot == slot && !one.Serves);
 
     /// <summary>Such a failure is rather one of the network. Copying would use up the spares and the disks.</summary>
-    private static HealingStep.Warn? FindStorm(HealingView view) =>
-        view.Members.Count(static member => !member.Serves) is var silent
-        && view.Record.Configuration.Teams.Length > 1 && silent > 2 && 3 * silent >= view.Members.Count
-            ? new($"{silent} of {view.Members.Count} members do not serve, so none is replaced without a command.")
-            : null;
-
-    /// <summary>A change in a team without a quorum cannot end, and would keep all other teams from healing.</summary>
-    private static HealingStep? FindBlock(HealingView view, ChangeProgress change, HealingStep? healing)
+    private static HealingStep.Warn? FindStorm(HealingView view)
     {
+        // A team that has died before it got any partition must not keep those with registers from healing.
+        var idle = Growth.FindDeadAndEmpty(view).ToList();
+        var members = view.Members.Where(member => !idle.Exists(team => team.Slots.Contains(member.Slot))).ToList();
+        var silent = members.Count(static member => !member.Serves);
+        return view.Record.Configuration.Teams.Length - idle.Count > 1 && silent > 2 && 3 * silent >= members.Count
+            ? new($"{silent} of {members.Count} members do not serve, so none is replaced without a command.")
+            : null;
+    }
+
+    /// <summary>A change that cannot end would keep all other teams from healing (rule P5).</summary>
+    private HealingStep? FindBlock(HealingView view, ChangeProgress change, HealingStep? healing, TimeSpan now)
+    {
+        if (_progress.Change != change)
+        {
+            _progress = (change, now);
+        }
+
         var team = view.Record.Configuration.Changing;
-        var why = $"{healing?.Why} But a change of team {team.Holder.Team} is under way, which has no quorum.";
-        return healing is not HealingStep.Replace || team.IsReadQuorum(ServingIn(view)) ? null
-            : change.By == HealingPlanner.Name ? new HealingStep.TakeBack(why)
+        _lastTeam = team.Holder.Team;
+        var obstacle = !team.IsReadQuorum(ServingIn(view)) ? ", which has no quorum"
+            : now - _progress.Since >= _stuckAfter ? ", which makes no progress"
+            : null;
+        var isOwn = change.By == HealingPlanner.Name;
+        if (healing is null || (isOwn && obstacle is null))
+        {
+            return null;
+        }
+
+        var why = $"{healing.Why} But a change of team {team.Holder.Team} is under way{obstacle}.";
+        return isOwn && ReplacesSilent(view, healing)
+            ? new HealingStep.TakeBack(why)
             : new HealingStep.Warn($"{why} 'caspaxos cluster abort' takes it back.");
     }
 

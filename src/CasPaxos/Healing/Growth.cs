@@ -5,12 +5,15 @@ namespace CasPaxos.Healing;
 /// <summary>Finds the next step towards the wishes of the operators. It counts partitions, and ignores load.</summary>
 internal static class Growth
 {
-    /// <summary>A taker must stay below this part of its disks.</summary>
-    private const double FullShare = 0.7;
-
     /// <summary>Returns the next step of a cluster without a change under way; null if it is at rest.</summary>
     public static HealingStep? Plan(HealingView view, Wishes wishes, bool mayShareMachine)
     {
+        // The marks come first. Otherwise spares would replace the members of a leaving team one after the other.
+        if (Drains.FindMark(view.Record.Configuration, wishes) is { } mark)
+        {
+            return mark;
+        }
+
         var spares = FindSpares(view, wishes.Draining);
         var steps = FindSteps(view, wishes, spares, mayShareMachine).OfType<HealingStep>().ToList();
         return steps.Find(static step => step is not HealingStep.Warn) ?? steps.FirstOrDefault();
@@ -47,6 +50,14 @@ internal static class Growth
         return lacking > 0 ? null : leaving;
     }
 
+    /// <summary>Returns the teams that have no quorum, and whose loss costs no register.</summary>
+    public static IEnumerable<Team> FindDeadAndEmpty(HealingView view)
+    {
+        var (map, serving) = (view.Record.Configuration.Map, SlotsThat(view, static member => member.Serves));
+        return (map?.Teams ?? []).Skip(1)
+            .Where(team => !team.Halves[0].IsReadQuorum(serving) && map!.CountOf(team.Number) == 0);
+    }
+
     private static IEnumerable<HealingStep?> FindSteps(
         HealingView view, Wishes wishes, List<EmptyNode> spares, bool mayShareMachine)
     {
@@ -56,6 +67,13 @@ internal static class Growth
             is [_, ..] emptied)
         {
             yield return new HealingStep.Dissolve(emptied.ConvertAll(static team => team.Number), "It is drained.");
+        }
+
+        foreach (var team in FindDeadAndEmpty(view))
+        {
+            yield return new HealingStep.Warn(
+                $"Team {team.Number} has no quorum and no partitions. Start its nodes, or remove it with 'caspaxos " +
+                $"cluster drain --team {team.Number}'.");
         }
 
         foreach (var team in teams.Where(static team => team is { HasLeftovers: true, IsLeaving: false }))
@@ -94,10 +112,11 @@ internal static class Growth
             ? new HealingStep.Warn($"Slot {member.Slot} is drained when the other members of its team serve.")
             : WeightedZones.Filter(view, member, fit).MinBy(node => others.Count(one => one.Zone == node.Zone))
                 is { } spare
-                ? new HealingStep.Replace(member.Slot, spare.Address, $"Slot {member.Slot} is drained.")
+                ? new HealingStep.Replace(member.Slot, spare.Address, Drains.ReasonOf(member.Slot))
                 : new HealingStep.Warn(
                     $"Slot {member.Slot} is drained when a spare " +
-                    $"{(team.Halves[0].IsWeighted ? "in its zone" : "on another machine")} has room.");
+                    $"{(team.Halves[0].IsWeighted ? "in its zone" : "on another machine")} has room. Start one, or " +
+                    "run 'caspaxos cluster drain --cancel'.");
     }
 
     /// <summary>Moves only from teams above their share to teams below it, so no partition moves twice.</summary>
@@ -126,7 +145,7 @@ internal static class Growth
         {
             var problem = team.HasLeftovers ? "has leftovers"
                 : team.Slots.Except(well).Count > 0 ? "has a member that is down, behind or unwell"
-                : !HasRoom(view, team, wanted * bytes) ? $"would fill over {FullShare * 100:0} % of a disk"
+                : !HasRoom(view, team, wanted * bytes) ? $"would fill over {DiskRoom.FullShare * 100:0} % of a disk"
                 : null;
             obstacle = problem is null ? obstacle : $"Team {team.Number} cannot take its share, because it {problem}.";
             for (var taken = 0; problem is null && taken < wanted && offered.TryDequeue(out var partition); taken++)
@@ -145,5 +164,5 @@ internal static class Growth
 
     private static bool HasRoom(HealingView view, Team team, double bytes) => view.Members
         .Where(member => team.Slots.Contains(member.Slot))
-        .All(member => !(member.Bytes + bytes > FullShare * (member.Bytes + member.FreeBytes)));
+        .All(member => !(member.Bytes + bytes > DiskRoom.FullShare * (member.Bytes + member.FreeBytes)));
 }

@@ -112,6 +112,12 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
             {
                 return new($"{DescribeSilence(view, slot)}, so the change could not end.");
             }
+
+            if (view.Members.Any(one => one.Slot == slot && one is { IsWell: false, FreeBytes: < DiskRoom.FreeMin })
+                && FindSpares(view, _settle).Any())
+            {
+                return new(Text($"The disk of slot {slot} is almost full, and another spare has room."));
+            }
         }
 
         return null;

@@ -34,7 +34,7 @@ internal sealed record MemberReport(int Slot, bool IsNode, bool Serves)
 /// <summary>A node with an empty store.</summary>
 /// <param name="Address">See <see cref="Member.Address"/>.</param>
 /// <param name="Zone">Nodes of one zone can fail together.</param>
-/// <param name="FreeBytes">The room on its disk.</param>
+/// <param name="FreeBytes">The room for registers on its disk.</param>
 /// <param name="IsSpare">False if it may only take the place of a member at its own address.</param>
 internal sealed record EmptyNode(string Address, string Zone, long FreeBytes, bool IsSpare)
 {

@@ -22,7 +22,17 @@ internal static class NewTeams
 
         var home = view.Members.Where(member => configuration.Teams[0].All.Contains(member.Slot));
         var zones = Math.Min(Team.Size, home.DistinctBy(static member => member.Zone).Count());
-        var (left, teams) = (spares.ToList(), new List<IReadOnlyList<string>>());
+        var bytes = configuration.Teams.Sum(
+            team => view.Members.Where(member => team.All.Contains(member.Slot)).Max(static member => member.Bytes));
+        var needed = bytes / (configuration.Teams.Length + most) / DiskRoom.FullShare;
+        var (left, teams) = (spares.Where(node => node.FreeBytes > needed).ToList(), new List<IReadOnlyList<string>>());
+        if (left.Count < Team.Size)
+        {
+            return new HealingStep.Warn(
+                $"A new member needs {Math.Ceiling((needed + DiskRoom.NewStore) / DiskRoom.Mebibyte):0} MiB of free " +
+                $"disk space, but {spares.Except(left).First().Address} has less. Free some, or start another spare.");
+        }
+
         while (teams.Count < most && Choose(left, mayShareMachine) is { Count: Team.Size } team
             && team.DistinctBy(static node => node.Zone).Count() >= zones)
         {

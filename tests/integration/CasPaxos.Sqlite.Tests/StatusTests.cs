@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
@@ -37,6 +38,9 @@ public sealed class StatusTests
             var ballast = Path.Combine(disk!.Path, "most");
             await File.WriteAllBytesAsync(ballast, new byte[well.Store!.FreeBytes - (3 << 20)]);
             var low = await stores.Acceptor.StatusAsync(default);
+            var copies = IJournalSource.Of(stores.Acceptor)!;
+            var refused = await Assert.ThrowsAsync<AcceptorUnavailableException>(async () => await copies.InstallAsync(
+                1, await copies.BeginInstallAsync(default), [new(new("b"), B(1), new byte[1_200_000])], default));
             await disk.FillAsync();
             var full = await stores.Acceptor.StatusAsync(default);
             disk.Free();
@@ -45,6 +49,7 @@ public sealed class StatusTests
             Assert.Equal((null, null), (well.Problem, well.Store.Warning));
             Assert.Null(low.Problem);
             Assert.Contains("MiB left, and should have 4 MiB", low.Store!.Warning);
+            Assert.Contains("it takes no copies", refused.Message);
             Assert.Contains("disk is full", full.Problem);
             Assert.Null((await stores.Acceptor.StatusAsync(default)).Problem);
         }

@@ -98,6 +98,63 @@ public sealed class GrowthTests
         Assert.StartsWith("Slot 6 has not served", Assert.IsType<HealingStep.TakeBack>(steps.ToList()[^1]).Why);
     }
 
+    [Theory]
+    [InlineData(HealingPlanner.Name, 0, nameof(HealingStep.TakeBack))]
+    [InlineData(HealingPlanner.Name, 1, null)]
+    [InlineData("ada", 0, nameof(HealingStep.Warn))]
+    public void A_replacement_without_progress_makes_way_for_the_next_team(string by, int pace, string? expected)
+    {
+        var planner = new ClusterPlanner(TimeSpan.FromMinutes(1));
+        var joint = Grown(4).BeginChange(Store(1), removed: 3);
+        HealingView ViewAt(int look) =>
+            View(joint, Spares("a"), 3, 6) with { Record = new(joint, new(Id(500), by, Rewritten: pace * look)) };
+
+        var steps = Enumerable.Range(0, 12)
+            .Select(look => planner.Plan(ViewAt(look), Grow, TimeSpan.FromSeconds(10 * look))).ToList();
+        var next = planner.Plan(View(joint.Abort(), Spares("a"), 3, 6), Grow, TimeSpan.FromSeconds(120));
+
+        Assert.DoesNotContain(steps[..9], step => step is HealingStep.TakeBack);
+        Assert.Equal(expected, steps[^1]?.GetType().Name);
+        Assert.Equal(6, Assert.IsType<HealingStep.Replace>(next).Slot);
+    }
+
+    [Fact]
+    public void A_dead_team_without_partitions_is_named_and_does_not_keep_home_from_healing()
+    {
+        var planner = new ClusterPlanner(TimeSpan.FromSeconds(30));
+        var formed = Grown(1).AddTeams([[Store(1), Store(2), Store(3)]]);
+        var view = View(formed, Spares("c"), 2, 3, 4, 5);
+
+        var first = planner.Plan(view, Grow, TimeSpan.Zero);
+        var later = planner.Plan(view, Grow, TimeSpan.FromSeconds(30));
+
+        Assert.Contains("drain --team 1", Why(first), StringComparison.Ordinal);
+        Assert.Equal(2, Assert.IsType<HealingStep.Replace>(later).Slot);
+    }
+
+    [Fact]
+    public void A_spare_without_room_for_its_share_forms_no_team()
+    {
+        var spares = Spares("a", "b", "c");
+        spares[1] = spares[1] with { FreeBytes = 700 };
+
+        Assert.Contains("s1 has less", Why(Plan(View(Grown(1), spares), Grow)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_new_member_whose_disk_fills_makes_way_for_another_spare()
+    {
+        var planner = new ClusterPlanner(TimeSpan.FromMinutes(10));
+        var view = View(Grown(1).BeginChange(Store(1), removed: 2), Spares("c"), 2);
+        view = new(
+            new(view.Record.Configuration, new ChangeProgress(Id(500), HealingPlanner.Name)),
+            [.. view.Members.SkipLast(1), view.Members[^1] with { IsWell = false }],
+            view.Empty);
+
+        Assert.Null(planner.Plan(view, Grow, TimeSpan.Zero));
+        Assert.IsType<HealingStep.TakeBack>(planner.Plan(view, Grow, TimeSpan.FromSeconds(30)));
+    }
+
     private static HealingStep? Plan(HealingView view, Wishes wishes) =>
         Growth.Plan(view, wishes, mayShareMachine: false);
 

@@ -26,6 +26,9 @@ internal sealed class GrowthJudge(Fleet fleet)
     /// <summary>The worst ratio of both for one wish.</summary>
     public double Excess { get; private set; }
 
+    /// <summary>The teams that the operator wants to dissolve, and that still exist.</summary>
+    public List<int> Named { get; set; } = [];
+
     private Configuration Configuration => fleet.Configuration;
 
     private List<int> Staying => Configuration.Map is { } map
@@ -35,9 +38,6 @@ internal sealed class GrowthJudge(Fleet fleet)
     /// <exception cref="InvalidOperationException">The condition does not hold.</exception>
     public static void Require(bool holds, string otherwise) =>
         _ = holds ? 0 : throw new InvalidOperationException(otherwise);
-
-    /// <summary>Called before an operator names the teams that leave.</summary>
-    public void Marks() => EndWish();
 
     /// <summary>Called before the change under way is finished.</summary>
     public void Finishes()
@@ -56,8 +56,16 @@ internal sealed class GrowthJudge(Fleet fleet)
         Require(
             !Configuration.IsJoint || step is null or HealingStep.Warn or HealingStep.TakeBack,
             "A step is planned during a change.");
+        Require(
+            step is HealingStep.TakeBack || !Configuration.Teams[0].IsReadQuorum(fleet.FindServing())
+            || !Configuration.Joint.Any(one => one.Holder.IsMoving && !Staying.Union(Named).Contains(one.Holder.Team)),
+            "The hand-over of a cancelled drain goes on.");
         switch (step)
         {
+            case HealingStep.Mark mark:
+                Require(!mark.Leaving.Except(Named).Any(), "A team is drained that nobody has named.");
+                EndWish();
+                break;
             case HealingStep.Replace replace:
                 Require(!wishes.Draining.Contains(replace.Address), "A drained node joins.");
                 break;
@@ -68,7 +76,7 @@ internal sealed class GrowthJudge(Fleet fleet)
                 CheckShares(handOver);
                 break;
             case HealingStep.Dissolve dissolve:
-                Require(!dissolve.Teams.Intersect(Staying).Any(), "A team is dissolved that nobody has named.");
+                Require(dissolve.Teams.All(Named.Remove), "A team is dissolved that nobody has named.");
                 _hasDissolved = true;
                 break;
         }
@@ -81,6 +89,7 @@ internal sealed class GrowthJudge(Fleet fleet)
         var spares = view.Empty.ExceptBy(wishes.Draining, static node => node.Address).ToList();
         var zones = spares.Select(static node => node.Zone).ToHashSet();
         Require(shares.Max() - shares.Min() <= 1, $"At rest, teams have {shares.Min()} to {shares.Max()} partitions.");
+        Require(Named.Count == 0, "At rest, a drained team exists.");
         Require(view.Members.All(static member => member.Serves), "At rest, a member is dead.");
         Require(Configuration.Map?.Teams.Any(static team => team.HasLeftovers) != true, "At rest, leftovers remain.");
         Require(
@@ -103,7 +112,11 @@ internal sealed class GrowthJudge(Fleet fleet)
     {
         var (silent, serving) = (view.Members.Where(static member => !member.Serves).ToList(), fleet.FindServing());
         _outage = Configuration.Teams.All(team => team.IsReadQuorum(serving)) ? _outage : fleet.Now;
-        if (silent.Count >= 3 && 3 * silent.Count >= view.Members.Count)
+        var shares = fleet.CountShares();
+        var needed = SlotSet.UnionOf(Configuration.Teams
+            .Where(team => shares.ContainsKey(team.Holder.Team) || team.Halves[0].IsReadQuorum(serving))
+            .Select(static team => team.All));
+        if (needed.Except(serving).Count is >= 3 and var down && 3 * down >= needed.Count)
         {
             Require(
                 step is not HealingStep.Replace(var slot, _, _) || wishes.Draining.Contains(fleet[slot].Address),

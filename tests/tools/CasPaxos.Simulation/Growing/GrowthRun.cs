@@ -107,20 +107,21 @@ internal sealed class GrowthRun
         List<string> draining = [.. slots.Select(slot => Fleet[slot].Address).Distinct()];
         if (Growth.ChooseLeaving(Configuration, draining, Growth.FindSpares(Fleet.Look(), draining).Count) is { } teams)
         {
-            Mark(teams, draining);
+            Wish(teams, draining);
         }
     }
 
-    private void Mark(List<int> leaving, List<string> draining)
+    /// <summary>The command dies after its first write, so the planner must do all the rest (rule P13).</summary>
+    private void Wish(List<int> leaving, List<string> draining)
     {
-        Judge.Marks();
+        Judge.Named = leaving;
         foreach (var node in _wishes.Draining.Select(address => Fleet[address]))
         {
             node.EmptyFrom = Math.Max(node.EmptyFrom, Fleet.Now); // Only now does the planner see it as a spare.
         }
 
-        Fleet.Write(Configuration.MarkLeaving(leaving), $"team {string.Join(", ", leaving)} is drained");
-        _wishes = _wishes with { Draining = draining };
+        var stores = Drains.MembersOf(Configuration, leaving).Select(static member => member.Incarnation);
+        _wishes = _wishes with { Draining = draining, Leaving = [.. stores] };
     }
 
     private void Settle(int accidents)
@@ -157,8 +158,8 @@ internal sealed class GrowthRun
             case 0 or 1:
                 Fleet.Nodes.Where(one => one.Zone == node.Zone).ToList().ForEach(one => Stop(one, back));
                 break;
-            case 2 when !Configuration.IsJoint && _wishes.Draining.Count > 0:
-                Mark(leaving: [], draining: []);
+            case 2 when _wishes.Draining.Count > 0:
+                Wish(leaving: [], draining: []);
                 break;
             case 3:
                 Stop(_random.Pick<FleetNode>([.. Fleet.Nodes]), back);
@@ -230,10 +231,11 @@ internal sealed class GrowthRun
         HealingStep.TakeBack => Configuration.Abort(),
         HealingStep.Form form => Configuration.AddTeams(form.Teams.Select(team => team.Select(Fleet.Join).ToList())),
         HealingStep.HandOver handOver => Configuration.BeginHandOver(handOver.Takers),
+        HealingStep.Mark mark => Configuration.MarkLeaving(mark.Leaving),
         HealingStep.Dissolve dissolve => Configuration.Dissolve(dissolve.Teams),
         HealingStep.Clean => Configuration.MarkClean(
             [.. Configuration.Map!.Teams.Where(team => !team.IsLeaving && team.Slots.ToList().TrueForAll(Fleet.Serves))
                 .Select(static team => team.Number)]),
-        _ => throw new InvalidOperationException($"Only an operator may ask for {step}."),
+        _ => throw new InvalidOperationException($"{step} changes nothing."),
     };
 }

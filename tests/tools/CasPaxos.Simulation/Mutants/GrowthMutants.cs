@@ -1,6 +1,6 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of the planner of a cluster with teams (rule P11).</summary>
+/// <summary>Mutants of the planner of a cluster with teams (rules P11 and P13).</summary>
 internal static class GrowthMutants
 {
     private const string Planner = "core/ClusterPlanner.cs";
@@ -32,5 +32,16 @@ internal static class GrowthMutants
             "team-in-one-zone",
             "A new team takes the next spares, in whatever zones they are.",
             new Patch("core/NewTeams.cs", "Count() >= zones)", "Count() >= 1)")),
+        new(
+            "drain-needs-its-command",
+            "The silos mark no team for a drain whose command has died.",
+            new Patch("core/Drains.cs", "wishes.Leaving is { } stores", "wishes.Leaving is { Count: 0 } stores")),
+        new(
+            "cancelled-drain-goes-on",
+            "The hand-over of a cancelled drain runs to its end.",
+            new Patch("core/Drains.cs", "map.Find(move.Team).IsLeaving &&", "move.Team < 0 &&"))
+        {
+            From = 28,
+        },
     ];
 }

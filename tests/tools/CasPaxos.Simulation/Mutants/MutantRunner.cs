@@ -48,7 +48,7 @@ internal static class MutantRunner
 
         if (CopyMutants.All.Contains(mutant))
         {
-            return NodeReport.Copies.Hunt(mutant, first);
+            return NodeReport.Copies.Hunt(mutant, Math.Max(first, mutant.From));
         }
 
         if (HealingMutants.All.Contains(mutant))
@@ -63,7 +63,7 @@ internal static class MutantRunner
 
         if (GrowthMutants.All.Contains(mutant))
         {
-            return NodeReport.Growth.Hunt(mutant, first, seedsMax: 30);
+            return NodeReport.Growth.Hunt(mutant, Math.Max(first, mutant.From), seedsMax: 30);
         }
 
         var clock = Stopwatch.StartNew();
