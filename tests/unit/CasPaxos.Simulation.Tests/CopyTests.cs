@@ -14,4 +14,14 @@ public sealed class CopyTests
         Assert.True(results.Sum(static result => result.Refused) > 100);
         Assert.Equal(results[..20], Enumerable.Range(0, 20).Select(static seed => CopyRun.Run(seed)));
     }
+
+    [Fact]
+    public void A_whole_team_does_not_go_back_unnoticed() // Rule P12
+    {
+        var results = Enumerable.Range(0, 100).Select(static seed => TeamCopyRun.Run(seed)).ToList();
+
+        Assert.All(results, static result => Assert.Null(result.Violation));
+        Assert.True(results.Sum(static result => result.Served) > 30);
+        Assert.True(results.Sum(static result => result.Refused) > 30);
+    }
 }

@@ -43,6 +43,11 @@ internal sealed class CopyRun
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
     public static (string? Violation, int CopiesServed, int Refused) Run(long seed)
     {
+        if (seed >= TeamCopyRun.FirstSeed)
+        {
+            return TeamCopyRun.Run(seed);
+        }
+
         var (run, violation) = (new CopyRun(seed), (string?)null);
         for (var start = 0; start < Starts && violation is null; start++)
         {
