@@ -28,6 +28,9 @@ public sealed class GrowingNodes : IAsyncDisposable
     /// <summary>Returns the zone of a node; null for none.</summary>
     public Func<int, string?> ZoneOf { get; init; } = static _ => null;
 
+    /// <summary>The path of the silos' program; null for <c>caspaxos-silo</c>.</summary>
+    public string? Program { get; init; }
+
     public IReadOnlyList<string> Addresses { get; }
 
     public IReadOnlyList<SiloProcess> Silos => _silos;
@@ -47,8 +50,8 @@ public sealed class GrowingNodes : IAsyncDisposable
             settings[$"{SiloSettings.ClusterSection}:CanBeSpare"] = "true";
             settings[$"{SiloSettings.ClusterSection}:Zone"] = ZoneOf(node) ?? "";
             _network?.SettingsOf(node).ToList().ForEach(setting => settings[setting.Key] = setting.Value);
-            _silos.Add(
-                SiloProcess.Start(settings, _folder.PathOf($"silo-{node}.log"), launcher: _network?.LauncherOf(node)));
+            _silos.Add(SiloProcess.Start(
+                settings, _folder.PathOf($"silo-{node}.log"), launcher: _network?.LauncherOf(node), program: Program));
         }
 
         await Task.WhenAll(

@@ -45,6 +45,13 @@ public sealed class NodeDisk : IAsyncDisposable, ILeftover
     /// <summary>Fills the file system.</summary>
     public Task FillAsync() => RunAsync($"cat /dev/zero > {Filler} 2>/dev/null || true");
 
+    /// <summary>Fills the file system until only so much is free.</summary>
+    public Task LeaveAsync(int mebibytesLeft) =>
+        RunAsync($"fallocate -l {new DriveInfo(Directory).AvailableFreeSpace - (mebibytesLeft << 20)} {Filler}");
+
+    /// <summary>Leaves an empty directory, as after a start of the machine without this disk.</summary>
+    public Task UnmountAsync() => RunAsync($"umount {Directory}");
+
     /// <summary>Undoes <see cref="FillAsync"/>.</summary>
     public Task EmptyAsync() => RunAsync($"rm {Filler}");
 
