@@ -37,6 +37,7 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
         var options = name.Length == 0
             ? services.GetRequiredService<IOptionsFactory<TOptions>>().Create(name)
             : services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
+        SettingsWarnings.AddForSecrets(options);
         SettingsWarnings.Log(
             options, services.GetRequiredService<ILoggerFactory>().CreateLogger(SettingsWarnings.Category));
         var result = ActivatorUtilities.CreateInstance<TValidator>(services).Validate(name, options);

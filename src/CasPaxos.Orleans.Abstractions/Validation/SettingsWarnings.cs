@@ -29,6 +29,26 @@ internal static partial class SettingsWarnings
         ? refusals.Where(static one => one.Value()).Select(static one => one.Key)
         : [];
 
+    /// <summary>
+    /// Warns of a secret that has a title or a second secret in it. It cannot be cleaned, because other parties may
+    /// have the same file and an earlier release.
+    /// </summary>
+    public static void AddForSecrets(object options)
+    {
+        foreach (var list in SettingsBinder.ListsOf(options.GetType()))
+        {
+            if (list.Name.EndsWith("Secrets", StringComparison.Ordinal)
+                && list.GetValue(options) is IEnumerable<string?> secrets
+                && secrets.Any(static secret => secret.AsSpan().Trim().ContainsAny('\r', '\n')))
+            {
+                Add(
+                    options,
+                    $"A secret in {list.Name} has several lines. They count as one secret, titles and comments " +
+                    "included, so each party needs exactly this text. Keep one secret alone in each file.");
+            }
+        }
+    }
+
     public static IEnumerable<string> Of(object options) => Warnings.TryGetValue(options, out var found) ? found : [];
 
     public static void Log(object options, ILogger logger)

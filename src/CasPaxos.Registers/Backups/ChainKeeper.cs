@@ -149,7 +149,7 @@ internal sealed class ChainKeeper : IAsyncDisposable
     {
         var files = await _store.ListAsync(ChainFile.FolderOf(_registers.Configuration.ClusterId), stop);
 
-        // A merged base replaces no file until it has been read back.
+        // A merge reads its own base back, so the base does not count until the merge has ended.
         var folder = new ChainFolder(files.Where(file => file.Parent is not null || file.Id != _merge?.Id));
         if (State.Head is { } head && !folder.CanRestore(head.Id))
         {
@@ -161,6 +161,11 @@ internal sealed class ChainKeeper : IAsyncDisposable
 
         var unneeded = folder.FindUnneeded(State.Head?.Id, _settings.Kept, GapMax);
         var kept = folder.Restorable.Except(unneeded).ToList();
+        if (unneeded.Count > 0 && kept is [var oldest, ..] && IsMerged(oldest) && !_verifier.Confirm(oldest))
+        {
+            unneeded = []; // Its writer may have died before it had read it back.
+        }
+
         var deleted = await _pruner.DeleteAsync(unneeded, stop);
         State = State with
         {
@@ -171,6 +176,8 @@ internal sealed class ChainKeeper : IAsyncDisposable
             Retention = State.OnlyBases ? _settings.Kept + GapMax : ChainFolder.RetentionOf(_settings.Kept),
         };
         return deleted.Count == 0 ? folder : new ChainFolder(folder.Files.Except(deleted));
+
+        bool IsMerged(ChainFile first) => files.Exists(file => file.Id == first.Id && file != first);
     }
 
     private async Task VerifyAsync(ChainFolder folder)

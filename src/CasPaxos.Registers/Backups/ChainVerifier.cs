@@ -13,9 +13,13 @@ internal sealed class ChainVerifier(
     /// <summary>So many failures end a batch, and so many failed batches show that it is no short outage.</summary>
     private const int FailuresMax = 3;
 
-    private static readonly TimeSpan WarningPause = TimeSpan.FromHours(1);
+    /// <summary>Between two warnings, and between two reads of a base that keeps failing.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromHours(1);
 
     private readonly ChainRotation _rotation = new(settings.Interval);
+
+    /// <summary>The files that this verifier has read without a fault.</summary>
+    private readonly HashSet<ChainFile> _passed = [];
 
     /// <summary>The files that can wait for the rotation. A file with another size is not among them.</summary>
     private HashSet<ChainFile>? _known;
@@ -23,6 +27,7 @@ internal sealed class ChainVerifier(
     private string? _batchEnd;
     private int _failedBatches;
     private long? _warnedAt;
+    private (ChainFile File, long At)? _demand;
 
     /// <summary>The reading that is in progress.</summary>
     public Task Work => _batch ?? Task.CompletedTask;
@@ -47,6 +52,7 @@ internal sealed class ChainVerifier(
         }
 
         _known.IntersectWith(folder.Files);
+        _passed.IntersectWith(folder.Files);
         if (_batch is null)
         {
             var again = _rotation.Take(folder.Files, state.RotatedTo);
@@ -62,7 +68,29 @@ internal sealed class ChainVerifier(
     }
 
     /// <summary>Saves the second reading of a new file that has passed <see cref="VerifyAsync"/>.</summary>
-    public void Trust(ChainFile file) => _known?.Add(file);
+    public void Trust(ChainFile file)
+    {
+        _known?.Add(file);
+        _passed.Add(file);
+    }
+
+    /// <summary>True if this verifier has read a file without a fault. Otherwise it reads the file soon.</summary>
+    public bool Confirm(ChainFile file)
+    {
+        if (_passed.Contains(file))
+        {
+            return true;
+        }
+
+        if (_known is not null
+            && (_demand is not { } last || last.File != file || time.GetElapsedTime(last.At) > Pause))
+        {
+            _demand = (file, time.GetTimestamp());
+            _known.Remove(file);
+        }
+
+        return false;
+    }
 
     /// <summary>Reads a file, and marks it or removes its mark. Safe beside the other members.</summary>
     /// <exception cref="InvalidDataException">It is damaged, or needs another key.</exception>
@@ -106,9 +134,10 @@ internal sealed class ChainVerifier(
         var needed = folder.NewestChain.Intersect(failed.Select(static result => result.File)).ToList();
         known.UnionWith(results.Select(static result => result.File));
         known.ExceptWith(needed);
+        _passed.UnionWith(results.Where(static result => result.Failure is null).Select(static result => result.File));
         _failedBatches = needed.Count == 0 ? 0 : _failedBatches + 1;
         if (failed is [var (first, failure), ..]
-            && (_failedBatches == FailuresMax || _warnedAt is not { } at || time.GetElapsedTime(at) > WarningPause))
+            && (_failedBatches == FailuresMax || _warnedAt is not { } at || time.GetElapsedTime(at) > Pause))
         {
             _warnedAt = time.GetTimestamp();
             warn($"{first.Name} cannot be verified. {failure!.Message}", failure);

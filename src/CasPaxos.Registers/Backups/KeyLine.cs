@@ -29,7 +29,7 @@ internal sealed partial record KeyLine(int Number, string Text)
     {
         var key when !key.Any(char.IsAsciiLetterOrDigit) => KeyLikeness.Ruler,
         var key when key.Contains(' ', StringComparison.Ordinal) => KeyLikeness.Sentence,
-        var key when Words().IsMatch(key) && !Guid.TryParse(key, out _) => KeyLikeness.Name,
+        var key when Words().IsMatch(key) && Word().Count(key) > 1 && !Guid.TryParse(key, out _) => KeyLikeness.Name,
         _ => KeyLikeness.Generated,
     };
 
@@ -41,4 +41,7 @@ internal sealed partial record KeyLine(int Number, string Text)
 
     [GeneratedRegex(@"^(?>(([A-Z]?[a-z]{1,20})?([A-Z][a-z]{2,20})*|[A-Z]{1,20})\d{0,14}([\W_]+|$))+$")]
     private static partial Regex Words();
+
+    [GeneratedRegex("[a-z]{4,}|[A-Z]{4,}")]
+    private static partial Regex Word();
 }

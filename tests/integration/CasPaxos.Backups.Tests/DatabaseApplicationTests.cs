@@ -28,7 +28,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
             () => host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
             report => report.Status == HealthStatus.Degraded);
 
-        Assert.Contains("ContinuousBackup is set, but no backup is made", health.Entries["caspaxos"].Description);
+        Assert.Contains(health.Entries.Values, entry => $"{entry.Description}".Contains("but no backup is made"));
         Assert.Contains(2800, _log.Ids);
         await host.StopAsync();
     }

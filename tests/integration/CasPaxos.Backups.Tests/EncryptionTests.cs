@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
 
@@ -116,6 +118,18 @@ public sealed class EncryptionTests : IDisposable
                 keys.Select(key => new KeyLine(1, key)),
                 line => Assert.Equal((line.Text, KeyLikeness.Generated), (line.Key, line.Likeness)));
         }
+    }
+
+    [Theory]
+    [InlineData(First + "\r\n", 0)]
+    [InlineData("# The cluster secret\n" + First, 1)]
+    public void A_cluster_secret_with_a_title_gets_a_warning(string secret, int warnings)
+    {
+        var options = new CasPaxosOptions { ClusterSecrets = { secret } };
+
+        SettingsWarnings.AddForSecrets(options);
+
+        Assert.Equal(warnings, SettingsWarnings.Of(options).Count(text => text.Contains("ClusterSecrets has several")));
     }
 
     public void Dispose() => _folder.Dispose();

@@ -190,6 +190,21 @@ public sealed class ChainTests : IAsyncLifetime
         Assert.Equal(values, await RestoreAsync([Assert.Single(folder.ChainOf(oldest))]));
     }
 
+    [Fact]
+    public async Task A_damaged_merge_of_an_earlier_writer_replaces_no_file()
+    {
+        var values = await StartAsync("n");
+        await StepAsync();
+        var merged = (await ListAsync()).Files[^1] with { Parent = null };
+        await ReplaceAsync(Path.Combine(Place, merged.Name), [1, 2, 3]);
+
+        await BeginAsync(_keeper.State, kept: TimeSpan.FromTicks(1));
+        var id = await StepAsync();
+
+        var rest = new ChainFolder((await ListAsync()).Files.Where(file => file.Name != merged.Name));
+        Assert.Equal(values, await RestoreAsync(rest.ChainOf(id)));
+    }
+
     [SkippableFact]
     public async Task Databases_get_one_base_in_their_interval_and_another_if_that_is_damaged()
     {
