@@ -190,6 +190,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
             """
               caspaxos check perf --directory /var/lib/caspaxos --peer db1:7070 --peer db2:7070
               caspaxos check backup monday.jsonl.gz
+              caspaxos check production --gateway db0:30000 --skip spare,tls
             """,
         ["context"] =
             """

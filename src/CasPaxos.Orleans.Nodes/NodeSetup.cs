@@ -1,3 +1,4 @@
+using CasPaxos.Grpc;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,8 @@ internal static class NodeSetup
         var node = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;
         return setup => setup with
         {
+            Node = node.Node is null ? null : NodeAddress.Of(new Uri(node.Node)),
+            CanBeSpare = node.CanBeSpare,
             Relaxed = node.AllowAnyFileSystem ? [.. setup.Relaxed, nameof(node.AllowAnyFileSystem)] : setup.Relaxed,
             Warnings = [.. setup.Warnings, .. SettingsWarnings.Of(node)],
         };

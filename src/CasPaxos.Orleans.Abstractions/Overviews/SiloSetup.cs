@@ -3,6 +3,11 @@ namespace CasPaxos.Orleans.Overviews;
 /// <summary>What the production check must know of one silo's settings. It has no secrets, but is for admins.</summary>
 internal sealed record SiloSetup
 {
+    /// <summary>The address of its node; null for a silo without a store.</summary>
+    public string? Node { get; init; }
+
+    public bool CanBeSpare { get; init; }
+
     public bool HasClusterSecret { get; init; }
 
     public bool HasAccessRules { get; init; }

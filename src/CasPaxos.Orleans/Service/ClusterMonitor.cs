@@ -14,8 +14,7 @@ using CasPaxos.Registers.Membership;
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
-internal sealed record SiloReport(
-    SlotCheck[] Slots, OperationCounts Counts, string? Role = null, SiloSetup? Setup = null);
+internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts, SiloSetup? Setup = null);
 
 /// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
 internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
@@ -56,9 +55,6 @@ internal sealed class ClusterMonitor(
     private TimeSpan _overviewDue;
     private volatile VerificationReport? _lag;
 
-    /// <summary>Says what the store of this silo is used for. A node sets it.</summary>
-    public Func<string> Role { get; set; } = static () => "no store";
-
     /// <summary>Returns the cluster, as far as a caller may see it.</summary>
     public async Task<Overview> ReadAsync(Caller caller, CancellationToken cancellationToken)
     {
@@ -91,7 +87,7 @@ internal sealed class ClusterMonitor(
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
         var checks = await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot)));
-        return new(checks, counts, Role(), setup.Describe());
+        return new(checks, counts, setup.Describe());
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
@@ -136,10 +132,11 @@ internal sealed class ClusterMonitor(
                 Reachable = slot.Reachable && checks[slot.Slot].All(static check => check.Problem is null),
             }),
             configuration);
+        var spares = await healing;
         return new Overview(
             configuration.Epoch,
             configuration.Views.All(view => view.IsReadQuorum(serving)),
-            [.. silos.Select(silo => Describe(silo.Member, silo.Report))],
+            [.. silos.Select(silo => Describe(silo.Member, silo.Report, spares))],
             slots,
             _load.Samples,
             _load.Busiest,
@@ -160,14 +157,28 @@ internal sealed class ClusterMonitor(
         };
     }
 
-    private SiloView Describe(global::Orleans.Runtime.ClusterMember silo, SiloReport? report) => new(
+    private SiloView Describe(
+        global::Orleans.Runtime.ClusterMember silo, SiloReport? report, HealingRecord? healing) => new(
         silo.Name,
         report is null && silo.Status == SiloStatus.Active ? "no answer" : $"{silo.Status}".ToLowerInvariant(),
         versions.Find(silo.SiloAddress),
         report?.Slots.Select(static check => check.Way).ToList())
     {
-        Role = report?.Role,
+        Role = FindRole(report, healing),
         Setup = report?.Setup,
+    };
+
+    /// <summary>Says what the store of a silo is used for; null if that is not known.</summary>
+    private string? FindRole(SiloReport? report, HealingRecord? healing) => report?.Setup switch
+    {
+        null => null,
+        { Node: null } => "no store",
+        { Node: var node } when registers.Configuration.Members.Any(member => member.Address == node)
+            || report.Slots.Any(static check => check is { Way.HasAcceptor: true, Store.Store: not null }) => "member",
+        _ when healing is null => null,
+        { Node: var node } when healing.Draining.Contains(node) => "drained",
+        { Node: var node, CanBeSpare: true } when healing.Spares.Contains(node) => "spare",
+        _ => "no member",
     };
 
     private SlotView Describe(

@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
+using Xunit.Abstractions;
 
 namespace CasPaxos.Backups.Tests;
 
 /// <summary>The production check against silo processes with TLS, access rules and a backup.</summary>
-public sealed class ProductionCommandTests : IAsyncLifetime, IDisposable
+public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
     private const string Token = "the-token-of-an-admin-in-this-test";
 
@@ -21,10 +22,12 @@ public sealed class ProductionCommandTests : IAsyncLifetime, IDisposable
         var init = await RunAsync("init", "--direct", string.Join(',', _nodes[..3].Select(AddressOf)));
         Assert.True(init.Code == 0, init.Text + _silos[0].ReadLog());
         await Task.WhenAll(_silos.Select(silo => silo.WaitUntilReadyAsync()));
-        string[] check = ["check", "production", "--gateway", $"{_silos[0].Gateway}"];
+        string[] check =
+            ["check", "production", "--nodes", AddressOf(_nodes[0]), "--secret-file", _folder.PathOf("client")];
 
-        var (code, text) = await Eventually.ReachedAsync(() => RunAsync(check), one => one.Text.Contains("No spare"));
-        Assert.Equal(9, code);
+        var (code, text) = await Eventually.ReachedAsync(
+            () => RunAsync(check), one => one.Code != 9 || one.Text.Contains("No spare"));
+        Assert.True(code == 9, text);
         Assert.Contains("silo-2: AllowAnyFileSystem is for development", text);
         Assert.Contains("no check 'zone'", (await RunAsync([.. check, "--skip", "zone"])).Text);
 
@@ -40,6 +43,7 @@ public sealed class ProductionCommandTests : IAsyncLifetime, IDisposable
         var root = TestCertificate.Root();
         var certificate = root.Issue(days: 25);
         await File.WriteAllTextAsync(_folder.PathOf("ca"), root.Pem);
+        await File.WriteAllTextAsync(_folder.PathOf("client"), SiloProcessCluster.ClientSecret);
         await File.WriteAllTextAsync(_folder.PathOf("silo"), certificate.Pem + certificate.Key);
     }
 
@@ -56,6 +60,7 @@ public sealed class ProductionCommandTests : IAsyncLifetime, IDisposable
             ["CasPaxos:Cluster:Node"] = AddressOf(_nodes[number]),
             ["CasPaxos:Cluster:Zone"] = $"zone-{number}",
             ["CasPaxos:Cluster:CanBeSpare"] = "true",
+            ["CasPaxos:Cluster:ClientSecretsFile"] = _folder.PathOf("client"),
             ["CasPaxos:Access:0:Name"] = "ops",
             ["CasPaxos:Access:0:Token"] = Token,
             ["CasPaxos:Access:0:Rights"] = "Read, Admin",
@@ -85,6 +90,8 @@ public sealed class ProductionCommandTests : IAsyncLifetime, IDisposable
                 ["CASPAXOS_ALLOW_SHARED_SERVER"] = "true",
             });
         command.Start();
-        return (await command.WaitForExitAsync(), command.ReadLog());
+        var code = await command.WaitForExitAsync();
+        output.WriteLine(command.ReadLog());
+        return (code, command.ReadLog());
     }
 }

@@ -24,6 +24,13 @@ public sealed class CommandTests(ITestOutputHelper output)
             ./test.sh    # about 15 minutes: builds everything and tests every feature
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
+        [
+            """
+            caspaxos check production --nodes https://node0:7070 --cluster-id shop \
+              --secret-file /run/secrets/client --token-file /run/secrets/ops \
+              --tls-ca /etc/tls/ca.crt --tls-certificate /etc/tls/ops.pem --tls-host silo.example
+            """
+        ] = "passes only on separate machines; ProductionCommandTests runs it on one",
         ["dotnet run -c Release --project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
 
