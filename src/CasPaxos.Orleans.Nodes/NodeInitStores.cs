@@ -20,6 +20,9 @@ internal sealed partial class NodeInitStores(
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
+    public ISlotStore Connect(string address, int slot) =>
+        new GrpcSlotStore(new Uri(NodeAddress.Of(new Uri(address))), slot, node.Peers);
+
     public void Validate()
     {
         EarlySettings.ThrowIfInvalid(services);

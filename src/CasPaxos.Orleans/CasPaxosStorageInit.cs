@@ -128,6 +128,9 @@ internal interface IInitStores
     /// <exception cref="OrleansConfigurationException">Some are missing or invalid. The message names each.</exception>
     void Validate();
 
+    /// <summary>Returns a connection to a node, also to the one whose settings this process has.</summary>
+    ISlotStore Connect(string address, int slot);
+
     /// <summary>Returns the store itself, or another way to its slot, which the caller then closes.</summary>
     Task<ISlotStore> ChooseAsync(ISlotStore store, int slot, CancellationToken cancellationToken);
 }

@@ -40,6 +40,7 @@ public static class CasPaxosLogConsistencyExtensions
         // Orleans adds the services that every provider needs only together with one of its own. Ours replaces it.
         var services = builder.AddLogStorageBasedLogConsistencyProvider(name).Services;
         services.AddKeyedSingleton<ILogViewAdaptorFactory>(name, (provider, _) => Make(provider, name));
+        JournalChecks.AddTo(services, name);
         configure(
             services.AddProviderOptions<CasPaxosLogConsistencyOptions, CasPaxosLogConsistencyOptions.Validator>(name));
         services.TryAddEnumerable(ServiceDescriptor.Transient<

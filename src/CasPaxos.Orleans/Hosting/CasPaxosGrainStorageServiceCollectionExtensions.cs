@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
@@ -45,6 +46,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         services.AddStorageMove(name);
         ExpiryHosting.AddTo(services, name);
         services.AddGrainStorage(name, StorageServices.StorageOf);
+        AddedProvider.Record<IGrainStorage, CasPaxosGrainStorageOptions>(services, name);
         services.AddSingleton(provider =>
         {
             var options = provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);

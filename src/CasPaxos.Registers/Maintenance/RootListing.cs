@@ -9,7 +9,7 @@ namespace CasPaxos.Registers.Maintenance;
 /// part is deleted only after its root has dropped it (rule 36). So a listing of parts is complete if the root still
 /// names them afterwards.
 /// </summary>
-internal sealed class RootListing(RegisterClient registers, Pace pace, RegisterKey key)
+internal sealed class RootListing(IRegisterClient registers, Pace pace, RegisterKey key)
 {
     private const int AttemptsMax = 20;
 

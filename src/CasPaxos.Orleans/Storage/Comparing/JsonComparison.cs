@@ -38,7 +38,8 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
             return;
         }
 
-        if (JsonPayload.ClassOf(written) is { } name && JsonContract.FindType(name) is { } actual)
+        var name = JsonPayload.ClassOf(written);
+        if ((name is null ? place.Contract.FindDerived(written) : JsonContract.FindType(name)) is { } actual)
         {
             place = place with { Contract = JsonContract.Of(actual) };
         }
@@ -87,7 +88,7 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
             {
                 Compare(value, rewritten, inner);
             }
-            else if (hasKeys || !MayBeOmitted(value, member))
+            else if (hasKeys || !(MayBeOmitted(value, member) || place.Contract.IsRemoved(name)))
             {
                 Add(LossKind.Dropped, inner);
             }

@@ -20,6 +20,9 @@ internal sealed class JsonContract
     private static readonly ConcurrentDictionary<string, Type?> Types = [];
 
     private readonly Lazy<Dictionary<string, Member>> _members;
+    private readonly HashSet<string> _removed;
+    private readonly JsonDerivedTypeAttribute[] _derived;
+    private readonly string _discriminator;
 
     private JsonContract(Type type)
     {
@@ -29,6 +32,10 @@ internal sealed class JsonContract
             .Append(typeof(System.Collections.Immutable.IImmutableSet<>))
             .Any(set => ArgumentsOf(type, set) is not null) || ValueTypeOf(type) is not null;
         _members = new(FindMembers);
+        _derived = [.. type.GetCustomAttributes<JsonDerivedTypeAttribute>()];
+        _discriminator = type.GetCustomAttribute<JsonPolymorphicAttribute>()?.TypeDiscriminatorPropertyName ?? "$type";
+        _removed = type.GetCustomAttributes<RemovedMembersAttribute>().SelectMany(static one => one.Names)
+            .Select(WithoutSeparators).ToHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
     public Type Type { get; }
@@ -60,6 +67,16 @@ internal sealed class JsonContract
 
     /// <summary>Returns the member that has a name under any of the usual naming policies.</summary>
     public Member? Find(string name) => _members.Value.GetValueOrDefault(WithoutSeparators(name));
+
+    /// <summary>True if the application has said that a stored member may go.</summary>
+    public bool IsRemoved(string name) => _removed.Contains(WithoutSeparators(name));
+
+    /// <summary>Returns the class that a discriminator of System.Text.Json stands for; null for none.</summary>
+    public Type? FindDerived(JsonElement value) => _derived is [] || value.ValueKind != JsonValueKind.Object
+        ? null
+        : value.EnumerateObject().Take(2).Where(one => one.NameEquals(_discriminator))
+            .Select(one => Array.Find(_derived, derived => $"{derived.TypeDiscriminator}" == $"{one.Value}"))
+            .FirstOrDefault()?.DerivedType;
 
     private static string WithoutSeparators(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal);
@@ -98,7 +115,7 @@ internal sealed class JsonContract
 
     private Dictionary<string, Member> FindMembers()
     {
-        var derived = Type.GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static one => one.DerivedType);
+        var derived = _derived.Select(static one => one.DerivedType);
         var members = new Dictionary<string, Member>(StringComparer.OrdinalIgnoreCase);
         foreach (var info in derived.Prepend(Type).SelectMany(MembersOf))
         {

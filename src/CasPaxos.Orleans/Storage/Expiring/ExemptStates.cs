@@ -73,7 +73,7 @@ internal sealed class ExemptStates
     public IEnumerable<string> ListDeclared(string type, string storage) =>
         _stored.GetValueOrDefault((type, storage)) ?? [];
 
-    private static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
+    public static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
         && (name is "CasPaxos.Orleans" or "CasPaxos.Orleans.Streams" or "CasPaxos.Orleans.EventSourcing"
             || (name.StartsWith("Orleans.", StringComparison.Ordinal)
                 && assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company == "Microsoft"));

@@ -23,6 +23,7 @@ public sealed class PayloadComparisonTests
     [InlineData("""{"Count":1}""", "")]
     [InlineData("""{"Count":0,"Gone":null}""", "")]
     [InlineData("""{"Gone":5,"Too":{"secret":1}}""", "Dropped Gone, Dropped Too")]
+    [InlineData("""{"Fax":1,"Lines":[{"Fax":1}]}""", "Dropped Fax")]
     [InlineData("""{"Hidden":5}""", "Dropped Hidden")]
     [InlineData("""{"Shown":5}""", "Dropped Shown")]
     [InlineData("""{"Count":1,"Twice":7}""", "Recomputed Twice")]
@@ -63,6 +64,11 @@ public sealed class PayloadComparisonTests
         Assert.Equal("", Find(Usual, stored));
         Assert.Equal("Dropped Lines[].Cost", Find(Usual, stored.Replace("Price", "Cost")));
     }
+
+    [Fact]
+    public void A_member_that_a_derived_class_has_removed_may_go_only_there() => Assert.Equal(
+        "Dropped ByName[].Wrapping",
+        Find(Plain, """{"Lines":[{"$type":"gift","Wrapping":1,"Fax":1}],"ByName":{"a":{"Wrapping":1}}}"""));
 
     [Fact]
     public void A_class_that_is_gone_is_named() => Assert.Equal(
@@ -118,7 +124,11 @@ public sealed class PayloadComparisonTests
         _ => [],
     };
 
-    public sealed class Line
+    [RemovedMembers("Wrapping")]
+    public sealed class Gift : Line;
+
+    [RemovedMembers("Fax"), System.Text.Json.Serialization.JsonDerivedType(typeof(Gift), "gift")]
+    public class Line
     {
         public decimal Price { get; set; }
     }
