@@ -15,16 +15,16 @@ internal static class WireValues
 
     private static readonly Dictionary<string, Func<WireField, object?>> Decoders = new()
     {
-        ["SByte"] = Integer<sbyte>,
-        ["Int16"] = Integer<short>,
-        ["Int32"] = Integer<int>,
-        ["Int64"] = Integer<long>,
-        ["Int128"] = Integer<Int128>,
-        ["Byte"] = Integer<byte>,
-        ["UInt16"] = Integer<ushort>,
-        ["UInt32"] = Integer<uint>,
-        ["UInt64"] = Integer<ulong>,
-        ["UInt128"] = Integer<UInt128>,
+        ["SByte"] = one => Integer<sbyte>(one),
+        ["Int16"] = one => Integer<short>(one),
+        ["Int32"] = one => Integer<int>(one),
+        ["Int64"] = one => Integer<long>(one),
+        ["Int128"] = one => Integer<Int128>(one),
+        ["Byte"] = one => Integer<byte>(one),
+        ["UInt16"] = one => Integer<ushort>(one),
+        ["UInt32"] = one => Integer<uint>(one),
+        ["UInt64"] = one => Integer<ulong>(one),
+        ["UInt128"] = one => Integer<UInt128>(one),
         ["BigInteger"] = When(WireKind.Bytes, one => new BigInteger(one.Bytes.Span)),
         ["Boolean"] = When(WireKind.Number, one => one.Number <= 1 ? one.Number == 1 : null),
         ["Char"] = When(WireKind.Number, one => Rune.IsValid((uint)one.Number) ? $"{(char)one.Number}" : null),
@@ -49,7 +49,7 @@ internal static class WireValues
         ["CultureInfo"] = InnerText,
         ["Type"] = one => one.Groups is [[_, { Id: 1 } name]] ? Text(name) : null,
         ["Version"] = one => one.Groups is [{ Count: 4 } parts] && parts.TrueForAll(part => Integer<int>(part) != null)
-            ? string.Join('.', parts.Select(Integer<int>).Cast<BigInteger>().Where(part => part >= 0))
+            ? string.Join('.', parts.Select(Integer<int>).Where(part => part >= 0))
             : null,
         ["IPAddress"] = Address,
         ["IPEndPoint"] = one => one.Groups is [[var host, .. var port]] && Address(host.Content) is { } address
@@ -82,7 +82,7 @@ internal static class WireValues
     private static Func<WireField, object?> When(WireKind kind, Func<WireField, object?> decode) =>
         field => field.Kind == kind ? decode(field) : null;
 
-    private static object? Integer<T>(WireField field)
+    private static BigInteger? Integer<T>(WireField field)
         where T : IBinaryInteger<T>, IMinMaxValue<T>
     {
         var isSigned = T.IsNegative(T.MinValue);

@@ -55,6 +55,22 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
     }
 
     [SkippableFact]
+    public async Task References_to_grains_are_shown_and_read_with_both_formats_of_shapes()
+    {
+        SharedDatabases.Need();
+        await using var cluster = await StorageCluster.StartAsync(databases.ConnectionStrings, 1, service: false);
+        var build = new BinaryBuild(services: cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress));
+        var grains = Enumerable.Range(0, 4).Select(i => cluster.Client.GetGrain<IBankGrain>(i)).ToList();
+        var state = (grains[0], (object)grains[1], (GrainReference)grains[2], new Holder<IBankGrain>(grains[3]));
+
+        GrainStateRecord[] records = [build.Write(state), build.Write(state, format: 1)];
+
+        Assert.All(records, record => Assert.Equal(state, build.Read(state.GetType(), record)));
+        Assert.All(records, record => Assert.Empty(build.Inspector.Inspect(state.GetType(), record.Payload)));
+        Assert.Equal(5, BinaryBuild.TextOf(records[0]).Split("""{"Id":{"Type":"bank","Key":""").Length);
+    }
+
+    [SkippableFact]
     public async Task A_limit_applies_to_the_unpacked_size()
     {
         SharedDatabases.Need();

@@ -11,15 +11,22 @@ internal static class MemberChange
         .GetCustomAttributes<RemovedMembersAttribute>().Any(one => one.Names.Contains(name));
 
     /// <summary>Says why a stored member would not be read into its own place; null if it would, or has none.</summary>
+    /// <param name="owner">The stored object.</param>
     /// <param name="stored">The type that has written the member.</param>
     /// <param name="was">The member in that type.</param>
     /// <param name="present">The type of this build.</param>
     /// <param name="now">Its member with the same group and id.</param>
-    public static string? FindMove(ShapeType stored, ShapeMember was, ShapeType present, ShapeMember? now)
+    public static string? FindMove(
+        WireField owner, ShapeType stored, ShapeMember was, ShapeType present, ShapeMember? now)
     {
         if (was.Name.StartsWith('#') || (now is not null && GeneratedMembers.AreAlike(was.Name, now.Name)))
         {
             return null;
+        }
+
+        if (stored.IsFirstFormat)
+        {
+            stored = KeepWritten(stored, owner);
         }
 
         if (FindMoved(was.Name, present, stored) is { } namesake && !HasPassedNameOn(was, now, namesake))
@@ -33,6 +40,13 @@ internal static class MemberChange
             ? $"would be read into {now.Name}, which has taken the id or position {was.Id}. {Remedy}"
             : null;
     }
+
+    /// <summary>Format 1 also lists the parameters that a derived record only passes on to its base.</summary>
+    private static ShapeType KeepWritten(ShapeType stored, WireField owner) => new()
+    {
+        Groups = [.. stored.Groups.Zip(
+            owner.Groups, static (members, fields) => members.FindAll(one => fields.Exists(has => has.Id == one.Id)))],
+    };
 
     /// <summary>Finds a member of a type, unless the other type has that name in the same place.</summary>
     private static ShapeMember? FindMoved(string name, ShapeType type, ShapeType other) => type.Groups

@@ -267,7 +267,7 @@ internal sealed class ShapeComparison
 
         // The member around a tuple says more than "Item1".
         var isTuple = type.Assembly == typeof(ValueTuple).Assembly;
-        if (MemberChange.FindMove(stored, was, present, now) is { } move)
+        if (MemberChange.FindMove(owner, stored, was, present, now) is { } move)
         {
             Refuse(new(type, was.Name), move);
         }

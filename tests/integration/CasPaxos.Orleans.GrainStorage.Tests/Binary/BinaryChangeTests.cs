@@ -22,6 +22,7 @@ public sealed class BinaryChangeTests
         Change<TripReused>(Trip, "!TripReused.To would be read into Step"),
         Change<FlatPallet>(new Pallet(2.5, 7), "!FlatPallet.Weight"),
         Change<Pallet>(new FlatPallet(2.5, 7), "!Pallet.Weight"),
+        Change<PalletPushedDown>(new Pallet(2.5, 7), "!PalletPushedDown.Weight has moved"),
         Change<uint>(7, "!.Value was stored as Int32"),
         Change<double>(7, "!.Value was stored as Int32"),
         Change<decimal>(7L, "!.Value was stored as Int64"),

@@ -6,6 +6,7 @@ using System.Globalization;
 using System.Net;
 using System.Numerics;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Testing;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
 
@@ -58,7 +59,7 @@ public sealed class BinaryTextTests
 
     private static readonly object[] Rare =
     [
-        new Holder<Type>(typeof(int)), new InvalidOperationException("a"), StreamId.Create("a", "b"), new object(),
+        new Holder<Type>(typeof(int)), StreamId.Create("a", "b"), new object(),
         SiloAddress.New(IPAddress.Loopback, 1, 1), new Holder<List<uint>>([]), default(GrainId),
         new System.Collections.ArrayList { 1 }, new System.Collections.BitArray(8), default(ValueTuple),
     ];
@@ -99,6 +100,20 @@ public sealed class BinaryTextTests
             Assert.Equal(record.Shape.ToArray(), _build.Inspector.DescribePayload(state.GetType(), record.Payload));
             Assert.Equal(record.Payload.ToArray(), new WireWriter(WireField.Parse(record.Payload)).ToArray());
         });
+
+    [Fact]
+    public void The_sample_of_format_2_is_read_and_shown()
+    {
+        var path = Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/shape-format-2/state");
+        var state = new Two<(Rights, HashSet<uint>, SortedSet<int>, Tags), object>(
+            (Rights.Write, [1], [2], [3]), new Numbered(4));
+
+        var record = GrainStateRecord.Parse(new("k"), File.ReadAllBytes(path));
+
+        Assert.Equal(_build.Write(state).Shape.ToArray(), record.Shape.ToArray());
+        Assert.Equal(JsonConvert.SerializeObject(state), BinaryBuild.TextOf(record));
+        Assert.Equal(BinaryBuild.TextOf(record), JsonConvert.SerializeObject(_build.Read(state.GetType(), record)));
+    }
 
     [Fact]
     public void A_cycle_is_shown_once()

@@ -131,3 +131,6 @@ internal sealed class TripClassSwapped
 [GenerateSerializer]
 [Alias("gone-old")]
 internal sealed record Gone(int Count);
+
+[GenerateSerializer]
+internal sealed record PalletPushedDown(double Weight, uint Pieces) : Figure;

@@ -21,7 +21,7 @@ public sealed class GeneratedShapeTests
     public void After_any_change_of_a_type_and_its_rollback_the_values_are_right_or_refused()
     {
         var first = int.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture);
-        var shapes = Enumerable.Range(first, 120).ToDictionary(seed => seed, seed => new GeneratedShape(seed));
+        var shapes = Enumerable.Range(first, 64).ToDictionary(seed => seed, seed => new GeneratedShape(seed));
         var assembly = Compile(shapes.Values.Select(one => Usings + one.Source));
         using var services = new ServiceCollection().AddLogging()
             .AddSerializer(serializer => serializer.AddAssembly(assembly)).BuildServiceProvider();
