@@ -68,4 +68,15 @@ internal static class ExitCodes
           130  interrupted by Ctrl-C; what is known about the operation is printed
           141  the reader of standard output has gone; the outcome of a change is on standard error
         """;
+
+    public static int Of(AdminFailure failure) => failure switch
+    {
+        AdminFailure.InvalidInput => Usage,
+        AdminFailure.Refused => Refused,
+        AdminFailure.NotFound => Absent,
+        AdminFailure.Unavailable => Unavailable,
+        AdminFailure.OutcomeUnknown => Unknown,
+        AdminFailure.Stalled => Problems,
+        _ => Failed,
+    };
 }

@@ -23,11 +23,11 @@ internal static class BackupsCommand
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        using var place = await PlaceSource.ListAsync(context, context.Get(Place));
-        var files = place.Catalog.Folders.SelectMany(static folder => folder.Files).ToList();
-        var ranges = !context.Get(All) ? place.Catalog.Ranges.ToList()
-            : [.. place.Catalog.Folders.SelectMany(static folder => folder.Restorable).Select(BackupRange.Of)];
-        var orphans = place.Catalog.Orphans.Select(static file => file.Name).ToList();
+        var catalog = await new BackupInput(new(context.Get(Place)), context.Printer.Note).ListAsync(context.Token);
+        var files = catalog.Folders.SelectMany(static folder => folder.Files).ToList();
+        var ranges = !context.Get(All) ? catalog.Ranges.ToList()
+            : [.. catalog.Folders.SelectMany(static folder => folder.Restorable).Select(BackupRange.Of)];
+        var orphans = catalog.Orphans.Select(static file => file.Name).ToList();
         var damaged = files.Where(static file => file.IsDamaged).Select(static file => file.Name).ToList();
         var table = new TextTable("CLUSTER", "FROM", "TO", "MOMENTS");
         ranges.ForEach(range => table.Add(
@@ -41,7 +41,7 @@ internal static class BackupsCommand
                 : ranges.Count == 0 ? ExitCodes.Absent
                 : ExitCodes.Applied,
             new { ranges, files = files.Count, encrypted, bytes, orphans, damaged },
-            !PlaceSource.IsPlace(context.Get(Place)) && files.Count == 0 ? ["There is no such folder."] :
+            !BackupInput.IsPlace(context.Get(Place)) && files.Count == 0 ? ["There is no such folder."] :
             files.Count == 0 ? ["There is no continuous backup in this place."] :
             [
                 .. table.Lines(),

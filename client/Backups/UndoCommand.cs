@@ -1,8 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Changes;
-using CasPaxos.Orleans;
 using CasPaxos.Orleans.PointInTime;
-using CasPaxos.Registers.Backups;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -10,7 +9,36 @@ namespace CasPaxos.Client;
 /// <summary>Shows a grain or a key as it was in a backup, or brings that back into the running cluster.</summary>
 internal static class UndoCommand
 {
-    private const string Refused = RestoreCommand.Refused;
+    private static readonly Option<string?> Grain = new("--grain")
+    {
+        Description = "One grain: its type or class, a slash, and its key, such as ledger/1. It covers the grain's " +
+            "states, events, durable collections and reminders.",
+        HelpName = "TYPE/KEY",
+    };
+
+    private static readonly Option<string?> GrainType = new("--grain-type")
+    {
+        Description = "All grains of this type or class.",
+        HelpName = "TYPE",
+    };
+
+    private static readonly Option<string?> OneKey = new("--key")
+    {
+        Description = "The register with exactly this key.",
+        HelpName = "KEY",
+    };
+
+    private static readonly Option<string?> Save = new("--save")
+    {
+        Description = "The folder or the new file in which --apply first saves the present values. Default: the " +
+            "current folder, or the temporary one if that is read-only.",
+        HelpName = "PATH",
+    };
+
+    private static readonly Option<bool> OtherCluster = new("--other-cluster")
+    {
+        Description = "Accepts the backup of a cluster from which this one was not restored.",
+    };
 
     private static readonly Option<bool> Apply = new("--apply")
     {
@@ -28,13 +56,13 @@ internal static class UndoCommand
         "would be changed, created and deleted, and does it only with --apply. Exit code 3 if nothing is found, 9 if " +
         "some registers stay as they are. Needs --direct.",
         RunAsync,
-        ExportSource.Argument, PlaceSource.At, UndoTarget.Grain, UndoTarget.GrainType, UndoTarget.OneKey,
-        UndoTarget.Exact, Apply, Show, Job.Rate, PlaceSource.KeyFile);
+        ExportSource.Argument, ExportSource.At, Grain, GrainType, OneKey, GrainOptions.Exact, GrainOptions.Escaped,
+        Apply, Save, OtherCluster, Show, Job.Rate, ExportSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        var (target, pace) = (UndoTarget.Read(context), Job.ReadPace(context, "done"));
-        if (context.Get(PlaceSource.At) is null && PlaceSource.IsPlace(context.Get(ExportSource.Argument)))
+        var (target, pace) = (ReadTarget(context), Job.ReadPace(context, "done"));
+        if (context.Get(ExportSource.At) is null && BackupInput.IsPlace(context.Get(ExportSource.Argument)))
         {
             throw CommandFailedException.Usage("--at is missing. Name a time before the mistake, such as '20m ago'.");
         }
@@ -45,30 +73,15 @@ internal static class UndoCommand
         }
 
         await using var service = await context.ConnectDirectAsync(new ChangeCatalog(RestoreCommand.ValueBytesMost));
-        var plan = new UndoPlan(service.Client, target);
-        await using var past = await ExportSource.ReadAsync(
-            context,
-            Refused,
-            service.Client.Configuration.ClusterId,
-            (header, lines) => new ExportContent(RequireBackup(header), plan.Select(lines))
-                .SpoolAsync(new Pace(TimeProvider.System), context.Token));
-        var survey = ExportSource.Survey(past, wants: null, Refused, context.Token);
-        DeactivatedSilos? silos = null;
-        var undo = new Undo(service.Client, plan, past, survey, async owner => silos =
-            await new Deactivation(service.Client).RunAsync(owner, target.Grains is { Keys: null }, context.Token));
-        await undo.PlanAsync(context.Get(Apply), context.Token);
-        if (plan.Changes.Count + plan.Unchanged == 0)
+        using var undo = new UndoSession(service.Client, target, new Deactivation(service.Client), pace)
         {
-            throw NotFound(target, "in the backup or in the cluster");
-        }
-
-        if (target.Grains?.Keys is [var typed, _] && plan.Owner is { Key: var stored } && stored != typed)
-        {
-            context.Printer.Note($"Orleans writes the key {typed} as {stored}.");
-        }
+            AcceptsOtherCluster = context.Get(OtherCluster),
+        };
+        var file = await undo.PlanAsync(ExportSource.Read(context), context.Get(Apply), context.Token);
+        GrainOptions.NoteNumber(context, target.Grains);
 
         // Deletions come last, where they are seen even among thousands of changes.
-        foreach (var change in plan.Changes.Where(_ => !context.Printer.Json).OrderBy(static one => one.Action))
+        foreach (var change in undo.Plan.Changes.Where(_ => !context.Printer.Json).OrderBy(static one => one.Action))
         {
             context.Printer.Line(
                 $"{Job.NameOf(change.Action)}\t{NameOf(change.Key, change.Owner)}\n" +
@@ -76,38 +89,36 @@ internal static class UndoCommand
                 $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
         }
 
-        if (!context.Get(Apply))
-        {
-            return Report(context, survey.Header, plan, applied: null);
-        }
-
-        var began = TimeProvider.System.GetUtcNow();
-        var importer = await RestoreCommand.CheckAsync(
-            Importer.CheckAsync(service.Client, past, survey, OptionsOf(plan, survey.Header), context.Token));
-        var conflicts = await ApplyAsync(context, undo, importer, pace);
-        return Report(context, survey.Header, plan, new UndoResult(began, conflicts, silos));
+        return Report(context, file, undo, context.Get(Apply) ? await ApplyAsync(context, file, undo) : null);
     }
 
-    /// <summary>Other files may lack registers that existed, and the undo would delete those.</summary>
-    private static ExportHeader RequireBackup(ExportHeader file) => file is { Kind: not ExportKind.Salvage, Prefix: "" }
-        ? file
-        : throw CommandFailedException.Usage($"{Refused} An undo needs a whole backup. For this file, use import.");
+    private static UndoTarget ReadTarget(CommandContext context)
+    {
+        var service = GlobalOptions.FindServiceId(context);
+        var notation = GrainOptions.ReadNotation(context);
+        return (context.Get(Grain), context.Get(GrainType), context.Get(OneKey)) switch
+        {
+            ({ } grain, null, null) => new(GrainSelector.ReadGrain(grain, notation), service),
+            (null, { } type, null) => new(GrainSelector.ReadType(type, notation), service),
+            (null, null, { } key) => UndoTarget.OfKey(key),
+            _ => throw CommandFailedException.Usage("Give one of --grain TYPE/KEY, --grain-type TYPE and --key KEY."),
+        };
+    }
 
     private static async Task<int> ShowAsync(CommandContext context, UndoTarget target)
     {
-        if (context.Get(Apply) || target.Grains is { Keys: null })
+        if (context.Get(Apply) || target.Grains is { IsWholeType: true })
         {
             throw CommandFailedException.Usage("--show prints one --grain or one --key, and does not go with --apply.");
         }
 
-        var (file, registers) = await ExportSource.ReadAsync(
-            context,
-            "The backup cannot be read.",
+        var (file, registers) = await ExportSource.Read(context, "The backup cannot be read.").ReadAsync(
             own: null,
             async (header, lines) => (header, await PastRegisters.ReadAsync(
-                PastRegisters.Select(lines, target.Contains), entriesMax: int.MaxValue, context.Token)));
-        target.RequireOne(registers.Select(static one => one.Owner));
-        return registers.Count == 0 ? throw NotFound(target, "at that moment") : context.Finish(
+                PastRegisters.Select(lines, target.Take), entriesMax: int.MaxValue, context.Token)),
+            context.Token);
+        target.Choose(changes: false);
+        return registers.Count == 0 ? throw NotFound(target) : context.Finish(
             ExitCodes.Applied,
             new { file.ClusterId, moment = file.Moment ?? file.Began, registers },
             [
@@ -117,68 +128,77 @@ internal static class UndoCommand
             ]);
     }
 
-    private static ImportOptions OptionsOf(UndoPlan plan, ExportHeader file) =>
-        new(Job.Operator, ReservedKeys.OfProcesses)
-        {
-            Overwrite = true,
-            Insists = true,
-            Purpose = $"to undo {plan.Subject} to {BackupCatalog.Format(file.Moment ?? file.Began)}",
-        };
-
-    /// <returns>The keys that could not be restored.</returns>
-    private static async Task<List<string>> ApplyAsync(CommandContext context, Undo undo, Importer importer, Pace pace)
+    /// <returns>The file with the former values; null if nothing had to change.</returns>
+    private static async Task<string?> ApplyAsync(CommandContext context, ExportHeader file, UndoSession undo)
     {
-        var conflicts = new List<string>();
+        var saved = await undo.SaveAsync(context.Get(Save), context.Printer.Note, context.Token);
         try
         {
-            await undo.ApplyAsync(ImportAsync, pace, context.Token);
-            return conflicts;
+            await undo.ApplyAsync(context.Token);
+            return saved;
         }
         catch (Exception failure) when (failure is not OutputFailedException)
         {
-            var at = ExportSource.AtOption(context, importer.Summary.File);
-            throw Job.Stopped(context, failure, at, ExitCodes.Unknown);
-        }
+            if (saved is not null)
+            {
+                context.Printer.Note("To take this back:", TakeBack(context, undo.Plan, saved));
+            }
 
-        async Task ImportAsync() => conflicts = await importer.RunAsync(pace, context.Token)
-            .SelectMany(static page => page).Where(static one => one.Result == ImportResult.Conflict)
-            .Select(static one => one.Key).ToListAsync(context.Token);
+            throw Job.Stopped(context, failure, ExportSource.AtOption(context, file), ExitCodes.Unknown);
+        }
     }
 
-    private static int Report(CommandContext context, ExportHeader file, UndoPlan plan, UndoResult? applied)
+    /// <summary>Returns the command that takes an undo back, with the same connection but without passwords.</summary>
+    private static string TakeBack(CommandContext context, UndoPlan plan, string saved)
     {
+        var target = plan.Owner is { } grain
+            ? $"{grain.ToOptions()} --service-id {ShellText.Quote(grain.Service)}"
+            : $"--key {ShellText.Quote(context.Get(OneKey)!)}";
+        var connection =
+            from option in context.Parsed.RootCommandResult.Command.Options
+            let given = context.Parsed.GetResult(option)
+            where given is { Implicit: false } && option != GlobalOptions.ServiceId && option != GlobalOptions.Json
+            from value in given.Tokens
+                .SelectMany(token => ConnectionText.MaskOf(option.Name)?.Invoke(token.Value) ?? [token.Value])
+                .DefaultIfEmpty()
+            select value is null ? $" {option.Name}" : $" {option.Name} {ShellText.Quote(value)}";
+        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{string.Concat(connection)}";
+    }
+
+    private static int Report(CommandContext context, ExportHeader file, UndoSession undo, string? saved)
+    {
+        var plan = undo.Plan;
+        var takeBack = saved is null ? null : TakeBack(context, plan, saved);
         var counts = Enum.GetValues<UndoAction>()
             .ToDictionary(action => action, action => plan.Changes.Count(one => one.Action == action));
-        var (kept, conflicts) = (counts[UndoAction.Keep], applied?.Conflicts ?? []);
+        var (kept, conflicts) = (counts[UndoAction.Keep], undo.Conflicts);
         var numbers = $"{counts[UndoAction.Change]:N0} changed, {counts[UndoAction.Create]:N0} created, " +
             $"{counts[UndoAction.Delete]:N0} deleted, {plan.Unchanged:N0} unchanged" +
             $"{(kept > 0 ? $", {kept:N0} KEPT" : "")}.";
-        var again = $"{ExportSource.AtOption(context, file)} {Apply.Name}".Trim();
+        var again = $"{ExportSource.AtOption(context, file)} {plan.Owner?.ToOptions()}".Trim();
         return context.Finish(
             kept + conflicts.Count > 0 ? ExitCodes.Problems : ExitCodes.Applied,
             new
             {
                 file.ClusterId,
                 moment = file.Moment ?? file.Began,
-                applied = applied is not null,
+                applied = context.Get(Apply),
                 plan.Changes,
                 plan.Unchanged,
                 conflicts,
-                applied?.Silos,
+                undo.Silos,
+                saved,
+                takeBack,
             },
             [
                 ExportSource.Describe(file),
-                applied is null
-                    ? $"Nothing was changed. With {again}, registers would be: {numbers}"
-                    : $"Registers: {numbers}",
-                applied is null
-                    ? "The present values may be in no backup yet. To keep them, run 'caspaxos backup' before the undo."
-                    : "To take this back with a continuous backup, wait for its next increment, and undo with --at " +
-                        $"{BackupCatalog.Format(applied.Began)}. That gives the last moment before this time, so it " +
-                        "lacks the writes of up to one backup interval.",
+                context.Get(Apply)
+                    ? $"Registers: {numbers}"
+                    : $"Nothing was changed. With {$"{again} --apply".Trim()}, registers would be: {numbers}",
                 .. conflicts.Select(static key =>
                     $"NOT RESTORED, because it changes all the time or its lock is held: {ShellText.Escape(key)}"),
-                .. applied?.Silos is { } silos ? [Describe(silos)] : Array.Empty<string>(),
+                .. undo.Silos is { } silos ? [Describe(silos)] : Array.Empty<string>(),
+                .. takeBack is null ? Array.Empty<string>() : [$"To take this back: {takeBack}"],
             ]);
     }
 
@@ -190,11 +210,9 @@ internal static class UndoCommand
     private static string NameOf(string key, GrainOwner? owner) =>
         ShellText.Escape(owner is null ? key : $"{owner.Grain}, {owner.What}");
 
-    private static CommandFailedException NotFound(UndoTarget target, string where) => new(
+    private static CommandFailedException NotFound(UndoTarget target) => new(
         ExitCodes.Absent,
         target.Grains is null
-            ? $"There is no register '{ShellText.Escape(target.Key!)}' {where}."
-            : $"No such grain has stored anything {where}. The console's page of grains shows the types and keys.");
-
-    private sealed record UndoResult(DateTimeOffset Began, List<string> Conflicts, DeactivatedSilos? Silos);
+            ? $"There is no register '{ShellText.Escape(target.Key!)}' at that moment."
+            : "No such grain has stored anything at that moment. The console's page of grains shows types and keys.");
 }

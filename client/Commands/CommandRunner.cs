@@ -85,6 +85,7 @@ internal static partial class CommandRunner
         CommandFailedException { ExitCode: ExitCodes.Interrupted } => (ExitCodes.Interrupted, failure.Message),
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Nothing was changed."),
         CommandFailedException known => (known.ExitCode, known.Message),
+        AdminException known => (ExitCodes.Of(known.Failure), known.Message),
         OutputFailedException lost => (lost.ExitCode, lost.Message),
         RegisterGrainUnavailableException or RegisterUnavailableException or AcceptorUnavailableException
             or TimeoutException or OperationCanceledException =>

@@ -106,7 +106,7 @@ internal static class ImportCommand
         await using var service = await DirectService.OpenAsync(
             direct, context.Token, new ChangeCatalog(settings.ValueBytesMax));
         var move = await ImportDuringMove.FindAsync(
-            context, service.Registers, serviceId, context.Get(Storage) ?? [], settings);
+            service.Registers, serviceId, context.Get(Storage) ?? [], settings, direct.Timeout, context.Token);
         move.RequireSameSerializer(isWaived: context.Get(AnySerializer));
         await using var report = new ImportReport(context, settings.DryRun);
         var import = new StateImport(
@@ -177,7 +177,7 @@ internal static class ImportCommand
     private static (int ExitCode, string Reason) Explain(Exception failure, bool interrupted) => failure switch
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
-        CommandFailedException known => (known.ExitCode, $"{known.Message} Run it again to continue."),
+        AdminException known => (ExitCodes.Of(known.Failure), $"{known.Message} Run it again to continue."),
         NpgsqlException => (ExitCodes.Failed, $"The states cannot be read: {PostgresFailures.Causes(failure)}."),
         _ => CommandRunner.Explain(failure, interrupted),
     };

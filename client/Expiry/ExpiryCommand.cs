@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Orleans.Direct.Expiry;
+using static CasPaxos.Orleans.Admin.ExpiryControl;
 
 namespace CasPaxos.Client;
 
@@ -11,8 +12,6 @@ internal static class ExpiryCommand
         Description = "Only the grain storage with this name. Default: all that have had a setting of expiry.",
         HelpName = "NAME",
     };
-
-    private const string None = "No silo has run with ExpireAfter or ExpiryRules for such a storage.";
 
     public static Command Create() => new(
         "expiry",
@@ -39,25 +38,17 @@ internal static class ExpiryCommand
             Storage),
     };
 
-    public static List<ExpiryRecord> Select(CommandContext context, ExpiryRecords? all) =>
-    [
-        .. (all ?? ExpiryRecords.None).Storages
-            .Where(one => (GlobalOptions.FindServiceId(context) ?? one.Settings.Service) == one.Settings.Service
-                && (context.Get(Storage) ?? one.Settings.Storage) == one.Settings.Storage)
-            .OrderBy(static one => NameOf(one.Settings), StringComparer.Ordinal),
-    ];
-
-    public static string NameOf(ExpirySettings settings) =>
-        ShellText.Escape($"Service '{settings.Service}', grain storage '{settings.Storage}'");
-
     public static IEnumerable<string> Describe(ExpirySettings settings) => settings.Rules.Select(static rule =>
         ShellText.Escape(rule.Type is null ? "  all states" : $"  {rule.Type}, {rule.State ?? "all states"}") +
         (rule.Age > TimeSpan.Zero ? $": expire after {rule.Age}" : ": never expire"));
 
+    private static ExpiryControl ControlOf(CommandContext context, DirectService service) =>
+        new(service.Client, GlobalOptions.FindServiceId(context), context.Get(Storage));
+
     private static async Task<int> StatusAsync(CommandContext context)
     {
         await using var service = await context.ConnectDirectAsync();
-        var records = Select(context, await ExpiryRecords.ReadAsync(service.Client, context.Token));
+        var records = await ControlOf(context, service).ReadAsync(context.Token);
         var now = service.Client.Time.GetUtcNow();
         return context.Finish(
             records is [] ? ExitCodes.Absent
@@ -92,12 +83,7 @@ internal static class ExpiryCommand
     private static async Task<int> SetPauseAsync(CommandContext context, ExpiryPause pause)
     {
         await using var service = await context.ConnectDirectAsync();
-        var found = new List<ExpiryRecord>();
-        await ExpiryRecords.In(service.Client).UpdateAsync(
-            all => (found = Select(context, all)) is []
-                ? null
-                : found.Aggregate(all!, (changed, one) => changed.With(one with { Pause = pause, Jumped = [] })),
-            context.Token);
+        var found = await ControlOf(context, service).SetPauseAsync(pause, context.Token);
         return context.Finish(
             found is [] ? ExitCodes.Absent : ExitCodes.Applied,
             new { storages = found.Select(static one => new { one.Settings.Service, one.Settings.Storage }) },

@@ -1,14 +1,13 @@
 using System.CommandLine;
-using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Expiry;
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client;
 
-/// <summary>Says what a setting of expiry would delete, by the rules of the sweep. It changes nothing.</summary>
-internal sealed class ExpiryPreview(CommandContext context, IRegisterClient registers)
+/// <summary>Prints what a setting of expiry would delete.</summary>
+internal sealed class ExpiryPreview(CommandContext context)
 {
     private const string Check = "Check --grain-type, --state and --service-id.";
 
@@ -67,23 +66,22 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
         }
 
         await using var service = await context.ConnectDirectAsync();
-        var records = ExpiryCommand.Select(context, await ExpiryRecords.ReadAsync(service.Client, context.Token));
-        if (records is [] && age is null)
+        var request = new ExpiryPreviewRequest
         {
-            throw new CommandFailedException(
-                ExitCodes.Absent, "The silos have no setting of expiry for such a storage. Try one with --after.");
-        }
-
-        var preview = new ExpiryPreview(context, service.Registers);
-        var (lines, storages) = (new List<string>(), new List<object>());
-        foreach (var stored in records.DefaultIfEmpty(NewRecord(context)))
+            ExpireAfter = age,
+            GrainType = context.Get(GrainType),
+            StateName = context.Get(State),
+            Storage = context.Get(ExpiryCommand.Storage),
+            KeyPrefix = context.Get(KeyPrefix),
+        };
+        var preview = new ExpiryPreview(context);
+        var forecast = new ExpiryForecast(service.Client, request, preview.Skip)
         {
-            var record = WithAge(context, stored, age);
-            var counts = await preview.CountAsync(record);
-            lines.AddRange(Describe(record.Settings, counts).Concat(Warn(context, stored, counts)));
-            storages.Add(new { record.Settings.Service, record.Settings.Storage, record.Settings.Rules, counts });
-        }
-
+            OnDue = context.Get(List) ? preview.Show : null,
+        };
+        var found = await forecast.RunAsync(GlobalOptions.FindServiceId(context), context.Token);
+        var lines = found.SelectMany(one => Describe(one).Concat(Warn(context, one.Stored, one.Counts)));
+        var storages = found.Select(one => new { one.Tried.Service, one.Tried.Storage, one.Tried.Rules, one.Counts });
         return context.Finish(
             preview._unreadable == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             new { storages, states = preview._listed, unreadable = preview._unreadable },
@@ -96,30 +94,9 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
             : throw CommandFailedException.Usage(
                 $"--after is {ShellText.Quote(text)}, but must be a time of 10 s to 10,000 days, such as 30d or 12h.");
 
-    private static ExpiryRecord NewRecord(CommandContext context) => new(new(
-        GlobalOptions.FindServiceId(context) ?? "default",
-        context.Get(ExpiryCommand.Storage) ?? "Default",
-        (context.Get(KeyPrefix) ?? ReservedKeys.Grains).TrimEnd('/'),
-        IsMoving: false,
-        Rules: []));
-
-    private static ExpiryRecord WithAge(CommandContext context, ExpiryRecord record, TimeSpan? age)
+    private static IEnumerable<string> Describe(StorageForecast forecast)
     {
-        if (context.Get(KeyPrefix)?.TrimEnd('/') is { } prefix && prefix != record.Settings.KeyPrefix)
-        {
-            throw CommandFailedException.Usage(
-                $"{ExpiryCommand.NameOf(record.Settings)} has another KeyPrefix than {ShellText.Quote(prefix)}. Name " +
-                "the storage with --storage.");
-        }
-
-        var types = context.Get(GrainType) is { } type ? GrainScope.SpellType(type) : new string?[] { null };
-        var tried = age is null ? [] : types.Select(one => new AgeRule(one, context.Get(State), age.Value));
-        var rules = tried.UnionBy(record.Settings.Rules, static rule => (rule.Type, rule.State));
-        return record with { Settings = record.Settings with { Rules = [.. rules] } };
-    }
-
-    private static IEnumerable<string> Describe(ExpirySettings settings, List<StateCount> counts)
-    {
+        var (_, settings, counts, service) = forecast;
         var table = new TextTable("grain type", "state", "due now", "due later", "not covered");
         counts.ForEach(one => table.Add(
             ShellText.Escape(one.Type),
@@ -132,16 +109,17 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
         var used = settings.Rules.Where(rule => rule.Type is null || counts.Exists(one => one.Type == rule.Type));
         return
         [
-            $"{ExpiryCommand.NameOf(settings)}:",
+            $"{ExpiryControl.NameOf(settings)}:",
             .. ExpiryCommand.Describe(settings with { Rules = [.. used] }),
             .. counts is []
-                ? [$"There are no such states under {ShellText.Quote(settings.DataPrefix)}. {Check}"]
+                ? [$"There are no such states under {ShellText.Quote(settings.DataPrefix)}. {Check}",
+                    StoredGrains.DescribeTypes([service])]
                 : table.Lines(),
         ];
     }
 
     /// <summary>A rule with a misspelled name leaves its states to a wider rule.</summary>
-    private static IEnumerable<string> Warn(CommandContext context, ExpiryRecord record, List<StateCount> counts) =>
+    private static IEnumerable<string> Warn(CommandContext context, ExpiryRecord record, List<ExpiryCount> counts) =>
     [
         .. from rule in context.Get(GrainType) is null ? record.Settings.Rules : []
            where rule.Type is not null
@@ -151,32 +129,6 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
         .. ExpiryClock.FindRest(record, record.Settings, record.Strangers) is { } rest ? [$"Expiry rests. {rest}"]
             : Array.Empty<string>(),
     ];
-
-    private async Task<List<StateCount>> CountAsync(ExpiryRecord record)
-    {
-        var types = context.Get(GrainType) is { } type ? GrainScope.SpellType(type) : null;
-        var now = registers.Time.GetUtcNow();
-        var scope = record.Settings with
-        {
-            Rules = [.. (types ?? new string?[] { null }).Select(static one => new AgeRule(one, null, AgeRule.AgeMin))],
-        };
-        var counts = new Dictionary<(string, string), StateCount>();
-        await foreach (var state in scope.ListScopes().ToAsyncEnumerable().SelectMany(ListAsync).Where(
-            one => types?.Contains(one.Type) != false && (context.Get(State) ?? one.State) == one.State))
-        {
-            var count = counts.GetValueOrDefault((state.Type, state.State)) ?? new(state.Type, state.State, 0, 0, 0);
-            var left = state.FindTimeLeft(record);
-            counts[(state.Type, state.State)] = left is null ? count with { NotCovered = count.NotCovered + 1 }
-                : left == TimeSpan.Zero ? count with { DueNow = count.DueNow + 1 }
-                : count with { DueLater = count.DueLater + 1 };
-            if (left is not null && context.Get(List))
-            {
-                Show(state.Register.Key.Text, now + left.Value);
-            }
-        }
-
-        return [.. counts.Values.OrderBy(static one => $"{one.Type}/{one.State}", StringComparer.Ordinal)];
-    }
 
     private void Show(string key, DateTimeOffset due)
     {
@@ -190,34 +142,10 @@ internal sealed class ExpiryPreview(CommandContext context, IRegisterClient regi
         }
     }
 
-    private async IAsyncEnumerable<ScannedState> ListAsync(SweepScope scope)
-    {
-        var query = new ListQuery(scope.Prefix) { WithValues = true };
-        var all = registers.ListReadableAsync(query, one => Skip(one.Key, one.Problem), context.Token);
-        await foreach (var register in all)
-        {
-            ScannedState? state = null;
-            try
-            {
-                state = await ScannedState.ReadAsync(registers, register, context.Token);
-            }
-            catch (InvalidDataException failure)
-            {
-                Skip(register.Key, failure.Message);
-            }
-
-            if (state is not null)
-            {
-                yield return state;
-            }
-        }
-    }
-
-    private void Skip(RegisterKey key, string problem)
+    private void Skip(UnreadableRegister register)
     {
         _unreadable++;
-        context.Printer.Note($"Register {ShellText.Quote(key.Text)} cannot be read, and never expires: {problem}");
+        context.Printer.Note(
+            $"Register {ShellText.Quote(register.Key.Text)} cannot be read, and never expires: {register.Problem}");
     }
-
-    private sealed record StateCount(string Type, string State, long DueNow, long DueLater, long NotCovered);
 }

@@ -11,14 +11,15 @@ internal static class CheckFileCommand
         "Reads a whole file of backup, export or salvage, or all files for one moment of a continuous backup, and " +
         "says what it is. Needs no cluster. Exit code 1 if it is damaged or cut off, 9 if it lacks registers.",
         RunAsync,
-        ExportSource.Argument, PlaceSource.At, PlaceSource.KeyFile);
+        ExportSource.Argument, ExportSource.At, ExportSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
         var refusal =
-            $"The {(PlaceSource.IsPlace(context.Get(ExportSource.Argument)) ? "backup" : "file")} cannot be restored.";
-        await using var file = await ExportSource.OpenAsync(context, refusal);
-        var survey = ExportSource.Survey(file, wants: null, refusal, context.Token);
+            $"The {(BackupInput.IsPlace(context.Get(ExportSource.Argument)) ? "backup" : "file")} cannot be restored.";
+        var input = ExportSource.Read(context, refusal);
+        await using var file = await input.OpenAsync(context.Token);
+        var survey = input.Survey(file, wants: null, context.Token);
         var (header, lacking) = (survey.Header, survey.UnreadableCount);
         return context.Finish(
             lacking == 0 ? ExitCodes.Applied : ExitCodes.Problems,

@@ -174,12 +174,7 @@ internal static class ExportCommand
         }
         catch (CutException impossible) when (writer.Tally.Bytes == 0)
         {
-            throw new CommandFailedException(
-                impossible.Problem is CutProblem.TooFewStores or CutProblem.TooSlow
-                    ? ExitCodes.Unavailable
-                    : ExitCodes.Refused,
-                $"Nothing was written, because the backup cannot show one moment. {impossible.Message}\n" +
-                $"Without {OneMoment.Name}, the file is a listing.");
+            throw BackupAdmin.Explain(impossible, OneMoment.Name);
         }
         catch (Exception failure) when (failure is not OutputFailedException)
         {

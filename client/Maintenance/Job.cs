@@ -26,7 +26,7 @@ internal static class Job
     };
 
     /// <summary>Who runs the command, for the history of the cluster.</summary>
-    public static string Operator => $"{Environment.UserName} on {Environment.MachineName}";
+    public static string Operator => AdminCluster.Operator;
 
     public static RegisterKey? ReadAfter(CommandContext context) =>
         context.Get(After) is { } text ? new RegisterKey(text) : null;

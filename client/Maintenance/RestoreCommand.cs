@@ -1,7 +1,5 @@
 using System.CommandLine;
 using CasPaxos.Changes;
-using CasPaxos.Orleans;
-using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -9,10 +7,7 @@ namespace CasPaxos.Client;
 /// <summary>The commands that write the registers of a file into a cluster: import and restore.</summary>
 internal static class RestoreCommand
 {
-    public const string Refused = "Refused, nothing was changed.";
-
-    /// <summary>The greatest limit that a silo can have.</summary>
-    public const int ValueBytesMost = 64 * 1024 * 1024;
+    public const int ValueBytesMost = AdminCluster.ValueBytesMost;
 
     private static readonly Option<bool> Init = new("--init")
     {
@@ -54,7 +49,7 @@ internal static class RestoreCommand
         "reported with exit code 9. Locks, Orleans' membership and the grain directory are left out. Needs --direct.",
         context => RunAsync(context, isRestore: false),
         ExportSource.Argument, Job.Prefix, Job.After, Job.Rate, DryRun, Overwrite, AcceptLoss, IgnoreFileTime,
-        ValueBytesMax, PlaceSource.At, PlaceSource.KeyFile);
+        ValueBytesMax, ExportSource.At, ExportSource.KeyFile);
 
     public static Command Restore() => CommandLineProgram.Of(
         "restore",
@@ -62,8 +57,8 @@ internal static class RestoreCommand
         "other cluster. Silos do not start until it is complete; repeat it if it is interrupted. Needs --direct.",
         context => RunAsync(context, isRestore: true),
         ExportSource.Argument, Init, InitCommand.Teams, Job.Rate, DryRun, AcceptLoss, IgnoreFileTime, ValueBytesMax,
-        PlaceSource.At,
-        PlaceSource.KeyFile);
+        ExportSource.At,
+        ExportSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context, bool isRestore)
     {
@@ -72,8 +67,9 @@ internal static class RestoreCommand
         var limits = context.Get(ValueBytesMax) is > 0 and <= ValueBytesMost and var bytes
             ? new ChangeCatalog(bytes)
             : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
-        await using var file = await ExportSource.OpenAsync(context, Refused);
-        var survey = ExportSource.Survey(file, options.Wants, Refused, context.Token);
+        var input = ExportSource.Read(context);
+        await using var file = await input.OpenAsync(context.Token);
+        var survey = input.Survey(file, options.Wants, context.Token);
         if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
         {
             throw CommandFailedException.Usage("--teams belongs to --init. A cluster that exists keeps its teams.");
@@ -82,21 +78,16 @@ internal static class RestoreCommand
         if (context.Get(Init))
         {
             await (options.FindRefusal(survey, limits) is { } refusal
-                ? throw new CommandFailedException(ExitCodes.Refused, $"{Refused} {refusal}")
+                ? throw AdminException.Refuse(refusal)
                 : InitCommand.PrepareRestoreAsync(context));
         }
 
         await using var service = await ConnectAsync(context, limits, isRestore);
-        var importer = await CheckAsync(Importer.CheckAsync(service.Client, file, survey, options, context.Token));
+        var importer = await FileImport.CheckAsync(service.Client, file, survey, options, context.Token);
         var summary = importer.Summary;
         try
         {
-            if (options is { IsRestore: true, DryRun: false })
-            {
-                await HealingRecord.StartAsync(service.Client, context.Token); // Its silos will not find it empty.
-            }
-
-            await foreach (var problem in importer.RunAsync(pace, context.Token).SelectMany(static page => page))
+            await foreach (var problem in FileImport.RunAsync(service.Client, importer, options, pace, context.Token))
             {
                 context.Printer.Detail($"{Job.NameOf(problem.Result)}\t{ShellText.Escape(problem.Key)}");
             }
@@ -112,14 +103,7 @@ internal static class RestoreCommand
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
-        if (options is { Prefix: not "", After: null }
-            && summary.Counts.All(static one => one.Key == ImportResult.Skipped || one.Value == 0))
-        {
-            context.Printer.Note(
-                $"Warning: the file has nothing to import under '{ShellText.Escape(options.Prefix)}'. The keys of " +
-                "grain states begin with 'grains/', and those of logs with 'caspaxos/logs/'.");
-        }
-
+        FileImport.ListWarnings(summary, options).ToList().ForEach(context.Printer.Note);
         return Report(context, summary);
     }
 
@@ -143,10 +127,9 @@ internal static class RestoreCommand
         context.Get(Init) && context.Get(DryRun)
             ? throw CommandFailedException.Usage(
                 "--dry-run needs a cluster, so leave --init out. 'caspaxos check backup' checks a file without one.")
-            : new(Job.Operator, ReservedKeys.OfProcesses)
+            : FileImport.NewOptions() with
             {
                 IsRestore = isRestore,
-                Keep = new RestoredMembership().Keep,
                 Prefix = context.Get(Job.Prefix) ?? "",
                 After = Job.ReadAfter(context),
                 Overwrite = context.Get(Overwrite),
@@ -157,13 +140,6 @@ internal static class RestoreCommand
 
     private static int Report(CommandContext context, ImportSummary summary)
     {
-        if (summary.MetSilos)
-        {
-            context.Printer.Note(
-                "Warning: the application's silos had joined before the restore. Restart those that still run, " +
-                "because their grains may have missed their states. With --init, silos wait for the restore.");
-        }
-
         var counts = summary.Counts.Where(static one => one is not { Key: ImportResult.Fenced, Value: 0 });
         return context.Finish(
             summary.Problems == 0 ? ExitCodes.Applied : ExitCodes.Problems,
@@ -174,17 +150,5 @@ internal static class RestoreCommand
                 + string.Join(", ", counts.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}")) + "."
                 + Job.DescribeParts(summary.Parts),
             ]);
-    }
-
-    public static async Task<Importer> CheckAsync(Task<Importer> check)
-    {
-        try
-        {
-            return await check;
-        }
-        catch (InvalidOperationException wrong)
-        {
-            throw new CommandFailedException(ExitCodes.Refused, $"{Refused} {wrong.Message}");
-        }
     }
 }

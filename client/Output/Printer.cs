@@ -86,9 +86,12 @@ internal sealed class Printer : IDisposable
     public Utf8JsonWriter Stream() => new(Results, Relaxed);
 
     /// <summary>Prints a message to standard error. If this fails, the message is lost.</summary>
+    public void Note(string text) => Note(text, command: null);
+
+    /// <summary>Does the same, and adds a command.</summary>
     /// <param name="text">The message. Passwords of connection strings in it are masked.</param>
     /// <param name="command">A shell command, which is printed without changes; null for none.</param>
-    public void Note(string text, string? command = null)
+    public void Note(string text, string? command)
     {
         try
         {

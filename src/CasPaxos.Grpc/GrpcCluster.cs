@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Grpc;
 
 /// <summary>The acceptors of one cluster. Each of them is on a node.</summary>
-public sealed class GrpcCluster : IDisposable
+public sealed class GrpcCluster : IOpenedCluster, IDisposable
 {
     private readonly OpenedCluster _opened;
 
@@ -24,6 +25,8 @@ public sealed class GrpcCluster : IDisposable
 
     /// <summary>Warnings for the operator: slots that did not serve at the start, and slots on one server.</summary>
     public ImmutableArray<string> Warnings { get; }
+
+    OpenedCluster IOpenedCluster.Opened => _opened;
 
     /// <summary>Initialises a cluster of new, empty nodes. Call it once in the life of a cluster (rule 18).</summary>
     /// <param name="nodes">The addresses of the nodes, in any order.</param>

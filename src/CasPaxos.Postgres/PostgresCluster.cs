@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
 
 /// <summary>The acceptors of one cluster. Each has a PostgreSQL database of its own.</summary>
-public sealed class PostgresCluster : IDisposable, IAsyncDisposable
+public sealed class PostgresCluster : IOpenedCluster, IDisposable, IAsyncDisposable
 {
     private readonly OpenedCluster _opened;
 
@@ -26,6 +27,8 @@ public sealed class PostgresCluster : IDisposable, IAsyncDisposable
     /// strings that are of no use.
     /// </summary>
     public ImmutableArray<string> Warnings => _opened.Warnings;
+
+    OpenedCluster IOpenedCluster.Opened => _opened;
 
     /// <summary>
     /// Creates a cluster from new, empty databases. Done once for each cluster: a database that has an acceptor is

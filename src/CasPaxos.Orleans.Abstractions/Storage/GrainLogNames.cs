@@ -14,6 +14,9 @@ internal static class GrainLogNames
     public const string Events = "orleans/events/";
     public const string Journals = "orleans/journals/";
 
+    /// <summary>The metadata of a log has this key if its first events came from Orleans' own provider.</summary>
+    public const string TakenOver = "takenOver";
+
     /// <summary>The longest name of a log. A hash replaces a longer name of events.</summary>
     private const int NameBytesMax = 8192;
 

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;
@@ -83,7 +84,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
             var found = outcome as Outcome.Applied ?? throw registers.ToException(due.Key, outcome);
             var isUnchanged = due.Stored is { } seen && seen.Span.SequenceEqual(found.Current.Payload.Span);
             if (!isUnchanged && CommitRecords.AreIn(
-                due.Key, await ForgetPlan.ReadWholeAsync(registers, due.Key, found.Current, stop)))
+                due.Key, await StoredGrains.ReadWholeAsync(registers, due.Key, found.Current, stop)))
             {
                 return null; // A transaction has committed since the look. The next look decides.
             }

@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Roots;
-using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Forgetting;
 
@@ -85,24 +84,9 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
         }
 
         var stored = (outcome as Outcome.Applied ?? throw registers.ToException(key, outcome)).Current;
-        return stored.Exists && rule.Decide(key, await ReadWholeAsync(registers, key, stored, stop)) is { } change
+        return stored.Exists
+            && rule.Decide(key, await StoredGrains.ReadWholeAsync(registers, key, stored, stop)) is { } change
             ? change with { Stored = stored.Payload }
             : null;
-    }
-
-    /// <summary>The root of a large value shows neither that it is a state, nor whose.</summary>
-    public static async Task<ReadOnlyMemory<byte>> ReadWholeAsync(
-        IRegisterClient registers, RegisterKey key, Snapshot stored, CancellationToken stop)
-    {
-        try
-        {
-            return Root.IsRoot(stored.Payload.Span)
-                ? (await LargeValues.ReadAsync(registers, key, stored, stop)).Payload
-                : stored.Payload;
-        }
-        catch (InvalidDataException)
-        {
-            return stored.Payload;
-        }
     }
 }

@@ -75,15 +75,13 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
         null => null,
         GrainKeyKind.Events when ClearedLog.Is(value) => new(ForgetAction.None, key, "events"),
         GrainKeyKind.Events => new(ForgetAction.Mark, key, "events", ClearedLog.Encode(keys.EventsName, id, now)),
-        GrainKeyKind.Journal => new(
-            ForgetAction.Delete,
-            key,
-            $"journal {Uri.UnescapeDataString(key.Text[keys.Journals.Length..].Split('/')[0])}"),
-        GrainKeyKind.Reminder => Remove(key, $"reminder {NameIn(key.Text)}", storage: null, value.IsEmpty, marker: []),
+        GrainKeyKind.Journal => new(ForgetAction.Delete, key, GrainOwner.Of(key.Text, default)?.What ?? "journal"),
+        GrainKeyKind.Reminder => Remove(key, NameReminder(key.Text), storage: null, value.IsEmpty, marker: []),
         var kind => DecideState(key, value, isHashed: kind == GrainKeyKind.Hashed),
     };
 
-    private static string NameIn(string key) => Uri.UnescapeDataString(key[(key.LastIndexOf('/') + 1)..]);
+    private string NameReminder(string key) =>
+        ReminderKeys.TryParse(key, keys.Grain.ToString, out var parsed) ? $"reminder {parsed.Name}" : "reminder";
 
     private static GrainStateRecord? TryParse(RegisterKey key, ReadOnlyMemory<byte> value)
     {
@@ -113,7 +111,7 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
         }
 
         var fullName = isHashed ? record?.FullName ?? "" : null;
-        var name = NameIn(fullName ?? key.Text);
+        var name = GrainStateKey.TryParse(fullName ?? key.Text, out var parsed) ? parsed.State : key.Text;
         var what = name == MoveSubject.ForgottenState ? GrainMarker : $"state {name}";
         return fullName is null || keys.IsStateName(storage, fullName)
             ? Remove(key, what, storage, record is { Cleared: true }, GrainStateRecord.EncodeCleared(fullName))

@@ -1,11 +1,13 @@
+using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using static CasPaxos.Orleans.PointInTime.GrainScope;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
 
@@ -18,7 +20,8 @@ internal sealed class GrainsPage(
     IEnumerable<ReservedPrefix> storages,
     IMembershipTable membership,
     ContinuousSettings backup,
-    IOptions<ClusterOptions> cluster)
+    IOptions<ClusterOptions> cluster,
+    IServiceProvider services)
 {
     private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
     private static readonly string[] StateHeads = ["Type", "Id", "State", "Version", "Expires"];
@@ -28,14 +31,22 @@ internal sealed class GrainsPage(
 
     public async Task<IResult> ShowStatesAsync(Visit visit)
     {
-        var (type, id, parts) = (visit.Query("type"), visit.Query("id"), new List<Html>());
-        foreach (var storage in PrefixesOf(storages))
+        var (type, id, parts) = (visit.Query("type"), visit.Query("id"), new List<Html?>());
+        var service = cluster.Value.ServiceId;
+        var search = type is "" ? null : await GrainSearch.RunAsync(visit, service, services);
+        if (search is { IsPartial: true })
         {
-            var service = $"{storage}{Escape(cluster.Value.ServiceId)}/";
-            parts.Add(await (type is "" ? ListTypesAsync(visit, service) : ListStatesAsync(visit, service, type, id)));
+            parts.Add(Notice("The search took too long. Generic types and very long ids may be missing.", false));
         }
 
-        parts.Add(await new JournaledGrains(registers, client, cluster.Value.ServiceId).ShowAsync(visit));
+        foreach (var storage in PrefixesOf(storages).Select(static prefix => prefix[..^1]))
+        {
+            parts.Add(await (search is null
+                ? ListTypesAsync(visit, GrainStateKey.PrefixOf(storage, service))
+                : ListStatesAsync(visit, storage, search)));
+        }
+
+        parts.Add(await new JournaledGrains(registers, client, service).ShowAsync(visit, search));
         var past = backup.IsOn && visit.IsAdmin && type is not "" && id is not "" ? HistoryPage.Form(visit) : null;
         return Frame(visit, "Grains", H($"{Search(visit)}{parts}{past}"));
     }
@@ -49,7 +60,8 @@ internal sealed class GrainsPage(
         }
 
         var prefixes = id is "" ? [keys.Prefix]
-            : from name in SpellType(type) from key in SpellId(id) select keys.PrefixOf(GrainId.Create(name, key));
+            : (await GrainSearch.RunAsync(visit, cluster.Value.ServiceId, services)).Grains
+                .Select(static grain => new GrainKeys(grain.Service, grain.Id).Reminders);
         var page = await ListAsync(visit, prefixes, withValues: true);
         var table =
             Table("Stored reminders", ["Grain", "Name", "First due", "Period"], page.Registers.Select(Describe));
@@ -87,31 +99,49 @@ internal sealed class GrainsPage(
             """);
     }
 
-    private async Task<Html> ListStatesAsync(Visit visit, string service, string type, string id)
+    private async Task<Html> ListStatesAsync(Visit visit, string storage, GrainSearch search)
     {
         var prefixes =
-            from name in SpellType(type)
-            from key in SpellId(id)
-            select $"{service}{Escape(name)}/{(key is "" ? "" : $"{Escape(key)}/")}";
+            from grain in search.Grains
+            let prefix = grain.Key is null
+                ? GrainStateKey.PrefixOf(storage, grain.Service, grain.Type)
+                : GrainStateKey.PrefixOf(storage, grain.Service, grain.Id)
+            where Encoding.UTF8.GetByteCount(prefix) <= RegisterKey.BytesMax
+            select prefix;
         var times = await DueTimes.ReadAsync(registers.Client, storages, visit.Aborted);
         var page = await ListAsync(visit, prefixes, withValues: times.HasAny);
-        var due = await Task.WhenAll(page.Registers.Select(one => times.DescribeAsync(one, visit.Aborted)));
+        List<(ListedRegister Register, GrainOwner? Owner)> states =
+        [
+            .. search.Hashed.Where(one => GrainKeys.StorageOf(one.Register.Key.Text) == storage),
+            .. page.Registers.Select(static one => (one, GrainOwner.Of(one.Key.Text, default))),
+        ];
+        var due = await Task.WhenAll(states.Select(one => times.DescribeAsync(one.Register, visit.Aborted)));
         var heads = StateHeads[..^(due.Any(static text => text is not null) ? 0 : 1)];
-        var rows =
-            from pair in page.Registers.Zip(due)
-            let one = pair.First
-            let parts = Array.ConvertAll(one.Key.Text[service.Length..].Split('/'), Uri.UnescapeDataString)
-            let grain = Link(parts[1], Url("grains", ("type", parts[0]), ("id", parts[1])))
-            let cells = new object?[] { parts[0], grain, KeyLink(one.Key, parts[^1]), one.ETag.Version, pair.Second }
-            select cells[..heads.Length];
-        return H($"{Table($"States in {service}", heads, rows)}{Pager(visit, page)}");
+        var rows = states.Zip(due, (one, time) => Describe(one.Register, one.Owner, time)[..heads.Length]);
+        var title = $"States in {GrainStateKey.PrefixOf(storage, cluster.Value.ServiceId)}";
+        return H($"{Table(title, heads, rows)}{Pager(visit, page)}");
+    }
+
+    private static object?[] Describe(ListedRegister state, GrainOwner? owner, string? due)
+    {
+        if (owner is null)
+        {
+            return [null, null, KeyLink(state.Key), state.ETag.Version, due];
+        }
+
+        var id = Utf8.IsValid(owner.Id.Key.AsSpan()) ? owner.Key : GrainStateKey.Escape(owner.Id.Key.AsSpan());
+        var grain = Link(id, Url("grains", ("type", owner.Type), ("id", id)));
+        return [owner.Type, grain, KeyLink(state.Key, owner.Name), state.ETag.Version, due];
     }
 
     private async Task<RegisterPage> ListAsync(Visit visit, IEnumerable<string> prefixes, bool withValues)
     {
         var pages = await Task.WhenAll(
             prefixes.Distinct().Select(prefix => registers.ListAsync(visit, prefix, visit.Query("after"), withValues)));
-        return new([.. pages.SelectMany(static page => page.Registers)], pages.Min(static page => page.Next))
+
+        // The next page begins after one key for all prefixes, so this one must end there.
+        var next = pages.Min(static page => page.Next);
+        return new([.. pages.SelectMany(static page => page.Registers).Where(one => !(one.Key > next))], next)
         {
             Unreadable = [.. pages.SelectMany(static page => page.Unreadable)],
         };

@@ -1,4 +1,5 @@
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Registers.Backups;
@@ -13,7 +14,7 @@ namespace CasPaxos.Orleans.Web.Pages;
 
 /// <summary>Shows what a grain had stored at an earlier time, from the continuous backup. It changes nothing.</summary>
 internal sealed class HistoryPage(
-    VisitorRegisters registers, ContinuousSettings backup, IOptions<ClusterOptions> cluster)
+    VisitorRegisters registers, ContinuousSettings backup, IOptions<ClusterOptions> cluster, IServiceProvider services)
 {
     private const int EntriesMax = 100;
 
@@ -44,7 +45,8 @@ internal sealed class HistoryPage(
 
         try
         {
-            var content = await ReadAsync(visit, new(GrainScope.SpellType(type), GrainScope.SpellId(id)), time);
+            var grains = new UndoTarget(GrainSearch.ReadSelector(visit, services), cluster.Value.ServiceId);
+            var content = await ReadAsync(visit, grains, time);
             return new Page(visit, $"History of {type}/{id}", H($"{content}{Form(visit)}")) { Section = "Grains" };
         }
         catch (Exception failure) when (failure is IOException or LogException)
@@ -57,7 +59,7 @@ internal sealed class HistoryPage(
         }
     }
 
-    private async Task<Html> ReadAsync(Visit visit, GrainScope scope, DateTimeOffset? time)
+    private async Task<Html> ReadAsync(Visit visit, UndoTarget grains, DateTimeOffset? time)
     {
         var place = backup.Place;
         using var store = new ChainStore(place.Open()) { Keys = backup.ReadKeys() };
@@ -68,8 +70,7 @@ internal sealed class HistoryPage(
         var lines = PastRegisters.Select(reader.Lines, (key, value) =>
         {
             visit.Aborted.ThrowIfCancellationRequested();
-            return GrainOwner.Of(key, value) is var owner && scope.Contains(owner)
-                && owner!.Service == cluster.Value.ServiceId && registers.MayRead(visit, key);
+            return grains.Take(key, value) && registers.MayRead(visit, key);
         });
         var found = await Task.Factory.StartNew(
             lines.ToList, visit.Aborted, TaskCreationOptions.LongRunning, TaskScheduler.Default);

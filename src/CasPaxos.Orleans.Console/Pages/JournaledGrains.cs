@@ -1,6 +1,6 @@
-using System.Net;
+using System.Text;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
@@ -12,13 +12,13 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
 {
     private static readonly LogOptions Patience = new() { Timeout = TimeSpan.FromSeconds(5) };
 
-    public async Task<Html> ShowAsync(Visit visit)
+    public async Task<Html> ShowAsync(Visit visit, GrainSearch? search)
     {
         var kinds = new List<Kind>
         {
-            new("event-sourced grains", "events", $"orleans/events/{WebUtility.UrlEncode(serviceId)}/", true),
+            new("event-sourced grains", "events", GrainLogNames.EventsPrefixOf(serviceId), true),
         };
-        var journals = $"orleans/journals/{Uri.EscapeDataString(serviceId)}/";
+        var journals = GrainLogNames.JournalsPrefixOf(serviceId);
         if (MayList(journals))
         {
             var (storages, _) = await visitor.ListFoldersAsync(visit, LogKeys.Prefix + journals, after: "");
@@ -33,7 +33,7 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
             foreach (var kind in kinds.Where(kind => MayList(kind.Prefix)))
             {
                 parts.Add(
-                    await (visit.Query("type") is "" ? ListTypesAsync(visit, kind) : ListAsync(visit, kind, logs)));
+                    await (search is null ? ListTypesAsync(visit, kind) : ListAsync(visit, kind, logs, search)));
             }
         }
         catch (LogException failure)
@@ -47,34 +47,35 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
             && visitor.MayRead(visit, LogKeys.Prefix + prefix);
     }
 
-    private static async Task<Html?> ListAsync(Visit visit, Kind kind, LogClient logs)
+    private static async Task<Html?> ListAsync(Visit visit, Kind kind, LogClient logs, GrainSearch search)
     {
-        var (id, found) = (visit.Query("id"), new List<LogState>());
+        var found = new List<(SelectedGrain Grain, LogState Log)>();
         var after = visit.Query(kind.Parameter) is [_, ..] key ? key : null;
-        foreach (var prefix in GrainScope.SpellType(visit.Query("type")).Distinct()
-            .Select(type => $"{kind.Prefix}{kind.Escape(type)}/"))
+        foreach (var grain in search.Grains.DistinctBy(kind.NameOf).OrderBy(kind.NameOf, StringComparer.Ordinal))
         {
-            if (id is "")
+            var name = kind.NameOf(grain);
+            if (grain.Key is null)
             {
-                found.AddRange(await logs.ListAsync(prefix, after, visit.Aborted).Take(VisitorRegisters.PageSize + 1)
-                    .ToListAsync(visit.Aborted));
-                continue;
+                found.AddRange(await logs.ListAsync(name, after, visit.Aborted).Take(VisitorRegisters.PageSize + 1)
+                    .Select(log => (grain, log)).ToListAsync(visit.Aborted));
             }
-
-            var states = await Task.WhenAll(GrainScope.SpellId(id).Distinct()
-                .Select(one => logs.GetLog(prefix + kind.Escape(one)).GetStateAsync(cancellationToken: visit.Aborted)));
-            found.AddRange(states.OfType<LogState>());
+            else if (await logs.GetLog(name).GetStateAsync(cancellationToken: visit.Aborted) is { } log)
+            {
+                found.Add((grain, log));
+            }
         }
 
         var rows =
-            from log in found.Take(VisitorRegisters.PageSize)
-            let parts = Array.ConvertAll(log.Name[kind.Prefix.Length..].Split('/', 2), kind.Unescape)
+            from one in found.Take(VisitorRegisters.PageSize)
+            let log = one.Log
+            let id = one.Grain.Key?.ToString() ?? kind.Unescape(log.Name[kind.NameOf(one.Grain).Length..])
             select new object?[]
             {
-                parts[0], KeyLink(LogKeys.Of(log.Name), parts[1]), log.Next, log.First, log.Bytes, log.SnapshotIndex,
+                $"{one.Grain.Type}", KeyLink(LogKeys.Of(log.Name), id), log.Next, log.First, log.Bytes,
+                log.SnapshotIndex,
                 log.LastAppend is { } time ? $"{time:u}" : null,
             };
-        var next = found.Count > VisitorRegisters.PageSize ? found[VisitorRegisters.PageSize - 1].Name : null;
+        var next = found.Count > VisitorRegisters.PageSize ? found[VisitorRegisters.PageSize - 1].Log.Name : null;
         string[] columns = ["Type", "Id", "Entries", "Of them deleted", "Bytes", "Snapshot at", "Last write"];
         return found.Count == 0 && after is null ? null : H($"""
             {Table($"Logs of {kind.Title}", columns, rows)}
@@ -87,7 +88,7 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
         var (folders, next) =
             await visitor.ListFoldersAsync(visit, LogKeys.Prefix + kind.Prefix, visit.Query(kind.Parameter));
         var rows = folders
-            .Where(folder => folder is not "#" && (kind.IsEscaped || folder != OrleansInternals.Jobs.JournalPrefix))
+            .Where(folder => folder is not "#" && (kind.IsEvents || folder != OrleansInternals.Jobs.JournalPrefix))
             .Select(folder => kind.Unescape(folder[..^1]))
             .Select(static object?[] (type) => [Link(type, Url("grains", ("type", type)))]).ToList();
         return rows.Count == 0 && next is null && visit.Query(kind.Parameter) is "" ? null
@@ -98,11 +99,13 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
     /// <param name="Title">Names them in headings.</param>
     /// <param name="Parameter">The query parameter for the next page.</param>
     /// <param name="Prefix">Begins the names of the logs.</param>
-    /// <param name="IsEscaped">True if type and key are escaped as in a URL.</param>
-    private sealed record Kind(string Title, string Parameter, string Prefix, bool IsEscaped)
+    /// <param name="IsEvents">True for events, and false for journals.</param>
+    private sealed record Kind(string Title, string Parameter, string Prefix, bool IsEvents)
     {
-        public string Escape(string part) => IsEscaped ? WebUtility.UrlEncode(part) : part;
+        /// <summary>Returns the name of a grain's log, or the prefix of those of a type.</summary>
+        public string NameOf(SelectedGrain grain) =>
+            IsEvents ? GrainLogNames.EventsOf(grain.Service, grain.Id) : $"{Prefix}{grain.Type}/{grain.Key}";
 
-        public string Unescape(string part) => IsEscaped ? WebUtility.UrlDecode(part) : part;
+        public string Unescape(string part) => IsEvents ? Encoding.UTF8.GetString(GrainLogNames.Unescape(part)) : part;
     }
 }

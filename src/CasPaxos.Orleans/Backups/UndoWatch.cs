@@ -72,9 +72,14 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
     {
         // A key need not be UTF-8, so it is compared as the text that the notice has.
         var type = GrainType.Create(notice.Type);
+
+        // The name of a journal does not show at which slash its type ends.
+        var mayBeLongerType = notice.Key?.Contains('/', StringComparison.Ordinal) == true;
         var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
         var grains = ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)_services.GetRequiredService(directory))
-            .Where(one => one.Key.Type == type && (notice.Key is null || $"{one.Key.Key}" == notice.Key)).ToList();
+            .Where(one => one.Key.Type == type
+                ? notice.Key is null || $"{one.Key.Key}" == notice.Key
+                : mayBeLongerType && $"{one.Key}" == $"{notice.Type}/{notice.Key}").ToList();
         grains.ForEach(static one => one.Value.Deactivate(Reason));
         if (grains.Count > 0)
         {

@@ -80,7 +80,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundVerifier>();
-        services.AddSingleton<IGrainForgetter, GrainForgetter>();
+        services.AddSingleton(SiloAdmin.Create).AddSingleton<IGrainForgetter, GrainForgetter>();
         services.AddSingleton<SiloCluster>();
         services.AddSingleton<IRegisterCluster>(provider => provider.GetRequiredService<SiloCluster>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

@@ -22,7 +22,17 @@ internal enum ExportKind
 
     /// <summary>The registers that have changed between two moments. Earlier releases refuse this kind.</summary>
     Increment,
+
+    /// <summary>The registers of an undo's target before that undo. Releases up to 0.4 refuse this kind.</summary>
+    Undo,
 }
+
+/// <summary>What a file of the kind <see cref="ExportKind.Undo"/> covers.</summary>
+/// <param name="Service">The service of the grains; null for a key.</param>
+/// <param name="Grains">A type, or a type and a key, escaped as in the key of a state; null for a key.</param>
+/// <param name="Key">One register; null for grains.</param>
+/// <param name="DoneMoves">The keys of the moves from other storages that were done at that time.</param>
+internal sealed record UndoScope(string? Service, string? Grains, string? Key, IReadOnlyList<string> DoneMoves);
 
 /// <summary>Repeats what the name of a file in a continuous backup says, so that a swapped file is noticed.</summary>
 internal sealed record ChainLink(string Id, string? Parent);
@@ -57,6 +67,10 @@ internal sealed record ExportHeader(
     /// <summary>Null unless the file belongs to a continuous backup.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChainLink? Link { get; init; }
+
+    /// <summary>Null unless an undo has saved the file.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public UndoScope? Undone { get; init; }
 
     public bool OneMoment => Moment is not null;
 

@@ -55,6 +55,8 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
                 $"{limits.PayloadBytesMax}. Raise ValueBytesMax (--value-bytes-max)."
         : file.Header.Kind == ExportKind.Salvage && !AcceptLoss
             ? $"The file is from a salvage. {file.Header.Note} To use it all the same, add --accept-loss."
+        : IsRestore && file.Header.Kind == ExportKind.Undo
+            ? "The file contains only what an undo has replaced. Use undo."
         : IsRestore && file.Header.Prefix.Length > 0
             ? $"The file contains only the keys that begin with '{file.Header.Prefix}'. Use import."
         : null;

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Testing;
 using Npgsql;
 using Orleans.TestingHost;

@@ -60,7 +60,7 @@ internal static class ForgetMutants
         new(
             "forget-misses-large-states",
             "A large state is judged by its root.",
-            new Patch(Plan, "return Root.IsRoot(stored.Payload.Span)", "return stored.Payload.IsEmpty")),
+            new Patch("StoredGrains.cs", "return Root.IsRoot(stored.Payload.Span)", "return stored.Payload.IsEmpty")),
         new(
             "forget-leaves-parts",
             "The parts of large states and logs stay.",

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Testing;
 using Orleans.Storage;
 using Orleans.TestingHost;

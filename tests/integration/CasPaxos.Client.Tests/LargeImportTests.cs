@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Roots;

@@ -1,5 +1,6 @@
 using System.Text;
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client.Tests;

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client.Tests;
@@ -45,10 +46,10 @@ public sealed class StateImportTests
             ? new Outcome.Unknown(new OperationId(Guid.NewGuid()), ETag.Absent, "lost")
             : new Outcome.Unavailable("down");
 
-        var failure = await Assert.ThrowsAsync<CommandFailedException>(
+        var failure = await Assert.ThrowsAsync<AdminException>(
             () => RunAsync(new Registers(Answer, Answer, Answer)));
 
-        Assert.Equal(exitCode, failure.ExitCode);
+        Assert.Equal(exitCode, ExitCodes.Of(failure.Failure));
         Assert.Contains("grains/s/n/5/note", failure.Message);
     }
 

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Admin;
+
 namespace CasPaxos.Client.Tests;
 
 /// <summary>Which keys can be restored from the table of Orleans' ADO.NET storage.</summary>

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Admin;
+
 namespace CasPaxos.Client.Tests;
 
 /// <summary>The functions that format text, each tested alone.</summary>

@@ -6,6 +6,8 @@ namespace CasPaxos.Client.Tests;
 internal static class UndoMutants
 {
     private const string Plan = "UndoPlan.cs";
+    private const string Target = "UndoTarget.cs";
+    private const string Sources = "EarlierSources.cs";
     private const string Steps = "Undo.cs";
 
     public static IReadOnlyList<Mutant> All { get; } =
@@ -13,25 +15,28 @@ internal static class UndoMutants
         new(
             "undo-by-prefix",
             "An undo takes every register that its listings return for the grain's.",
-            new Patch(Plan, "target.Contains(one.Key.Text, one.Value)", "true"),
-            new Patch(Plan, "target.RequireOne(_owners)", "_owners.FirstOrDefault(target.Contains)")),
+            new Patch(Plan, "target.Take(one.Key.Text, one.Value)", "target.Take(one.Key.Text, one.Value) | true")),
         new(
             "undo-takes-longer-keys",
             "An undo of ledger/1 also takes ledger/10.",
+            new Patch(Target, "owner.Id == keys.Grain", "owner.Grain.StartsWith(keys.Grain.ToString())")),
+        new(
+            "undo-decodes-keys",
+            "Grains are compared as decoded text, so the byte FF is taken for the text %FF.",
             new Patch(
-                "GrainScope.cs",
-                "Keys?.Contains(owner.Key)",
-                "Keys?.Any(key => owner.Key.StartsWith(key, StringComparison.Ordinal))"),
-            new Patch(Plan, "target.RequireOne(_owners)", "_owners.FirstOrDefault(target.Contains)")),
+                Target,
+                "owner.Id == keys.Grain",
+                "Uri.UnescapeDataString(GrainStateKey.Escape(owner.Id.Key.AsSpan())) == " +
+                    "Uri.UnescapeDataString(GrainStateKey.Escape(keys.Grain.Key.AsSpan()))")),
         new(
             "undo-ignores-service",
             "An undo takes the same grain of another service too.",
-            new Patch("UndoTarget.cs", " && (Service ?? owner!.Service) == owner!.Service", ""),
-            new Patch(Plan, "target.RequireOne(_owners)", "_owners.FirstOrDefault(target.Contains)")),
+            new Patch(Target, "(serviceId ?? owner.Service) == owner.Service", "true"),
+            new Patch(Target, "Choose(_found,", "Choose(_found.Take(1),")),
         new(
             "undo-misses-other-storages",
             "An undo looks only below the default key prefix for later states.",
-            new Patch(Plan, "owner is { IsState: true } && _statePrefixes", "false && _statePrefixes")),
+            new Patch(Target, "stored.Storages.Union(_storages)", "stored.Storages.Take(1)")),
         new(
             "undo-keeps-later-registers",
             "A register that was created after the backup stays.",
@@ -47,7 +52,11 @@ internal static class UndoMutants
         new(
             "undo-deletes-moved-states",
             "A state that was still in the source of a move counts as absent.",
-            new Patch(Plan, "await RespectMovesAsync(stop);", "")),
+            new Patch(Sources, "key.StartsWith(move.DataPrefix, StringComparison.Ordinal)", "false")),
+        new(
+            "undo-deletes-moved-events",
+            "Events that were still in the source of a move count as absent.",
+            new Patch(Sources, "isEvents && move.Storage is not null", "false")),
         new(
             "undo-plans-before-deactivation",
             "An undo misses what a grain writes as it deactivates.",

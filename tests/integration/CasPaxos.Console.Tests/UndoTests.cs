@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using CasPaxos.Orleans;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,7 +32,7 @@ public sealed class UndoTests : IDisposable
         var shown = await app.RunAsync(0, [.. undo, "--show"]);
         var page = await app.Browser.GetStringAsync($"history?type=ledger&id=1&at={Uri.EscapeDataString(at)}");
         Assert.Equal(damaged, await one.DescribeAsync());
-        var applied = await app.RunAsync(0, [.. undo, "--apply"]);
+        var applied = await app.RunAsync(0, [.. undo, "--apply", "--save", _folder.PathOf()]);
 
         Assert.Equal((before, neighbour), (await one.DescribeAsync(), await ten.DescribeAsync()));
         Assert.Matches("change\tledger/1, state last\n  now: .*wrong.*\n  then: .*<b>right", preview);
@@ -65,7 +66,7 @@ public sealed class UndoTests : IDisposable
         var shelves = Enumerable.Range(0, 20).Select(i => app.Client.GetGrain<IShelfGrain>(i)).ToList();
         await Task.WhenAll(shelves[..18].Select(shelf => shelf.AddAsync()));
         await Task.WhenAll(app.RunAsync(0, "put", "limit", "1"), app.RunAsync(0, "put", "limits", "1"));
-        string[] undo = ["undo", Place, "--at", await BackUpAsync(app), "--apply"];
+        string[] undo = ["undo", Place, "--at", await BackUpAsync(app), "--apply", "--save", _folder.PathOf()];
         await Task.WhenAll(shelves.Select(shelf => shelf.AddAsync()));
         await Task.WhenAll(app.RunAsync(0, "put", "limit", "2"), app.RunAsync(0, "put", "limits", "2"));
 
@@ -94,9 +95,14 @@ public sealed class UndoTests : IDisposable
         var at = await BackUpAsync(app);
         await lazy.SetAsync("wrong", writes: false);
 
-        await app.RunAsync(0, "undo", Place, "--at", at, "--grain", "lazy/1", "--apply");
+        var undone = await app.RunAsync(
+            0, "undo", Place, "--at", at, "--grain", "lazy/1", "--apply", "--save", _folder.PathOf());
 
         Assert.Equal("right", await lazy.GetAsync());
+        Assert.Contains("The continuous backup holds the data", await app.RunAsync(0, "forget", "--grain", "lazy/1"));
+        var takeBack = Regex.Match(undone, "To take this back: caspaxos (.*) --timeout 60").Groups[1].Value;
+        await app.RunAsync(0, [.. takeBack.Split(' '), "--save", _folder.PathOf()]);
+        Assert.Equal("wrong", await lazy.GetAsync());
     }
 
     public void Dispose() => _folder.Dispose();

@@ -59,6 +59,18 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 
     [SkippableFact]
     [Trait("Category", "Slow")]
+    public async Task An_application_backs_up_undoes_and_forgets_through_the_public_administration()
+    {
+        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        using var folder = new TemporaryFolder("caspaxos-admin-");
+
+        var printed = await feed.RunAsync("Admin", [PackageFeed.FreePort(), folder.PathOf()]);
+
+        Assert.Equal("undone: [apples] [pears]\ntaken back: [apples nails] [pears]\nforgotten: [] [pears]", printed);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task The_application_of_release_b524865_runs_unchanged()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -43,7 +43,7 @@ internal sealed class ForgetWorld(RegisterStore store, SimulationRandom random, 
             yield return new Spot(new ReminderKeys(service).Of(grain, name), owner, GrainKeyKind.Reminder);
         }
 
-        yield return Log(GrainKeys.NameEvents(service, grain), owner, GrainKeyKind.Events);
+        yield return Log(GrainLogNames.EventsOf(service, grain), owner, GrainKeyKind.Events);
 
         // Orleans names a journal by the grain as text, so grains whose keys are no text share their journals.
         var isJob = $"{grain}".StartsWith("jobs/shards/", StringComparison.Ordinal);

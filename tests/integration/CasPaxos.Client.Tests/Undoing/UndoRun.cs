@@ -1,8 +1,9 @@
 using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct.Moving;
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Logs;
@@ -20,7 +21,8 @@ internal sealed class UndoRun
     private readonly RegisterStore _store;
     private readonly Process _client;
     private readonly UndoWorld _world;
-    private readonly UndoTarget _target;
+    private readonly GrainSelector _grains;
+    private readonly string _service;
     private readonly List<Place> _meant;
     private readonly List<ExportLine> _backup = [];
 
@@ -38,9 +40,10 @@ internal sealed class UndoRun
         _world = new UndoWorld(_store, _random, _client);
         var (service, type) = (_random.Pick<string>(UndoWorld.Services), _random.Pick<string>(UndoWorld.Types));
         var key = _random.Chance(0.3) ? null : _random.Pick<string>(UndoWorld.Keys);
-        _target = new UndoTarget(new GrainScope([type], key is null ? null : [key]), Key: null, service);
+        var grain = UndoWorld.GrainOf(type, key ?? "");
+        (_service, _grains) = (service, key is null ? GrainSelector.Of(grain.Type) : GrainSelector.Of(grain));
         _meant = _world.Places.FindAll(place =>
-            place.Service == service && $"{place.Grain.Type}" == type && (key is null || $"{place.Grain.Key}" == key));
+            place.Service == service && place.Grain.Type == grain.Type && (key is null || place.Grain == grain));
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
@@ -73,8 +76,8 @@ internal sealed class UndoRun
 
         foreach (var place in _world.Places)
         {
-            var mayBeInSource = then[place] is null
-                && place.Key.Text.StartsWith(_moving ?? "?", StringComparison.Ordinal);
+            var mayBeInSource = then[place] is null && _moving is not null
+                && (place.Encode is null || place.Key.Text.StartsWith(_moving, StringComparison.Ordinal));
             var stays = !_meant.Contains(place) || unreadable.Contains(place.Key) || mayBeInSource;
             if (stays ? Read(place).ETag != before[place].ETag && !(wasDirty.Contains(place) && Read(place).Exists)
                 : !IsSame(ValueOf(Read(place)), then[place]))
@@ -96,18 +99,16 @@ internal sealed class UndoRun
     /// <returns>The registers whose copies were damaged.</returns>
     private HashSet<RegisterKey> TakeBackup()
     {
-        // A storage is known from its states in the backup.
-        var marker = new Place(new("archive/shop/other/1/a"), null, default, Encode: null);
-        _store.Execute(marker.Key, new Change.Put(new byte[] { 1, 0 }));
         if (_random.Chance(0.2))
         {
-            var subject = new MoveSubject(_target.Service!, "Default", UndoWorld.Storages[0]);
+            var subject = new MoveSubject(_service, "Default", UndoWorld.Storages[0]);
             var move = MoveRecord.Begin(subject, DateTimeOffset.UnixEpoch) with { Stage = MoveStage.Moving };
             _store.Execute(subject.Key, new Change.Put(move.Encode()));
             _moving = subject.DataPrefix;
         }
 
-        var damaged = _world.Places.Where(place => place.IsState && Read(place).Exists && _random.Chance(0.1))
+        var damaged = _world.Places.Where(place => place.Encode is not null && Read(place).Exists
+                && _random.Chance(0.1))
             .Select(static place => place.Key).ToHashSet();
         _backup.AddRange(_store.Registers.Select(row => damaged.Contains(row.Key)
             ? new ExportLine { Key = row.Key.Text, Unreadable = "damaged" }
@@ -117,8 +118,22 @@ internal sealed class UndoRun
 
     private async Task<bool> TryUndoAsync()
     {
-        var (plan, pace) = (new UndoPlan(_client, _target), new Pace(_client.Time));
+        try
+        {
+            await UndoAsync();
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private async Task UndoAsync()
+    {
+        var (plan, pace) = (new UndoPlan(_client, new UndoTarget(_grains, _service)), new Pace(_client.Time));
         var header = new ExportHeader(1, ExportKind.Backup, Guid.Empty, DateTimeOffset.UnixEpoch, "", 0);
+        await plan.SurveyAsync(default);
         var lines = plan.Select(_backup).ToList();
         using var past = new MemoryStream();
         await new ExportContent(header, lines).WriteAsync(past, pace, default);
@@ -126,22 +141,14 @@ internal sealed class UndoRun
         var undo = new Undo(_client, plan, past, survey, DeactivateAsync);
         var options = new ImportOptions("a test", []) { Overwrite = true, Insists = true };
         var import = new RegisterImport(_client, options, isOwn: true, survey.Logs, _random.NextGuid);
-        try
+        await undo.PlanAsync(applies: true, default);
+        if (plan.Owner is null && _counts.Repeats > 0)
         {
-            await undo.PlanAsync(applies: true, default);
-            if (plan.Owner is null && _counts.Repeats > 0)
-            {
-                _active.Clear(); // A known limit: the failed run has deleted all that would show the grain.
-            }
+            _active.Clear(); // A known limit: the failed run has deleted all that would show the grain.
+        }
 
-            Activate(isDirty: false);
-            await undo.ApplyAsync(ImportAsync, pace, default);
-            return true;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
+        Activate(isDirty: false);
+        await undo.ApplyAsync(ImportAsync, pace, default);
 
         Task ImportAsync() => Task.WhenAll(lines.Where(static line => line.Value is not null)
             .Select(line => import.WriteAsync(new(new RegisterKey(line.Key!), line.Value), default)));
@@ -158,9 +165,9 @@ internal sealed class UndoRun
         }
     }
 
-    private Task DeactivateAsync(GrainOwner owner)
+    private Task DeactivateAsync(SelectedGrain owner)
     {
-        foreach (var (place, (read, isDirty)) in _active.Where(one => $"{one.Key.Grain.Type}" == owner.Type).ToList())
+        foreach (var (place, (read, isDirty)) in _active.Where(one => one.Key.Grain.Type == owner.Type).ToList())
         {
             var value = _world.NewValue(place);
             _ = !isDirty ? null : _store.Execute(

@@ -1,5 +1,5 @@
-using System.Net;
 using System.Text;
+using System.Text.Unicode;
 using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs;
@@ -24,8 +24,8 @@ internal sealed record Place(RegisterKey Key, string? Service, GrainId Grain, Fu
 internal sealed class UndoWorld(RegisterStore store, SimulationRandom random, Process process)
 {
     public static readonly string[] Services = ["shop", "shop 2"];
-    public static readonly string[] Types = ["ledger", "ledger2"];
-    public static readonly string[] Keys = ["1", "10", "1/a", "1%2Fa", new('k', 1100), new('k', 1101)];
+    public static readonly string[] Types = ["ledger", "ledger2", "ledger/1"];
+    public static readonly string[] Keys = ["1", "10", "1/a", "a", "%FF", "\u00FF", new('k', 1100), new('k', 1101)];
     public static readonly string[] Storages = ["grains", "archive"];
 
     private int _values;
@@ -35,12 +35,16 @@ internal sealed class UndoWorld(RegisterStore store, SimulationRandom random, Pr
         .. from service in Services
            from type in Types
            from key in Keys
-           where random.Chance(0.6)
-           from place in PlacesOf(service, GrainId.Create(type, key))
+           where random.Chance(0.4)
+           from place in PlacesOf(service, GrainOf(type, key))
            select place,
         new(new("ledger/1"), null, default, Encoding.UTF8.GetBytes),
         new(new("app/shop/ledger/1/a"), null, default, Encoding.UTF8.GetBytes),
     ];
+
+    /// <summary>Each character of the key stands for one byte, so that it need not be UTF-8.</summary>
+    public static GrainId GrainOf(string type, string key) =>
+        new(GrainType.Create(type), new IdSpan(Encoding.Latin1.GetBytes(key)));
 
     public byte[] NewValue(Place place) => place.Encode!($"value {++_values}");
 
@@ -76,16 +80,19 @@ internal sealed class UndoWorld(RegisterStore store, SimulationRandom random, Pr
                 new GrainStateRecord(false, key.FullName, Encoding.UTF8.GetBytes(text)).Encode();
         }
 
-        yield return new Place(
-            new ReminderKeys(service).Of(grain, "tick"),
-            service,
-            grain,
-            text => Encoding.UTF8.GetBytes($$"""{"grain":"{{grain}}","start":"{{text}}"}"""));
+        // Orleans stores the grain of a reminder as text.
+        if (Utf8.IsValid(grain.Key.AsSpan()))
+        {
+            yield return new Place(
+                new ReminderKeys(service).Of(grain, "tick"),
+                service,
+                grain,
+                text => Encoding.UTF8.GetBytes($$"""{"grain":"{{grain}}","start":"{{text}}"}"""));
+        }
+
         if (grain.Key.AsSpan().Length < 100)
         {
-            string[] parts = [service, $"{grain.Type}", $"{grain.Key}"];
-            var name = string.Join('/', parts.Select(WebUtility.UrlEncode));
-            yield return new Place(LogKeys.Of($"orleans/events/{name}"), service, grain, Encode: null);
+            yield return new Place(LogKeys.Of(GrainLogNames.EventsOf(service, grain)), service, grain, Encode: null);
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>Quotes and escapes text for shells and tables.</summary>
 internal static class ShellText

@@ -1,4 +1,4 @@
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>What an undo does with one register.</summary>
 internal enum UndoAction

@@ -1,7 +1,7 @@
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>
 /// Makes an import a copy job of the moves that are under way. In phase Move the table no longer changes, and the
@@ -14,20 +14,22 @@ internal sealed class ImportDuringMove(
     /// <summary>True if the registers have taken over, so that another state in a register is newer.</summary>
     public bool IsMoving => moves.Count > 0;
 
-    /// <param name="context">The command.</param>
     /// <param name="registers">The registers.</param>
     /// <param name="serviceId">The service; null for all.</param>
     /// <param name="storages">The storages whose source is the table. A row does not say it.</param>
     /// <param name="settings">The settings of the import.</param>
-    /// <exception cref="CommandFailedException">A move does not allow the import.</exception>
+    /// <param name="timeout">The longest time of each change of a move's record.</param>
+    /// <param name="stop">Stops waiting.</param>
+    /// <exception cref="AdminException">A move does not allow the import.</exception>
     public static async Task<ImportDuringMove> FindAsync(
-        CommandContext context,
         IRegisterClient registers,
         string? serviceId,
         string[] storages,
-        ImportSettings settings)
+        ImportSettings settings,
+        TimeSpan timeout,
+        CancellationToken stop)
     {
-        var all = (await MoveRecord.ListAsync(registers, serviceId, context.Token)).Select(static one => one.Record)
+        var all = (await MoveRecord.ListAsync(registers, serviceId, stop)).Select(static one => one.Record)
             .Where(move => move.Subject.KeyPrefix == settings.KeyPrefix).ToList();
         var names = all.ConvertAll(static move => move.Subject.Storage!);
         var problem = all switch
@@ -51,18 +53,18 @@ internal sealed class ImportDuringMove(
         };
         var named = all.FindAll(move => storages is [] || storages.Contains(move.Subject.Storage));
         return problem is null
-            ? new(registers, named, settings.DryRun, context.Settings.Timeout)
-            : throw new CommandFailedException(ExitCodes.Refused, problem);
+            ? new(registers, named, settings.DryRun, timeout)
+            : throw new AdminException(AdminFailure.Refused, problem);
     }
 
     /// <summary>The import has no types, so it can neither convert a payload nor prove that it is read whole.</summary>
-    /// <exception cref="CommandFailedException">A storage has another serializer than its source.</exception>
+    /// <exception cref="AdminException">A storage has another serializer than its source.</exception>
     public void RequireSameSerializer(bool isWaived)
     {
         if (!isWaived && moves.Find(static move => move.Converts) is { } other)
         {
-            throw new CommandFailedException(
-                ExitCodes.Refused,
+            throw new AdminException(
+                AdminFailure.Refused,
                 $"The serializer of {other.Subject} is not that of its source, and the import copies payloads as " +
                 "they are. Copy the states with IGrainStateMover, which converts and checks them. If the serializer " +
                 "reads the source's payloads without a loss, add --any-serializer.");

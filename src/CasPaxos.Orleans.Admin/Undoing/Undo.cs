@@ -1,9 +1,9 @@
 using CasPaxos.Changes;
-using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The steps of an undo, in their order (rule 50). After a failure, all of them can be repeated.</summary>
 /// <param name="registers">The cluster.</param>
@@ -12,19 +12,20 @@ namespace CasPaxos.Client;
 /// <param name="survey">Of that file.</param>
 /// <param name="deactivate">Returns when the silos have deactivated a grain or a type, or have not answered.</param>
 internal sealed class Undo(
-    IRegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Func<GrainOwner, Task> deactivate)
+    IRegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Func<SelectedGrain, Task> deactivate)
 {
     /// <summary>Fills the plan.</summary>
     /// <param name="applies">False for a preview, which disturbs no grain.</param>
     /// <param name="stop">Stops the work.</param>
     public async Task PlanAsync(bool applies, CancellationToken stop)
     {
-        await plan.CompareAsync(past, survey, stop);
+        await plan.CompareAsync(past, survey, applies, stop);
         if (applies && plan.Owner is { } owner)
         {
             // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
             await deactivate(owner);
-            await plan.CompareAsync(past, survey, stop);
+            await plan.SurveyAsync(stop);
+            await plan.CompareAsync(past, survey, applies, stop);
         }
     }
 

@@ -1,7 +1,6 @@
-using CasPaxos.Orleans;
 using CasPaxos.Registers;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>
 /// Finds the silos of a service that may run grains. Nobody declares the silos of a killed cluster dead if the next one

@@ -1,4 +1,4 @@
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>
 /// Assigns states to grain types. The rows contain neither the type of the grain nor the kind of its key.
@@ -23,7 +23,7 @@ internal sealed class StateMappings(bool anyHash)
     public IEnumerable<string> States => _grains.Keys;
 
     /// <summary>Reads the mappings, each as <c>NAME=GRAINTYPE:KEYKIND</c>.</summary>
-    /// <exception cref="CommandFailedException">A mapping is malformed, or contradicts another one.</exception>
+    /// <exception cref="AdminException">A mapping is malformed, or contradicts another one.</exception>
     public static StateMappings Parse(IReadOnlyCollection<string> texts, bool anyHash)
     {
         var mappings = new StateMappings(anyHash);
@@ -33,20 +33,20 @@ internal sealed class StateMappings(bool anyHash)
             var equals = colon < 0 ? -1 : text.LastIndexOf('=', colon);
             if (equals < 1 || colon < equals + 2 || !Kinds.TryGetValue(text[(colon + 1)..], out var kind))
             {
-                throw CommandFailedException.Usage(
+                throw AdminException.Invalid(
                     $"'{text}' is not NAME=GRAINTYPE:KEYKIND, such as cart=basket:string. KEYKIND must be one of " +
                     $"{string.Join(", ", Kinds.Keys)}.");
             }
 
             if (!mappings.Add(text[..equals], GrainType.Create(text[(equals + 1)..colon]), kind))
             {
-                throw CommandFailedException.Usage(
+                throw AdminException.Invalid(
                     $"State '{text[..equals]}' has two grain types with keys of kind {text[(colon + 1)..]}. The " +
                     "rows do not show which of them they belong to.");
             }
         }
 
-        return texts.Count > 0 ? mappings : throw CommandFailedException.Usage(
+        return texts.Count > 0 ? mappings : throw AdminException.Invalid(
             "Name the grain types of the states: --state NAME=GRAINTYPE:KEYKIND, such as cart=basket:string.");
     }
 

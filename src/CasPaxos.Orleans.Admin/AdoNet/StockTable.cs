@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Npgsql;
 using NpgsqlTypes;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>A row of Orleans' ADO.NET storage.</summary>
 /// <param name="ServiceId">The id of the grain's service.</param>

@@ -3,7 +3,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>Creates the registers of imported states, whether the new or the present state is in parts.</summary>
 internal static class StateWrites

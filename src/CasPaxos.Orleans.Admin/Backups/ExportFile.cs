@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using CasPaxos.Registers.Maintenance;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>
 /// An export on a disk. It is written to <c>NAME.partial</c>, and gets its name when it is complete and synced. So a
@@ -16,12 +16,12 @@ internal sealed class ExportFile : IDisposable
     /// <param name="path">The name of the complete file. If it ends with <c>.gz</c>, the file is packed.</param>
     /// <param name="header">Describes the export.</param>
     /// <param name="resume">True to keep the registers that an earlier run has written.</param>
-    /// <exception cref="CommandFailedException">The file exists, or the earlier run was another export.</exception>
+    /// <exception cref="AdminException">The file exists, or the earlier run was another export.</exception>
     public ExportFile(string path, ExportHeader header, bool resume)
     {
         if (Path.Exists(path))
         {
-            throw CommandFailedException.Usage($"{path} exists. Choose another name, or delete it.");
+            throw AdminException.Invalid($"{path} exists. Choose another name, or delete it.");
         }
 
         (_path, _partial) = (path, Open($"{path}.partial"));
@@ -35,6 +35,8 @@ internal sealed class ExportFile : IDisposable
             return _partial;
         });
     }
+
+    public string FullPath => Path.GetFullPath(_path);
 
     public ExportTally Tally { get; }
 
@@ -104,9 +106,9 @@ internal sealed class ExportFile : IDisposable
             var found = reader.Header;
             if ((found.Kind, found.ClusterId, found.Prefix) != (header.Kind, header.ClusterId, header.Prefix))
             {
-                throw CommandFailedException.Usage(
-                    $"{_partial.Name} belongs to the {Job.NameOf(found.Kind)} of cluster {found.ClusterId} with the " +
-                    $"prefix '{found.Prefix}'. Repeat that command, or leave --resume out.");
+                throw AdminException.Invalid(
+                    $"{_partial.Name} belongs to the {found.Kind.ToString().ToLowerInvariant()} of cluster " +
+                    $"{found.ClusterId} with the prefix '{found.Prefix}'. Repeat that command, or leave --resume out.");
             }
 
             while (reader.Read() is not null)
@@ -139,7 +141,7 @@ internal static class UserFiles
     /// <summary>The name that stands for standard input or output.</summary>
     public const string Standard = "-";
 
-    /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
+    /// <exception cref="AdminException">The file cannot be opened.</exception>
     public static FileStream Open(string path, FileStreamOptions options)
     {
         try
@@ -148,7 +150,7 @@ internal static class UserFiles
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw CommandFailedException.Usage($"The file cannot be opened. {failure.Message}");
+            throw AdminException.Invalid($"The file cannot be opened. {failure.Message}");
         }
     }
 }

@@ -4,7 +4,7 @@ using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The result of importing a row.</summary>
 internal enum RowResult
@@ -71,7 +71,7 @@ internal sealed class StateImport(
     public long Count(string state, RowResult result) => _results.GetValueOrDefault((state, result));
 
     /// <summary>Copies the rows, several at a time.</summary>
-    /// <exception cref="CommandFailedException">A register could not be reached. Earlier rows are imported.</exception>
+    /// <exception cref="AdminException">A register could not be reached. Earlier rows are imported.</exception>
     public Task RunAsync(IAsyncEnumerable<StockRow> rows, CancellationToken cancellationToken) =>
         Parallel.ForEachAsync(
             rows,
@@ -247,12 +247,13 @@ internal sealed class StateImport(
             : (RowResult.Conflict, $"it contains another state, at ETag {current.ETag}");
     }
 
-    private static CommandFailedException Failure(GrainStateKey key, Outcome outcome) => outcome switch
+    private static AdminException Failure(GrainStateKey key, Outcome outcome) => outcome switch
     {
-        Outcome.Unknown unknown => new CommandFailedException(
-            ExitCodes.Unknown, $"It is not known whether register '{key.Register}' was written. {unknown.Reason}"),
-        Outcome.Unavailable unavailable => new CommandFailedException(
-            ExitCodes.Unavailable, $"Unavailable: register '{key.Register}' was not written. {unavailable.Reason}"),
+        Outcome.Unknown unknown => new AdminException(
+            AdminFailure.OutcomeUnknown,
+            $"It is not known whether register '{key.Register}' was written. {unknown.Reason}"),
+        Outcome.Unavailable unavailable => new AdminException(
+            AdminFailure.Unavailable, $"Unavailable: register '{key.Register}' was not written. {unavailable.Reason}"),
         _ => throw new System.Diagnostics.UnreachableException(),
     };
 }

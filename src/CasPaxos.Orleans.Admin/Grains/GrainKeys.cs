@@ -1,10 +1,7 @@
-using System.Net;
-using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Storage;
 
-namespace CasPaxos.Orleans.Forgetting;
+namespace CasPaxos.Orleans.Storage;
 
 /// <summary>What a key would be for a grain.</summary>
 internal enum GrainKeyKind
@@ -25,24 +22,20 @@ internal enum GrainKeyKind
 /// </summary>
 internal sealed class GrainKeys
 {
-    /// <summary>A slash, a number sign, and the digits of a SHA-256.</summary>
-    private const int HashChars = 66;
-
     private const int PrefixCharsMax = 64;
 
     /// <summary>The journals of durable jobs lie among those of grains.</summary>
-    private const string JobShards = OrleansInternals.Jobs.JournalPrefix + "shards/";
+    public const string JobShards = OrleansInternals.Jobs.JournalPrefix + "shards/";
 
-    private readonly string _service;
     private readonly string _stem;
 
     public GrainKeys(string service, GrainId grain)
     {
-        (Service, Grain, _service) = (service, grain, $"/{Escape(Encoding.UTF8.GetBytes(service))}");
-        _stem = $"{_service}/{Escape(grain.Type.AsSpan())}/{Escape(grain.Key.AsSpan())}/";
+        (Service, Grain) = (service, grain);
+        _stem = GrainStateKey.PrefixOf(prefix: "", service, grain);
         Reminders = new ReminderKeys(service).PrefixOf(grain);
-        Journals = $"{LogKeys.Prefix}orleans/journals/{Uri.EscapeDataString(service)}/";
-        EventsName = NameEvents(service, grain);
+        Journals = LogKeys.Prefix + GrainLogNames.JournalsPrefixOf(service);
+        EventsName = GrainLogNames.EventsOf(service, grain);
         Events = LogKeys.Of(EventsName);
     }
 
@@ -60,18 +53,24 @@ internal sealed class GrainKeys
 
     public RegisterKey Events { get; }
 
-    /// <summary>Returns the name of a grain's events. Names are stored forever, so it must not change.</summary>
-    public static string NameEvents(string service, GrainId grain)
-    {
-        var name = $"orleans/events/{Encode(Encoding.UTF8.GetBytes(service))}/" +
-            $"{Encode(grain.Type.AsSpan())}/{Encode(grain.Key.AsSpan())}";
-        return name.Length <= LogKeys.NameBytesMax
-            ? name
-            : $"orleans/events/#{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(name)))}";
+    /// <summary>Returns prefixes that cover all grains of a type. Other grains may have them too.</summary>
+    public static IEnumerable<string> PrefixesOf(StoredService service, GrainType type) => Fitting(
+    [
+        .. service.Storages.Select(storage => GrainStateKey.PrefixOf(storage, service.Id, type)),
+        .. service.Storages.Select(storage => GrainStateKey.HashPrefixOf(storage, service.Id)),
+        .. service.Journals.Select(folder => LogKeys.PrefixOf($"{folder[LogKeys.Prefix.Length..]}{type}/")),
+        LogKeys.PrefixOf(GrainLogNames.EventsPrefixOf(service.Id, type)),
+        new ReminderKeys(service.Id).Prefix,
+    ]);
 
-        static string Encode(ReadOnlySpan<byte> bytes) =>
-            Encoding.ASCII.GetString(WebUtility.UrlEncodeToBytes(bytes.ToArray(), 0, bytes.Length));
-    }
+    /// <summary>Returns prefixes that cover all its registers. Other grains may have them too.</summary>
+    public IEnumerable<string> PrefixesIn(StoredService service) =>
+    [
+        .. service.Storages.SelectMany(PrefixesIn),
+        .. service.Journals.Select(folder => JournalIn(folder)?.Text).OfType<string>(),
+        Events.Text,
+        Reminders,
+    ];
 
     /// <summary>Returns null for a key that is surely not the grain's.</summary>
     public GrainKeyKind? KindOf(string key) =>
@@ -81,8 +80,7 @@ internal sealed class GrainKeys
             ? key == JournalIn(key[..(key.IndexOf('/', Journals.Length) + 1)])?.Text ? GrainKeyKind.Journal : null
         : StorageOf(key) is not { } storage ? null
         : IsStateName(storage, key) ? GrainKeyKind.State
-        : HashedIn(storage) is var hashed && IsDirectlyIn(key, hashed) && key.Length == hashed.Length + HashChars - 2
-            ? GrainKeyKind.Hashed
+        : GrainStateKey.IsHashed(key) && IsDirectlyIn(key, HashedIn(storage)) ? GrainKeyKind.Hashed
         : null;
 
     /// <summary>True for the whole name of one of its states in a storage.</summary>
@@ -96,8 +94,7 @@ internal sealed class GrainKeys
             : null;
 
     /// <summary>Returns the prefixes that cover its states in a storage.</summary>
-    public IEnumerable<string> PrefixesIn(string storage) => new[] { storage + _stem, HashedIn(storage) }
-        .Where(static prefix => Encoding.UTF8.GetByteCount(prefix) <= RegisterKey.BytesMax);
+    public IEnumerable<string> PrefixesIn(string storage) => Fitting([storage + _stem, HashedIn(storage)]);
 
     /// <summary>Returns the key of its journal in a journal storage; null if it can have none.</summary>
     /// <param name="folder"><see cref="Journals"/>, the name of the storage, and a slash.</param>
@@ -111,16 +108,9 @@ internal sealed class GrainKeys
     private static bool IsDirectlyIn(string key, string folder) =>
         key.StartsWith(folder, StringComparison.Ordinal) && key.IndexOf('/', folder.Length) < 0;
 
-    private static string Escape(ReadOnlySpan<byte> bytes)
-    {
-        var text = new StringBuilder();
-        GrainStateKey.Escape(text, bytes);
-        return text.ToString();
-    }
+    /// <summary>A state with a longer name has a hash in its key.</summary>
+    private static IEnumerable<string> Fitting(string[] prefixes) =>
+        prefixes.Where(static prefix => Encoding.UTF8.GetByteCount(prefix) <= RegisterKey.BytesMax);
 
-    /// <summary>A key with a hash has the service only if that fits.</summary>
-    private string HashedIn(string storage) =>
-        Encoding.UTF8.GetByteCount(storage + _service) + HashChars <= RegisterKey.BytesMax
-            ? $"{storage}{_service}/#"
-            : $"{storage}/#";
+    private string HashedIn(string storage) => GrainStateKey.HashPrefixOf(storage, Service);
 }

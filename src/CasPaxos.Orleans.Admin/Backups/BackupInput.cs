@@ -1,0 +1,164 @@
+using CasPaxos.Logs.Formats;
+using CasPaxos.Registers.Backups;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>Reads a file of export, backup or salvage, or one moment of a continuous backup.</summary>
+/// <param name="source">What to read.</param>
+/// <param name="note">Learns which moment is read, and gets warnings.</param>
+internal sealed class BackupInput(BackupSource source, Action<string> note)
+{
+    /// <summary>Begins the message for a damaged file.</summary>
+    public string Refusal { get; init; } = AdminException.Refused;
+
+    /// <summary>Opens a pipe in place of the file; null for none.</summary>
+    public Func<Stream>? OpenPipe { get; init; }
+
+    /// <summary>True unless the text names a file or standard input.</summary>
+    public static bool IsPlace(string text) => BackupPlace.IsAddress(text) || Directory.Exists(text.Trim());
+
+    /// <summary>
+    /// Returns a stream that can seek. The checksum is at the end, so a pipe or a chain is read completely before
+    /// anything of it is used.
+    /// </summary>
+    /// <exception cref="AdminException">The file cannot be read.</exception>
+    public Task<Stream> OpenAsync(CancellationToken stop) => IsPlace(source.Location)
+        ? ReadAsync(
+            own: null,
+            (header, lines) => new ExportContent(header, lines).SpoolAsync(new(TimeProvider.System), stop),
+            stop)
+        : RefuseDamageAsync(() => OpenFileAsync(stop));
+
+    /// <summary>Gives a function the lines of the file or of the moment. It must enumerate them to their end.</summary>
+    /// <param name="own">The cluster whose continuous backup comes first; null for none.</param>
+    /// <param name="use">The function.</param>
+    /// <param name="stop">Stops the work.</param>
+    public Task<T> ReadAsync<T>(
+        Guid? own, Func<ExportHeader, IEnumerable<ExportLine>, Task<T>> use, CancellationToken stop) =>
+        RefuseDamageAsync(async () =>
+        {
+            if (IsPlace(source.Location))
+            {
+                using var store = OpenPlace(out var place);
+                using var chain = await OpenMomentAsync(store, place, own, stop);
+                return await use(chain.Header, chain.Lines);
+            }
+
+            await using var file = await OpenFileAsync(stop);
+            using var reader = new ExportReader(file);
+            return await use(reader.Header.RequireWhole(), reader.ReadAll());
+        });
+
+    /// <summary>Lists the files of a continuous backup.</summary>
+    public async Task<BackupCatalog> ListAsync(CancellationToken stop)
+    {
+        using var store = OpenPlace(out var place);
+        return new BackupCatalog(place, await store.ListAsync("", stop));
+    }
+
+    /// <summary>Reads and checks the whole file.</summary>
+    /// <exception cref="AdminException">It is damaged, or not complete.</exception>
+    public ExportSurvey Survey(Stream file, Func<RegisterKey, bool>? wants, CancellationToken stop)
+    {
+        try
+        {
+            return new ExportSurvey(file, wants, new LogSurvey(), stop);
+        }
+        catch (InvalidDataException wrong)
+        {
+            throw AdminException.Invalid($"{Refusal} {wrong.Message}");
+        }
+    }
+
+    private static T RefuseFormat<T>(Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (FormatException wrong)
+        {
+            throw AdminException.Invalid(wrong.Message);
+        }
+    }
+
+    /// <summary>Fills a scratch file, and closes the input.</summary>
+    private static async Task<Stream> CopyAsync(Stream input, Func<Stream, Task> fill)
+    {
+        try
+        {
+            return await ScratchFile.FillAsync(fill);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException(
+                $"Nothing was changed. The {(input.CanSeek ? "file" : "pipe")} cannot be copied to " +
+                $"{Path.GetTempPath()}: {(failure.InnerException ?? failure).Message} " +
+                "Set TMPDIR to a folder with room for it.",
+                failure);
+        }
+        finally
+        {
+            await input.DisposeAsync();
+        }
+    }
+
+    private BackupKeys? ReadKeys() =>
+        source.KeyFile?.Trim() is [_, ..] path ? RefuseFormat(() => BackupKeys.Read(path)) : null;
+
+    private ChainStore OpenPlace(out BackupPlace place)
+    {
+        place = RefuseFormat(() => new BackupPlace(source.Location));
+        var keys = ReadKeys();
+        return new ChainStore(place.Open()) { Keys = keys };
+    }
+
+    private async Task<ChainReader> OpenMomentAsync(
+        ChainStore store, BackupPlace place, Guid? own, CancellationToken stop)
+    {
+        var catalog = new BackupCatalog(place, await store.ListAsync("", stop));
+        var choice = await catalog.ChooseAsync(store, source.At, own, stop);
+        note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {choice.Chain.Count - 1:N0} " +
+            $"increments, {choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
+        var isPlain = store.Keys is not null && choice.Chain.Any(static file => !file.IsEncrypted);
+        foreach (var warning in choice.Warnings.Concat(
+            isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
+        {
+            note($"Warning: {warning}");
+        }
+
+        return await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);
+    }
+
+    private async Task<T> RefuseDamageAsync<T>(Func<Task<T>> read)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (InvalidDataException wrong)
+        {
+            throw AdminException.Invalid($"{Refusal} {wrong.Message}");
+        }
+    }
+
+    private async Task<Stream> OpenFileAsync(CancellationToken stop)
+    {
+        var input = OpenPipe?.Invoke() ?? UserFiles.Open(source.Location, new FileStreamOptions());
+        if (source.At is not null)
+        {
+            await input.DisposeAsync();
+            throw AdminException.Invalid(
+                "A file has only one moment. Leave --at out, or name the place of a continuous backup.");
+        }
+
+        // WaitAsync is needed, because a read from a pipe ignores the token.
+        var file = input.CanSeek
+            ? input
+            : await CopyAsync(input, copy => input.CopyToAsync(copy, stop).WaitAsync(stop));
+        return BackupCipher.IsEncrypted(file)
+            ? await CopyAsync(file, copy => BackupCipher.DecryptAsync(file, copy, ReadKeys(), stop))
+            : file;
+    }
+}

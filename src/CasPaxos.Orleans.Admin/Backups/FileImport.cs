@@ -1,0 +1,63 @@
+using CasPaxos.Registers;
+using CasPaxos.Registers.Healing;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>What an import, a restore and an undo must know about the registers of Orleans.</summary>
+internal static class FileImport
+{
+    public static ImportOptions NewOptions() =>
+        new(AdminCluster.Operator, ReservedKeys.OfProcesses) { Keep = new RestoredMembership().Keep };
+
+    /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
+    /// <exception cref="AdminException">It may not.</exception>
+    public static async Task<Importer> CheckAsync(
+        RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
+    {
+        try
+        {
+            return await Importer.CheckAsync(registers, file, survey, options, stop);
+        }
+        catch (InvalidOperationException wrong)
+        {
+            throw AdminException.Refuse(wrong.Message);
+        }
+    }
+
+    /// <summary>Runs an importer, and returns each register that has not got the value of the file.</summary>
+    public static async IAsyncEnumerable<ImportProblem> RunAsync(
+        RegisterClient registers,
+        Importer importer,
+        ImportOptions options,
+        Pace pace,
+        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken stop)
+    {
+        if (options is { IsRestore: true, DryRun: false })
+        {
+            await HealingRecord.StartAsync(registers, stop); // Its silos will not find it empty.
+        }
+
+        await foreach (var problem in importer.RunAsync(pace, stop).SelectMany(static page => page))
+        {
+            yield return problem;
+        }
+    }
+
+    /// <summary>Returns what an operator must know about an import that has ended.</summary>
+    public static IEnumerable<string> ListWarnings(ImportSummary summary, ImportOptions options)
+    {
+        if (options is { Prefix: not "", After: null }
+            && summary.Counts.All(static one => one.Key == ImportResult.Skipped || one.Value == 0))
+        {
+            yield return $"Warning: the file has nothing to import under '{ShellText.Escape(options.Prefix)}'. The " +
+                "keys of grain states begin with 'grains/', and those of logs with 'caspaxos/logs/'.";
+        }
+
+        if (summary.MetSilos)
+        {
+            yield return "Warning: the application's silos had joined before the restore. Restart those that still " +
+                "run, because their grains may have missed their states. With --init, silos wait for the restore.";
+        }
+    }
+}

@@ -1,0 +1,123 @@
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>The registers of what an operator has named for an undo: a grain, a grain type or one key.</summary>
+/// <param name="grains">Null for a key.</param>
+/// <param name="serviceId">Null if the data must show it.</param>
+internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
+{
+    private readonly Dictionary<(string, GrainType), (SelectedGrain Grain, GrainKeys? Keys)[]> _candidates = [];
+
+    /// <summary>Registers whose key and value may not show their grain.</summary>
+    private readonly Dictionary<string, GrainOwner> _hashed = [];
+
+    private readonly HashSet<(SelectedGrain Grain, bool IsJournal)> _found = [];
+    private readonly HashSet<string> _storages = [];
+
+    public GrainSelector? Grains => grains;
+
+    /// <summary>Null for grains.</summary>
+    public string? Key { get; private init; }
+
+    /// <summary>What <see cref="SurveyAsync"/> has found.</summary>
+    public List<StoredService> Services { get; private set; } = [];
+
+    public static UndoTarget OfKey(string key) => SystemKeys.Contains(new RegisterKey(key))
+        || ReservedKeys.OfProcesses.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal))
+            ? throw AdminException.Invalid(
+                $"'{ShellText.Escape(key)}' describes the cluster or a running process, and cannot be undone.")
+            : new(grains: null, serviceId: null) { Key = key };
+
+    /// <summary>Learns from the cluster where the grains have their registers, and whose the hashed keys are.</summary>
+    public async Task SurveyAsync(IRegisterClient registers, CancellationToken stop)
+    {
+        var stored = new StoredGrains(registers);
+        Services = grains is null ? [] : await stored.ListServicesAsync(serviceId, stop);
+        foreach (var service in Services)
+        {
+            await foreach (var (register, owner) in stored.ListHashedAsync(service, stop)
+                .Where(one => Match(one.Register.Key.Text, one.Owner).Any()))
+            {
+                _hashed[register.Key.Text] = owner;
+            }
+
+            foreach (var grain in ListCandidates(service).Where(static grain => grain.Key is not null))
+            {
+                _hashed[new GrainKeys(service.Id, grain.Id).Events.Text] =
+                    new(service.Id, grain.Id, GrainKeyKind.Events);
+            }
+        }
+    }
+
+    /// <summary>Returns prefixes that cover its present registers. Other registers may have them too.</summary>
+    public IEnumerable<string> ListPrefixes() => Key is not null ? [Key] :
+        from stored in Services
+        let service = stored with { Storages = [.. stored.Storages.Union(_storages)] }
+        from grain in ListCandidates(service)
+        from prefix in grain.Key is null
+            ? GrainKeys.PrefixesOf(service, grain.Type)
+            : new GrainKeys(service.Id, grain.Id).PrefixesIn(service)
+        select prefix;
+
+    public GrainOwner? FindOwner(string key, ReadOnlyMemory<byte> value) =>
+        _hashed.GetValueOrDefault(key) ?? GrainOwner.Of(key, value);
+
+    /// <summary>True for a register of any grain that may be meant. That grain counts as found from now on.</summary>
+    public bool Take(string key, ReadOnlyMemory<byte> value)
+    {
+        if (grains is null || FindOwner(key, value) is not { } owner)
+        {
+            return key == Key;
+        }
+
+        // An application's own keys can hide a storage from the survey.
+        if (owner.IsState && GrainKeys.StorageOf(key) is { } storage)
+        {
+            _storages.Add(storage);
+        }
+
+        var matches = Match(key, owner).ToList();
+        _found.UnionWith(matches.Select(grain => (grain, owner.Kind == GrainKeyKind.Journal)));
+        return matches.Count > 0;
+    }
+
+    /// <summary>Returns the one grain or type that was found; see <see cref="GrainSelector.Choose"/>.</summary>
+    public SelectedGrain? Choose(bool changes) => grains?.Choose(_found, changes);
+
+    private IEnumerable<SelectedGrain> ListCandidates(StoredService service) =>
+        grains!.ListCandidates(service.Id, service.Types.Union(_found.Select(static one => one.Grain.Type)));
+
+    private IEnumerable<SelectedGrain> Match(string key, GrainOwner owner)
+    {
+        foreach (var type in owner.ListPossibleTypes().Where(_ => (serviceId ?? owner.Service) == owner.Service))
+        {
+            foreach (var (grain, keys) in FindCandidates(owner.Service, type))
+            {
+                if (keys is null || (owner.IsState ? owner.Id == keys.Grain : keys.KindOf(key) == owner.Kind))
+                {
+                    yield return grain;
+                }
+            }
+
+            // The journals of the type eu/customer are not those of the type eu.
+            if (grains!.IsWholeType && Services.Exists(service => service.Types.Contains(type)))
+            {
+                yield break;
+            }
+        }
+    }
+
+    private (SelectedGrain Grain, GrainKeys? Keys)[] FindCandidates(string service, GrainType type)
+    {
+        if (_candidates.TryGetValue((service, type), out var known))
+        {
+            return known;
+        }
+
+        var found = grains!.ListCandidates(service, type)
+            .Select(grain => (grain, grain.Key is null ? null : new GrainKeys(service, grain.Id))).ToArray();
+        return found.Length == 0 ? [] : _candidates[(service, type)] = found;
+    }
+}
