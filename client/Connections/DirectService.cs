@@ -22,14 +22,11 @@ internal sealed class DirectService : IRegisterService
     private DirectService(OpenedCluster cluster, ConnectionSettings.Direct settings, ChangeCatalog? catalog)
     {
         (_cluster, _settings) = (cluster, settings);
-        _registers = new RegisterClient(
-            cluster.Configuration,
-            shards: 1,
-            (configuration, _) => [.. cluster.Open(configuration).Select(slot => slot?.Acceptor)],
-            static _ => 0,
-            catalog,
-            new RegisterClientOptions { Timeout = settings.Timeout });
+        Admin = AdminCluster.Of(cluster, catalog, new() { Timeout = settings.Timeout }) with { FindNode = FindNode };
+        _registers = Admin.Client;
     }
+
+    public AdminCluster Admin { get; }
 
     public IRegisterClient Registers => _registers;
 
@@ -51,7 +48,7 @@ internal sealed class DirectService : IRegisterService
         FindStore(_settings, address, slot: 0) is { } store ? new(store, _cluster.Members.Servers) : null;
 
     public Task<SlotStatus> StatusOfAsync(Configuration configuration, int slot, CancellationToken cancellationToken) =>
-        _cluster.Open(configuration)[slot]!.StatusAsync(cancellationToken);
+        Admin.StatusOfAsync(configuration, slot, cancellationToken);
 
     /// <summary>Opens the slots: databases, nodes, or some of each.</summary>
     /// <param name="settings">The slots.</param>

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using CasPaxos.Grpc;
-using CasPaxos.Healing;
-using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Teams;
 
 namespace CasPaxos.Client;
@@ -37,7 +35,6 @@ internal static class DrainCommand
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        var (rate, patience) = GrowCommand.ReadPace(context);
         var request = new DrainRequest(ReadNodes(context), context.Get(Teams) ?? []);
         var cancels = context.Get(Cancel);
         if (cancels == (request.Nodes.Count + request.Teams.Count > 0))
@@ -45,70 +42,22 @@ internal static class DrainCommand
             throw CommandFailedException.Usage("Name the nodes, or their --team. Or use --cancel alone.");
         }
 
-        await using var service = await context.ConnectDirectAsync();
-        var run = new GrowthRun(context, service, rate, patience);
-        var (view, healing) = await run.LookAsync();
-        if (context.Get(GrowCommand.DryRun))
+        return await GrowCommand.RunWithAsync(context, async (run, report) =>
         {
-            return Preview(context, view, Intend(healing).ToWishes());
-        }
-
-        var draining = (await run.RecordAsync(Intend)).Draining;
-        await run.RunAsync((now, record) => Plan(now, record.ToWishes(), draining, run.MayShareMachine));
-        context.Printer.Note(
-            cancels ? "No node is drained."
-            : draining.Count == 0 ? "The team is dissolved already."
-            : $"These nodes may be removed: {string.Join(", ", draining)}");
-        await run.RecordAsync(request.Close);
-        return ExitCodes.Applied;
-
-        HealingRecord Intend(HealingRecord record)
-        {
-            try
+            var plan = new DrainPlan(run, request);
+            if (context.Get(GrowCommand.DryRun))
             {
-                return cancels ? DrainRequest.Cancel(record) : request.AddTo(record, view);
+                var (draining, leaving, lines) = await plan.PreviewAsync();
+                return context.Finish(ExitCodes.Applied, new { draining, leaving }, [.. lines, "Nothing was changed."]);
             }
-            catch (InvalidOperationException refused)
+
+            await plan.RunAsync((members, conclusion) =>
             {
-                throw GrowCommand.Refuse(refused.Message);
-            }
-        }
-    }
-
-    /// <summary>Follows the recorded wishes, which another command may have changed since this one began.</summary>
-    private static HealingStep? Plan(HealingView view, Wishes wishes, IReadOnlyList<string> own, bool mayShareMachine)
-    {
-        var configuration = view.Record.Configuration;
-        if (own.Except(wishes.Draining).Any(node => configuration.Members.Any(member => member.Address == node)))
-        {
-            throw new CommandFailedException(
-                ExitCodes.Refused, "The drain was cancelled. Remove no node. Repeat the command to begin again.");
-        }
-
-        // Once the nodes have left, the trouble of some other team does not make the drain fail.
-        var step = Growth.Plan(view, wishes with { MayGrow = false }, mayShareMachine);
-        return step is HealingStep.Warn && own.Count > 0 && !Drains.IsUnderWay(configuration, wishes) ? null : step;
-    }
-
-    private static int Preview(CommandContext context, HealingView view, Wishes wishes)
-    {
-        var (draining, leaving) = (wishes.Draining, Drains.FindLeaving(view.Record.Configuration, wishes));
-        var freed = Drains.MembersOf(view.Record.Configuration, leaving).Select(static member => member.Address);
-        string[] ending =
-            Drains.FindTakeBack(view.Record, wishes) is null ? [] : ["The change under way would be taken back."];
-        return context.Finish(
-            ExitCodes.Applied,
-            new { draining, leaving },
-            [
-                .. ending,
-                .. draining.Select(static node => $"{node} would be drained."),
-                .. leaving.Select(static team => $"Team {team} would give its share away, and be dissolved."),
-                .. freed.Except(draining)
-                    .Select(static node => $"{node} would become a spare, and may replace a drained member."),
-                .. view.Members.Where(static member => !member.Serves)
-                    .Select(static member => $"Slot {member.Slot} does not serve, so the drain may wait."),
-                "Nothing was changed.",
-            ]);
+                report.Members(members);
+                context.Printer.Note(conclusion);
+            });
+            return ExitCodes.Applied;
+        });
     }
 
     private static List<string> ReadNodes(CommandContext context) =>

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using CasPaxos.Healing;
-using CasPaxos.Partitions;
-using CasPaxos.Registers.Healing;
 
 namespace CasPaxos.Client;
 
@@ -9,9 +7,6 @@ namespace CasPaxos.Client;
 internal static class GrowCommand
 {
     private const int WaitSecondsMax = 86_400;
-
-    private const string Draining =
-        "Nodes are being drained. Finish that first, or run 'caspaxos cluster drain --cancel'.";
 
     private static readonly Option<int?> To = new("--to")
     {
@@ -48,83 +43,37 @@ internal static class GrowCommand
         Wait,
         DryRun);
 
-    /// <summary>Reads the options that growing and draining share.</summary>
-    public static (int? Rate, TimeSpan Patience) ReadPace(CommandContext context) =>
-        context.Get(Wait) is < 0 or > WaitSecondsMax
-            ? throw CommandFailedException.Usage($"--wait is {context.Get(Wait)}, but must be 0 to {WaitSecondsMax}.")
-            : (Job.ReadRate(context, Rate), TimeSpan.FromSeconds(context.Get(Wait)));
-
-    public static CommandFailedException Refuse(string why) =>
-        new(ExitCodes.Refused, $"Refused, nothing was changed. {why}");
-
-    private static async Task<int> RunAsync(CommandContext context)
+    /// <summary>Connects with the options that growing and draining share, and runs one of them.</summary>
+    public static async Task<int> RunWithAsync(CommandContext context, Func<GrowthRun, ClusterReport, Task<int>> work)
     {
-        var (rate, patience) = ReadPace(context);
+        var request = context.Get(Wait) is < 0 or > WaitSecondsMax
+            ? throw CommandFailedException.Usage($"--wait is {context.Get(Wait)}, but must be 0 to {WaitSecondsMax}.")
+            : new GrowthRequest { Rate = Job.ReadRate(context, Rate), Wait = TimeSpan.FromSeconds(context.Get(Wait)) };
         await using var service = await context.ConnectDirectAsync();
-        var run = new GrowthRun(context, service, rate, patience);
-        var (view, healing) = await run.LookAsync();
-        var (members, spares) = (view.Record.Configuration.After.Count, CountSpares(view, healing));
-        var wanted = context.Get(To) ?? members + (spares / Team.Size * Team.Size);
-        if (FindRefusal(view, healing, members, wanted) is { } refusal)
+        var report = new ClusterReport(context.Printer);
+        try
         {
-            throw Refuse(refusal);
+            return await work(new(service.Admin, request, context.Printer.Note, report.Report, context.Token), report);
         }
-
-        var first = view.Record.Change is null ? Plan(view, healing) : new HealingStep.Warn("A change is under way.");
-        if (first is null && context.Get(To) is null)
+        catch (OperationCanceledException) when (context.Token.IsCancellationRequested && !context.Get(DryRun))
         {
-            throw Refuse(ExplainLack(spares, Team.Size));
-        }
-
-        if (context.Get(DryRun))
-        {
-            var teams = (first as HealingStep.Form)?.Teams ?? [];
-            return context.Finish(
-                ExitCodes.Applied,
-                new { members, wanted, teams, obstacle = (first as HealingStep.Warn)?.Why },
-                [
-                    $"The cluster has {members} members, and would have {wanted}.",
-                    .. teams.Select(static team => $"New team: {string.Join(", ", team)}"),
-                    .. first is HealingStep.Warn ? [$"It would wait: {first.Why}"] : Array.Empty<string>(),
-                    "Nothing was changed.",
-                ]);
-        }
-
-        await run.RunAsync(Plan);
-        return ExitCodes.Applied;
-
-        HealingStep? Plan(HealingView now, HealingRecord record)
-        {
-            if (Drains.IsUnderWay(now.Record.Configuration, record.ToWishes()))
-            {
-                throw new CommandFailedException(ExitCodes.Refused, $"Growing has stopped. {Draining}");
-            }
-
-            var (lacking, ready) = (wanted - now.Record.Configuration.Slots, CountSpares(now, record));
-            var wishes = record.ToWishes() with { MayGrow = lacking > 0, SparesKept = ready - lacking };
-            return lacking > ready
-                ? new HealingStep.Warn(ExplainLack(ready, lacking))
-                : Growth.Plan(now, wishes, run.MayShareMachine);
+            throw new CommandFailedException(ExitCodes.Interrupted, $"Interrupted. {GrowthRun.Advice}");
         }
     }
 
-    private static int CountSpares(HealingView view, HealingRecord healing) =>
-        Growth.FindSpares(view, healing.Draining).Count;
+    private static Task<int> RunAsync(CommandContext context) => RunWithAsync(context, async (run, report) =>
+    {
+        var plan = await GrowPlan.MakeAsync(run, context.Get(To));
+        if (context.Get(DryRun))
+        {
+            var teams = (plan.First as HealingStep.Form)?.Teams ?? [];
+            return context.Finish(
+                ExitCodes.Applied,
+                new { plan.Members, plan.Wanted, teams, obstacle = (plan.First as HealingStep.Warn)?.Why },
+                [.. plan.Describe(), "Nothing was changed."]);
+        }
 
-    private static string ExplainLack(int ready, int needed) =>
-        $"{ready} spares are ready, but {needed} are needed. Start further nodes with the setting CanBeSpare. " +
-        "'caspaxos cluster auto' lists them.";
-
-    private static string? FindRefusal(HealingView view, HealingRecord healing, int members, int wanted) =>
-        wanted < members
-            ? $"--to is {wanted}, but the cluster has {members} members. 'caspaxos cluster drain' removes nodes."
-        : (wanted - members) % Team.Size is > 0 and var rest
-            ? $"--to is {wanted}, but the cluster has {members} members, and grows by teams of {Team.Size}. Use " +
-                $"{wanted - rest} or {wanted - rest + Team.Size}."
-        : view.Record.Configuration.Teams.Length + ((wanted - members) / Team.Size) > PartitionMap.TeamsMax
-            ? $"--to is {wanted}, but a cluster has at most {PartitionMap.TeamsMax} teams of {Team.Size}."
-        : view.Members.FirstOrDefault(static member => !member.IsNode) is { } database
-            ? $"Only a cluster of nodes can grow, but slot {database.Slot} is no node. Use 'caspaxos cluster move-to'."
-        : Drains.IsUnderWay(view.Record.Configuration, healing.ToWishes()) ? Draining
-        : null;
+        report.Members(await plan.RunAsync());
+        return ExitCodes.Applied;
+    });
 }

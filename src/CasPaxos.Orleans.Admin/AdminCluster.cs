@@ -11,8 +11,12 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="Client">Its registers.</param>
 /// <param name="Open">Returns the slots of a configuration.</param>
 /// <param name="FindNode">Returns the store of a node; null without credentials for it.</param>
+/// <param name="AllowSharedServer">True if the nodes of a team may share a machine.</param>
 internal sealed record AdminCluster(
-    RegisterClient Client, Func<Configuration, ImmutableArray<OpenedSlot?>> Open, Func<string, NewMember?> FindNode)
+    RegisterClient Client,
+    Func<Configuration, ImmutableArray<OpenedSlot?>> Open,
+    Func<string, NewMember?> FindNode,
+    bool AllowSharedServer)
 {
     /// <summary>The greatest limit that a silo can have.</summary>
     public const int ValueBytesMost = 64 * 1024 * 1024;
@@ -36,7 +40,11 @@ internal sealed record AdminCluster(
             catalog,
             options),
         cluster.Open,
-        cluster.Members.FindNew);
+        cluster.Members.FindNew,
+        cluster.Members.Servers.IsSharingAllowed);
+
+    public Task<SlotStatus> StatusOfAsync(Configuration configuration, int slot, CancellationToken stop) =>
+        Open(configuration)[slot]!.StatusAsync(stop);
 }
 
 /// <summary>The process in which the administration runs.</summary>

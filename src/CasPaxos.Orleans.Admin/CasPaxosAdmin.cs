@@ -129,6 +129,37 @@ public sealed class CasPaxosAdmin
     public Task ResumeExpiryAsync(string? storage = null, CancellationToken cancellationToken = default) =>
         SetPauseAsync(storage, ExpiryPause.None, cancellationToken);
 
+    /// <summary>Forms teams of spares, and returns when each team has an equal share of the registers.</summary>
+    /// <param name="members">How many members the cluster shall have; null to use the spares that are ready.</param>
+    /// <param name="request">Null for the defaults.</param>
+    /// <param name="cancellationToken">Stops waiting. With self-healing on, the silos fill the formed teams.</param>
+    public Task<GrowthResult> GrowAsync(
+        int? members = null, GrowthRequest? request = null, CancellationToken cancellationToken = default) => RunAsync(
+        (cluster, stop) => new GrowthAdmin(cluster, request ?? new(), stop).GrowAsync(members), cancellationToken);
+
+    /// <summary>Moves all registers off some nodes, which may then be removed.</summary>
+    /// <param name="nodes">One or more addresses, such as <c>http://node3:7070</c>.</param>
+    /// <param name="request">Null for the defaults.</param>
+    /// <param name="cancellationToken">Stops waiting. With self-healing on, the silos finish the drain.</param>
+    public Task<GrowthResult> DrainAsync(
+        IEnumerable<Uri> nodes, GrowthRequest? request = null, CancellationToken cancellationToken = default)
+    {
+        var addresses = nodes.Select(static node => node.GetLeftPart(UriPartial.Authority)).ToList();
+        if (addresses.Count == 0)
+        {
+            throw new ArgumentException("Name at least one node.", nameof(nodes));
+        }
+
+        return RunAsync(
+            (cluster, stop) => new GrowthAdmin(cluster, request ?? new(), stop).DrainAsync(addresses),
+            cancellationToken);
+    }
+
+    /// <summary>Ends all draining. Teams that still exist get their share again.</summary>
+    public Task<GrowthResult> CancelDrainAsync(
+        GrowthRequest? request = null, CancellationToken cancellationToken = default) => RunAsync(
+        (cluster, stop) => new GrowthAdmin(cluster, request ?? new(), stop).DrainAsync([]), cancellationToken);
+
     private static AdminHost Connect(IOpenedCluster cluster, string serviceId, RegisterClientOptions? options)
     {
         ArgumentNullException.ThrowIfNull(cluster);

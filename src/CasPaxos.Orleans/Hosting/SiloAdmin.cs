@@ -33,7 +33,7 @@ internal static class SiloAdmin
             await host.Registers.ListAsync(new ListQuery(ReservedKeys.Grains) { Limit = 1 }, stop); // This opens it.
         }
 
-        return new(host.Registers.Client, host.Use, host.FindNewMember)
+        return new(host.Registers.Client, host.Use, host.FindNewMember, host.Options.AllowSharedServer)
         {
             Registers = host.Registers,
             FindStore = (slot, incarnation) => host.Find(slot, incarnation)?.Acceptor,

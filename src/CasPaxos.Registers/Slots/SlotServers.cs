@@ -16,6 +16,8 @@ internal sealed class SlotServers(bool sharingAllowed)
     private readonly ConcurrentDictionary<int, Func<CancellationToken, Task<string?>>> _movable = new();
     private Configuration? _configuration;
 
+    public bool IsSharingAllowed => sharingAllowed;
+
     /// <summary>The slots that remember the marks of others.</summary>
     public IReadOnlyDictionary<Guid, ISlotWitness> Witnesses => _witnesses;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using CasPaxos.Healing;
-using CasPaxos.Orleans;
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
@@ -9,22 +8,35 @@ using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Teams;
 
-namespace CasPaxos.Client;
+namespace CasPaxos.Orleans.Admin;
 
 /// <summary>
 /// Takes the steps of the planner until the cluster is at rest. It keeps nothing of its own, so a command that was
 /// interrupted can simply be repeated, and a silo can go on with it.
 /// </summary>
-/// <param name="context">The command.</param>
-/// <param name="service">The cluster.</param>
-/// <param name="rate">The most registers that are copied in a second; null for what the application leaves.</param>
-/// <param name="patience">The longest time without progress.</param>
-internal sealed class GrowthRun(CommandContext context, DirectService service, int? rate, TimeSpan patience)
+/// <param name="cluster">The cluster.</param>
+/// <param name="request">The rate and the patience.</param>
+/// <param name="note">Gets a sentence for each step, and for each lasting obstacle.</param>
+/// <param name="report">Learns how far the copying has come.</param>
+/// <param name="stop">Stops the work.</param>
+internal sealed class GrowthRun(
+    AdminCluster cluster,
+    GrowthRequest request,
+    Action<string> note,
+    Action<ConfigurationRecord> report,
+    CancellationToken stop)
 {
+    /// <summary>Ends each message about a run that has stopped.</summary>
+    public const string Advice =
+        "The cluster remains in use. Repeat the command to go on. With self-healing on, the silos finish a drain, " +
+        "and fill teams that are formed already. 'caspaxos cluster abort' takes a hand-over back.";
+
+    private static readonly TimeSpan QuietWait = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    private readonly MembershipChanges _changes = new(service.Client, new MembershipOptions());
-    private readonly ClusterReport _report = new(context.Printer);
+    private readonly MembershipChanges _changes = new(cluster.Client, new MembershipOptions());
+    private readonly int? _rate = request.ReadRate();
+    private readonly TimeSpan _patience = request.ReadPatience();
     private readonly Stopwatch _waiting = Stopwatch.StartNew();
     private (long Epoch, RegisterKey? Through) _progress;
     private Guid? _change;
@@ -32,59 +44,47 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
     private string? _seen;
     private string? _said;
 
-    private TeamCommands Commands { get; } = new(service.Client, service.FindNode, Job.Operator) { Rate = rate };
+    private TeamCommands Commands { get; } =
+        new(cluster.Client, cluster.FindNode, AdminCluster.Operator) { Rate = request.Rate };
 
-    public bool MayShareMachine => ((ConnectionSettings.Direct)context.Settings).AllowSharedServer;
+    public bool MayShareMachine => cluster.AllowSharedServer;
 
     public async Task<(HealingView View, HealingRecord Healing)> LookAsync()
     {
         // In this order, the wishes are at least as new as the configuration that follows them (rule P13).
-        var record = await _changes.ReadAsync(context.Token);
-        var healing = await HealingRecord.ReadAsync(service.Client, context.Token);
-        var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
-            .TakeAsync(record, healing.Spares, context.Token);
+        var record = await _changes.ReadAsync(stop);
+        var healing = await HealingRecord.ReadAsync(cluster.Client, stop);
+        var view = await new HealingSurvey(cluster.StatusOfAsync, cluster.FindNode)
+            .TakeAsync(record, healing.Spares, stop);
         return (healing.Recall(view), healing);
     }
 
     /// <summary>Changes the recorded wishes in one step.</summary>
-    /// <exception cref="CommandFailedException">It is not known whether they have changed.</exception>
+    /// <exception cref="AdminException">It is not known whether they have changed.</exception>
     public async Task<HealingRecord> RecordAsync(Func<HealingRecord, HealingRecord> change)
     {
         try
         {
-            return await HealingRecord.ChangeAsync(service.Client, change, context.Token);
+            return await HealingRecord.ChangeAsync(cluster.Client, change, stop);
         }
-        catch (Exception unknown) when (unknown is RegisterOutcomeUnknownException or OperationCanceledException)
+        catch (RegisterOutcomeUnknownException)
         {
-            throw Stopped(
-                unknown is OperationCanceledException ? ExitCodes.Interrupted : ExitCodes.Unknown,
-                "The command may have taken effect or not.");
+            throw new AdminException(
+                AdminFailure.OutcomeUnknown, $"The command may have taken effect or not. {Advice}");
         }
     }
 
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
-    /// <exception cref="CommandFailedException">Nothing has moved for too long, or the run was interrupted.</exception>
-    public async Task RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan)
+    /// <exception cref="AdminException">Nothing has moved for too long.</exception>
+    public async Task<ConfigurationRecord> RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan)
     {
-        try
+        while (await TryStepAsync(plan) is (false, var obstacle))
         {
-            while (await TryStepAsync(plan) is (false, var obstacle))
-            {
-                await (obstacle is null ? Task.CompletedTask : WaitAsync(obstacle));
-            }
+            await (obstacle is null ? Task.CompletedTask : WaitAsync(obstacle));
+        }
 
-            _report.Members(await _changes.ReadAsync(context.Token));
-        }
-        catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
-        {
-            throw Stopped(ExitCodes.Interrupted, "Interrupted.");
-        }
+        return await _changes.ReadAsync(stop);
     }
-
-    private static CommandFailedException Stopped(int code, string why) => new(
-        code,
-        $"{why} The cluster remains in use. Repeat the command to go on. With self-healing on, the silos finish " +
-        "a drain, and fill teams that are formed already. 'caspaxos cluster abort' takes a hand-over back.");
 
     /// <summary>
     /// Self-healing has taken a hand-over back to replace a member, so the command must not begin the next one before
@@ -111,8 +111,8 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             if (Drains.FindTakeBack(view.Record, healing.ToWishes()) is { } unwanted)
             {
                 _change = null; // This command wants the change to end, whoever takes it back.
-                await Commands.TakeAsync(unwanted, view, context.Token);
-                context.Printer.Note($"The change under way was taken back. {unwanted.Why}");
+                await Commands.TakeAsync(unwanted, view, stop);
+                note($"The change under way was taken back. {unwanted.Why}");
                 return (false, null);
             }
 
@@ -120,7 +120,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             if (view.Record.Change is not null)
             {
                 await LimitAsync(view.Record, healing);
-                await _changes.FinishAsync(new Observer(this), context.Token);
+                await _changes.FinishAsync(new Observer(this), stop);
                 return (false, null);
             }
 
@@ -136,14 +136,14 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
                     await ReplaceAsync(replace, view.Record.Configuration.TeamOf(replace.Slot));
                     return (false, null);
                 case var step:
-                    Observe(await Commands.TakeAsync(step, view, context.Token));
+                    Observe(await Commands.TakeAsync(step, view, stop));
                     return (false, null);
             }
         }
         catch (Exception failure) when (failure is RegisterException or AcceptorUnavailableException
             or MemberRefusedException or InvalidOperationException)
         {
-            return (false, CommandRunner.Sentence(failure));
+            return (false, failure.Message.ReplaceLineEndings(" "));
         }
     }
 
@@ -158,23 +158,24 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
             .Exists(slot => healing.Draining.Contains(configuration.Members[slot].Address));
         if ((configuration.IsHandingOver || drains) && record.Change!.Id != _limited)
         {
-            Observe(await _changes.Commands.SetRateAsync(record, rate, context.Token));
+            Observe(await _changes.Commands.SetRateAsync(record, _rate, stop));
         }
     }
 
     private async Task ReplaceAsync(HealingStep.Replace step, Configuration team)
     {
-        using var spare = service.FindNewMember(step.Address);
+        using var spare = cluster.FindNode(step.Address)
+            ?? throw AdminException.Invalid($"The secret of the cluster is needed to reach {step.Address}.");
         var change = new MemberChange(step.Slot, step.Address)
         {
             PrepareQuorum = team.PrepareQuorum,
             AcceptQuorum = team.AcceptQuorum,
-            By = Job.Operator,
+            By = AdminCluster.Operator,
             Reason = step.Why,
-            RegistersPerSecond = rate,
+            RegistersPerSecond = _rate,
             IfEpoch = team.Epoch,
         };
-        Observe(await _changes.Commands.BeginAsync(change, spare, onlyCheck: false, context.Token));
+        Observe(await _changes.Commands.BeginAsync(change, spare, onlyCheck: false, stop));
     }
 
     private void Observe(ConfigurationRecord record)
@@ -183,8 +184,8 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         if (_change is not null && record.Change is null && record.History.LastOrDefault(one => one.Epoch == epoch)
             is { What: MemberCommands.TakenBack, By: not HealingPlanner.Name } abort)
         {
-            throw new CommandFailedException(
-                ExitCodes.Refused,
+            throw new AdminException(
+                AdminFailure.Refused,
                 $"The change was taken back by {abort.By}. Reason: {abort.Reason?.TrimEnd('.') ?? "none given"}. " +
                 "Repeat the command to begin again.");
         }
@@ -192,7 +193,7 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         if (epoch != _progress.Epoch && !isFirst && record.Change is null)
         {
             var shares = TeamStatusInfo.Of(record.Configuration)?.Select(team => $"team {team.Number} {team.Share}");
-            context.Printer.Note(
+            note(
                 $"Epoch {epoch}: {record.History[^1].What}. Shares: {string.Join(", ", shares ?? ["100 %"])}.");
         }
 
@@ -203,25 +204,26 @@ internal sealed class GrowthRun(CommandContext context, DirectService service, i
         }
 
         _change = record.Change?.Id;
-        _limited = record.Change?.RegistersPerSecond == rate ? _change : _limited;
-        _report.Report(record);
+        _limited = record.Change?.RegistersPerSecond == _rate ? _change : _limited;
+        report(record);
     }
 
     private async Task WaitAsync(string obstacle)
     {
-        if (_waiting.Elapsed >= patience)
+        if (_waiting.Elapsed >= _patience)
         {
-            throw Stopped(ExitCodes.Problems, $"Nothing has moved for {patience.TotalSeconds} s. {obstacle}");
+            throw new AdminException(
+                AdminFailure.Stalled, $"Nothing has moved for {_patience.TotalSeconds} s. {obstacle} {Advice}");
         }
 
         // A new team needs a moment until it serves, and a silo may have been faster. Neither is worth a line.
         (var isLasting, _seen) = (obstacle == _seen, obstacle);
-        if (isLasting && obstacle != _said && _waiting.Elapsed >= ClusterReport.Interval * 3)
+        if (isLasting && obstacle != _said && _waiting.Elapsed >= QuietWait)
         {
-            context.Printer.Note($"Waiting: {_said = obstacle}");
+            note($"Waiting: {_said = obstacle}");
         }
 
-        await Task.Delay(Pause, context.Token);
+        await Task.Delay(Pause, stop);
     }
 
     private sealed class Observer(GrowthRun run) : IProgress<ConfigurationRecord>
