@@ -32,7 +32,7 @@ internal static class UndoCommand
     {
         Description = "The folder or the new file in which --apply first saves the present values. Default: the " +
             "current folder, or the temporary one if that is read-only.",
-        HelpName = "PATH",
+        HelpName = "FILE",
     };
 
     private static readonly Option<bool> OtherCluster = new("--other-cluster")

@@ -150,7 +150,10 @@ internal static class UserFiles
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw AdminException.Invalid($"The file cannot be opened. {failure.Message}");
+            var advice = options.Share == FileShare.None && File.Exists(path)
+                ? " If another command writes it, wait for its end, or repeat the command with another name."
+                : "";
+            throw AdminException.Invalid($"The file cannot be opened. {failure.Message}{advice}");
         }
     }
 }
