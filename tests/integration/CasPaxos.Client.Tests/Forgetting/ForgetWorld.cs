@@ -4,7 +4,6 @@ using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs;
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Roots;
 using CasPaxos.Simulation;
