@@ -71,17 +71,23 @@ internal sealed class JournalCheck<TView, TEvent>(
             (holds, unreadBefore) = (loaded.Made.Holds, state.Next);
         }
 
-        var earlier = (await FindUnreadableAsync(log, state, unreadBefore, stop))
+        var found = (await FindUnreadableAsync(log, state, unreadBefore, stop))
             .Select(static seen => seen with { Kind = FindingKind.UnreadableEvent });
         if (holds.Any(hold => hold.Failure is { } failure && _grains.LacksActivation(failure, isWhole)))
         {
             holds = [.. holds.Where(static hold => hold.Cause is HoldCause.LostMember or HoldCause.UnknownMember)];
-            earlier = earlier.Append(new(FindingKind.NotChecked, Name, "",
+            found = found.Append(new(FindingKind.NotChecked, Name, "",
                 "Its events were read, but not applied, because TransitionState needs an activation."));
         }
 
+        if (holds.Any(static hold => hold.Cause == HoldCause.UnknownFormat))
+        {
+            found = found.Append(new(FindingKind.NotChecked, Name, "",
+                "Its events were applied, but their members cannot be compared as JSON."));
+        }
+
         var trims = options.KeepEvents is not null || options.KeepEventsFor is not null || state.First > 0;
-        return [.. earlier, .. holds.Select(Describe).Where(seen => trims || seen.Kind != FindingKind.TrimHeld)];
+        return [.. found, .. holds.Select(Describe).Where(seen => trims || seen.Kind != FindingKind.TrimHeld)];
     }
 
     private static async Task<Replayed<TView>?> TryLoadAsync(JournalParts<TView, TEvent> parts, LogState state)

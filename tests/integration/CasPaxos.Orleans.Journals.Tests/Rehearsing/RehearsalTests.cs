@@ -4,6 +4,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Journals.Tests.Rehearsing;
 
@@ -124,6 +125,21 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
     }
 
     [Fact]
+    public async Task It_says_that_it_cannot_compare_the_members_of_an_unknown_format()
+    {
+        using var opaque = cluster.Build(silo => silo
+            .AddCasPaxosGrainStorageAsDefault(storage => storage.GrainStorageSerializer = new OpaqueSerializer())
+            .AddCasPaxosLogConsistencyProviderAsDefault(
+                events => (events.GrainStorageSerializer, events.KeepEvents) = (new OpaqueSerializer(), null)));
+
+        var report = await RehearseAsync(new() { Backup = cluster.PathOf("backup") }, opaque);
+
+        var skipped = report.Findings.Where(one => one.Kind == FindingKind.NotChecked).ToList();
+        Assert.Contains(skipped, one => one is { GrainType: "basket", Name: "Basket" });
+        Assert.Contains(skipped, one => one is { GrainType: "purse", Name: "Purse" });
+    }
+
+    [Fact]
     public async Task An_intended_change_can_be_accepted_but_a_refusal_cannot()
     {
         var (code, text) = await RunAsync(
@@ -225,5 +241,12 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
     {
         using var text = new StringWriter();
         return (await RehearsalCommand.RunAsync(cluster.Candidate.Services, args, text, text, default), $"{text}");
+    }
+
+    private sealed class OpaqueSerializer : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => new("no JSON");
+
+        public T Deserialize<T>(BinaryData input) => input.ToObjectFromJson<T>()!;
     }
 }
