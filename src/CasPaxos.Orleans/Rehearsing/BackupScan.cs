@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Validation;
-using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Rehearsing;
@@ -13,17 +13,19 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
-        var name = PathText.Read(options.Backup!);
+        var source = new BackupSource(PathText.Read(options.Backup!))
+        {
+            At = options.At,
+            KeyFile = options.BackupKeyFile is { } file ? PathText.Read(file) : null,
+        };
         try
         {
-            var keys = options.BackupKeyFile is { } file ? BackupKeys.Read(PathText.Read(file)) : null;
-            return await (BackupPlace.IsAddress(name) || Directory.Exists(name)
-                ? ReadPlaceAsync(new BackupPlace(name), keys, stop)
-                : ReadFileAsync(name, keys, stop));
+            return await new BackupInput(source, Note) { Refusal = "The backup cannot be used." }
+                .ReadAsync(own: null, (header, lines) => CheckAsync(header, lines, stop), stop);
         }
-        catch (FormatException wrong)
+        catch (AdminException failure)
         {
-            throw new ArgumentException(wrong.Message, wrong);
+            throw new IOException(failure.Message, failure);
         }
     }
 
@@ -44,36 +46,13 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
         }
     }
 
-    private async Task<string> ReadPlaceAsync(BackupPlace place, BackupKeys? keys, CancellationToken stop)
+    /// <summary>The other notes name the moment, which the report does itself.</summary>
+    private void Note(string note)
     {
-        using var store = new ChainStore(place.Open()) { Keys = keys };
-        var catalog = new BackupCatalog(place, await store.ListAsync("", stop));
-        var choice = await catalog.ChooseAsync(store, options.At, own: null, stop);
-        foreach (var warning in choice.Warnings)
+        if (note.Split("Warning: ", 2) is ["", var warning])
         {
             warn(warning);
         }
-
-        using var chain = await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);
-        return await CheckAsync(chain.Header, chain.Lines, stop);
-    }
-
-    private async Task<string> ReadFileAsync(string path, BackupKeys? keys, CancellationToken stop)
-    {
-        await using var opened = File.OpenRead(path);
-        if (options.At is not null)
-        {
-            throw new ArgumentException(
-                "A file has only one moment. Leave the time out, or name the place of a continuous backup.");
-        }
-
-        await using var file =
-            opened.CanSeek ? opened : await ScratchFile.FillAsync(copy => opened.CopyToAsync(copy, stop));
-        await using var plain = BackupCipher.IsEncrypted(file)
-            ? await ScratchFile.FillAsync(copy => BackupCipher.DecryptAsync(file, copy, keys, stop))
-            : file;
-        using var reader = new ExportReader(plain);
-        return await CheckAsync(reader.Header.RequireWhole(), reader.ReadAll(), stop);
     }
 
     private async Task<string> CheckAsync(ExportHeader header, IEnumerable<ExportLine> lines, CancellationToken stop)

@@ -11,8 +11,7 @@ public static class CasPaxosRehearsal
     /// <param name="options">The source; null for the running cluster in the silo's settings.</param>
     /// <param name="cancellationToken">Stops the rehearsal.</param>
     /// <exception cref="ArgumentException">An option is invalid, or the services are not those of a silo.</exception>
-    /// <exception cref="IOException">The backup or the cluster cannot be read.</exception>
-    /// <exception cref="InvalidDataException">The backup is damaged, or needs another key.</exception>
+    /// <exception cref="IOException">The source cannot be reached, is damaged, or needs another key.</exception>
     public static async Task<RehearsalReport> RehearseCasPaxosAsync(
         this IServiceProvider services, RehearsalOptions? options = null, CancellationToken cancellationToken = default)
     {
