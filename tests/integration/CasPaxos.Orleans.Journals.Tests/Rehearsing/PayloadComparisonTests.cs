@@ -13,7 +13,7 @@ public sealed class PayloadComparisonTests
 {
     private static readonly IGrainStorageSerializer Plain = new JournalSilos.LenientSerializer();
 
-    private static readonly IGrainStorageSerializer Usual = new JsonGrainStorageSerializer(new(Options.Create(
+    private static readonly JsonGrainStorageSerializer Usual = new(new(Options.Create(
         new OrleansJsonSerializerOptions
         {
             JsonSerializerSettings = { SerializationBinder = new DefaultSerializationBinder() },

@@ -11,7 +11,9 @@ public interface IRehearsedGrain : IGrainWithStringKey
     Task SaveAsync(int events = 0);
 }
 
+#pragma warning disable ORLEANS0004 // The member without an id is the point.
 [GenerateSerializer]
+#pragma warning restore ORLEANS0004
 public sealed class Basket
 {
     [Id(0)]
