@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
