@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using Orleans.Storage;
