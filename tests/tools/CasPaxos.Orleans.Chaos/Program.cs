@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Orleans.Chaos;
+using CasPaxos.Orleans.Chaos.Operators;
 using CasPaxos.Testing;
 
 if (args is ["run" or "init"])
@@ -91,6 +92,7 @@ members.SetAction(async parsed => IsSkipped(parsed) || await new MemberRun(
     parsed.GetValue(seed),
     TimeSpan.FromSeconds(parsed.GetValue(gap))).RunAsync() ? 0 : 1);
 root.Add(members);
+root.Add(OperatorCampaign.Create(seed));
 
 root.Add(UpgradeCommand.Create(seed));
 

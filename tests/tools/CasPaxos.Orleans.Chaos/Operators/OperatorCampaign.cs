@@ -1,0 +1,109 @@
+using System.CommandLine;
+
+namespace CasPaxos.Orleans.Chaos.Operators;
+
+/// <summary>A task of an operator, which takes one or several commands.</summary>
+internal enum OperatorAct
+{
+    Registers,
+    Logs,
+    Import,
+    Undo,
+    Forget,
+    Expiry,
+    Upkeep,
+    Restore,
+    Replace,
+    Resize,
+    Weights,
+    Drain,
+    Cancel,
+    Reshard,
+}
+
+/// <summary>Runs an operator's commands on a grown cluster under load, each with a mishap.</summary>
+internal static class OperatorCampaign
+{
+    private static readonly Option<OperatorAct[]> Acts = new("--acts")
+    {
+        Description = "What the operator does, in this order. Default: all, in an order that the seed chooses.",
+        AllowMultipleArgumentsPerToken = true,
+    };
+
+    private static readonly Option<Mishap[]> Mishaps = new("--mishaps")
+    {
+        Description = "The mishaps from which the seed chooses one for each command.",
+        DefaultValueFactory = _ => Enum.GetValues<Mishap>(),
+        AllowMultipleArgumentsPerToken = true,
+    };
+
+    private static readonly Option<bool> Control = new("--control")
+    {
+        Description = "Forgets a grain at the end without telling the judge, who must report it.",
+    };
+
+    public static Command Create(Option<int> seed)
+    {
+        var command = new Command(
+            "operators",
+            "Runs commands that change data or members on two teams under load. Each is killed and repeated, run " +
+            "twice at once, misspelt, or pointed at another cluster. The exit status is 1 if one ends neither as " +
+            "intended nor with a remedy that works, or if anything outside its target changes.")
+        {
+            Acts, Mishaps, Control, seed,
+        };
+        command.SetAction(parsed => RunAsync(
+            parsed.GetValue(seed), parsed.GetValue(Acts) ?? [], parsed.GetValue(Mishaps)!, parsed.GetValue(Control)));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(int seed, OperatorAct[] acts, Mishap[] mishaps, bool hasControl)
+    {
+        if (acts is [])
+        {
+            acts = Enum.GetValues<OperatorAct>();
+            new Random(seed).Shuffle(acts);
+        }
+
+        var replay = $"operators --seed {seed} --mishaps {string.Join(' ', mishaps)} --acts {string.Join(' ', acts)}";
+        Console.WriteLine(replay);
+        await using var site = new Site();
+        try
+        {
+            await site.StartAsync();
+            await using var data = new ExpectedData(site);
+            await data.StartAsync();
+            var complaints = new List<string>();
+            foreach (var act in acts)
+            {
+                Console.WriteLine($"== {act}");
+
+                // An act makes the same choices when it runs alone.
+                var random = new Random(unchecked((seed * 1_000_003) + (7_919 * (int)act)));
+                var operating = new ClumsyOperator(site, data, random, mishaps);
+                await (act < OperatorAct.Replace
+                    ? new DataTasks(site, data, operating, random).RunAsync(act)
+                    : new MemberTasks(site, operating, random).RunAsync(act));
+                await data.CheckAsync();
+                complaints.AddRange(operating.Complaints);
+            }
+
+            await (hasControl ? ControlAsync(site, data) : Task.CompletedTask);
+            Expect.That(complaints is [], string.Join('\n', complaints));
+            Console.WriteLine($"PASSED  {acts.Length} acts, {data.Acknowledged} writes of the load acknowledged.");
+            return 0;
+        }
+        catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
+        {
+            Console.WriteLine($"FAILED  {failure.Message}\nThe silos' logs: {site.KeepLogs()}\nRepeat: {replay}");
+            return 1;
+        }
+    }
+
+    private static async Task ControlAsync(Site site, ExpectedData data)
+    {
+        await site.Nodes.RunAsync("forget --grain statenumbers/0 --exact --apply");
+        Expect.That(await data.FindProblemAsync() is not null, "The judge has not noticed the loss of a grain.");
+        Console.WriteLine("The judge has noticed the loss of a grain.");
+    }
+}
