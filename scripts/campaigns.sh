@@ -23,6 +23,7 @@ declare -A campaigns=(
     [streams]="$simulator --streams --seeds 10000"
     [faults]="$chaos --minutes 10"
     [members]="$chaos members --store embedded"
+    [operators]="$chaos operators"
     [locks]="$chaos locks"
     [events]="$chaos events"
     [events-teams]="$chaos events --teams 2"
