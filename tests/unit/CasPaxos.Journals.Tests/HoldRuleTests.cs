@@ -61,6 +61,10 @@ public sealed class HoldRuleTests
     }
 
     [Fact]
+    public void A_binary_member_may_keep_its_id_and_leave_its_name_to_a_new_one() =>
+        Assert.Null(new MemberPaths(isBinary: true).FindGap(typeof(Repriced), "Price#0"));
+
+    [Fact]
     public void Marks_that_somebody_has_garbled_throw_nothing_and_are_kept()
     {
         string[] pieces = ["Lines", "Next", "Price", ".", "[]", "[", "#", "#0", "p1", " ", "ä"];
@@ -98,6 +102,15 @@ public sealed class HoldRuleTests
 
         [Id(1)]
         public Cart<TLine>? Next { get; set; }
+    }
+
+    internal sealed class Repriced
+    {
+        [Id(0)]
+        public int LegacyPrice { get; set; }
+
+        [Id(1)]
+        public decimal Price { get; set; }
     }
 
     private sealed record Line(int Count, int Price);

@@ -66,7 +66,7 @@ public sealed class RolloutTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_with_several_builds_have_no_violation() => Run(first: 200, SearchMax);
+    public void Many_seeds_with_several_builds_have_no_violation() => Run(first: 200, count: 2000);
 
     [Theory]
     [MemberData(nameof(Mutants))]

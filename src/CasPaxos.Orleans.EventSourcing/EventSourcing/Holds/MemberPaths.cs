@@ -54,7 +54,10 @@ internal sealed class MemberPaths(bool isBinary)
             var place = isBinary ? step.Split('[')[0][name.Length..] : "";
             walked = MemberLoss.Join(walked + brackets, name);
             var members = MembersOf(type);
-            var member = members.Find(one => one.Name == name && one.Place == place)
+
+            // A member may keep its id as LegacyPrice, and leave the name Price to a new one.
+            var member = members.Find(one => one.Place == place && (one.Name == name
+                    || (place is ['#', not 'p', ..] && one.Name.Contains(name, StringComparison.Ordinal))))
                 ?? members.Find(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
                 ?? members.Find(one => place is not "" && one.Place == place);
             if (member is null)

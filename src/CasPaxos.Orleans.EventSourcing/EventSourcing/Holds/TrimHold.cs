@@ -55,8 +55,8 @@ internal sealed record TrimHold(HoldCause Cause, string Type, string Member = ""
         HoldCause.UnknownMember =>
             $"Another build has the member {Name}, and this one lacks it. Put it back. If it may go, {Accept}",
         HoldCause.MovedMember =>
-            $"Another build has stored {Name} with another id, position or sign. Take that change back. If no such " +
-            $"data is left, {Accept}",
+            $"Another build has stored {Name} with another id, position or sign. Take that change back. If it is " +
+            $"harmless, {Accept}",
         HoldCause.UnknownFormat =>
             $"{Name} writes other bytes than it has read, so it may drop members. If it keeps all, {Accept}",
         HoldCause.NewerVersion =>

@@ -54,7 +54,8 @@ internal sealed class RolloutRun
     public static (string? Violation, int Events, int Trims) Run(long seed)
     {
         var run = new RolloutRun(seed);
-        return (run._operator.Threads.Play(run.PlayAsync, () => run._violation), run._history.Entries.Count, run._trims);
+        var violation = run._operator.Threads.Play(run.PlayAsync, () => run._violation);
+        return (violation, run._history.Entries.Count, run._trims);
     }
 
     private async Task<string?> PlayAsync()
