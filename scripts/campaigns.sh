@@ -31,6 +31,7 @@ declare -A campaigns=(
     [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"
+    [deployments]="tests/tools/CasPaxos.Deployments"
     [transactions]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
     [backups]="tests/tools/CasPaxos.Orleans.Transactions backups --backups 50"
     [store-kills]="tests/integration/CasPaxos.Sqlite.Tests kills 1000"
