@@ -19,7 +19,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await cluster.PutAsync("lagging", "old");
         await using var admin = await cluster.OpenAsync("");
         await admin.SeesAsync("Healthy: 3 of 3 slots serve, and 4 of 4 silos answer");
-        await Expect(admin.Row("silo-2").Locator("td").Nth(4)).ToContainTextAsync("acceptor here");
+        await Expect(admin.Row("silo-2").Locator("td").Nth(5)).ToContainTextAsync("acceptor here");
+        await Expect(admin.Row("silo-2").Locator("td").Nth(2)).ToHaveTextAsync("member");
         await UnderLoadAsync(async () =>
         {
             await Expect(admin.Row("visits/today")).ToContainTextAsync("about");
@@ -35,6 +36,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
 
         output.WriteLine($"The page showed the dead slot after {clock.Elapsed.TotalSeconds:N2} s.");
         await Expect(admin.Page.Locator(":focus")).ToHaveValueAsync("half typed");
+        await Expect(admin.Page.Locator(".notice.degraded").First).ToContainTextAsync("Degraded: 2 of 3");
+        await Expect(admin.Page.Locator("tr:has(.badge.bad:text-is('down'))")).ToContainTextAsync("unknown");
         await admin.CheckAsync("degraded");
         await cluster.PutAsync("lagging", "new");
         await admin.Page.GotoAsync("register?key=lagging");
