@@ -118,6 +118,7 @@ internal static partial class CommandLineProgram
                 "Adds bytes at the end of a value; an absent register counts as empty. Prints the new ETag.",
                 value => new Change.Append(value)),
             ListCommand.Create(),
+            SqlCommand.Create(),
             WatchCommand.Create(),
             LogCommand.Create(),
             LockCommand.Lock(),

@@ -168,6 +168,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos verify
               caspaxos verify --repair --rate 5000
             """,
+        ["sql"] = "  caspaxos sql \"select grain_key from states where state ->> 'Total' > 100\"",
         ["export"] = "  caspaxos export baskets.jsonl --prefix basket/",
         ["import"] = "  caspaxos import monday.jsonl.gz --prefix basket/ --overwrite --dry-run",
         ["backup"] =

@@ -34,9 +34,11 @@ internal static class ExportSource
 
     /// <param name="context">The command.</param>
     /// <param name="refusal">Begins the message for a damaged file.</param>
-    public static BackupInput Read(CommandContext context, string refusal = AdminException.Refused)
+    /// <param name="location">The file or place; null for the command's <see cref="Argument"/>.</param>
+    public static BackupInput Read(
+        CommandContext context, string refusal = AdminException.Refused, string? location = null)
     {
-        var source = new BackupSource(context.Get(Argument))
+        var source = new BackupSource(location ?? context.Get(Argument))
         {
             At = MomentText.Read(context.Get(At) ?? "latest", TimeProvider.System.GetUtcNow(), TimeZoneInfo.Local),
             KeyFile = context.Get(KeyFile) ?? Environment.GetEnvironmentVariable(KeyVariable),

@@ -41,6 +41,9 @@ internal sealed class Connection : IDisposable
 
     private Connection(sqlite3 handle) => _handle = handle;
 
+    /// <summary>For the calls that only a user's own query needs.</summary>
+    public sqlite3 Handle => _handle;
+
     /// <summary>True if no transaction is open.</summary>
     public bool IsIdle => raw.sqlite3_get_autocommit(_handle) != 0;
 

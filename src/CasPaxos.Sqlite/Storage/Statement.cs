@@ -36,6 +36,13 @@ internal sealed class Statement(Connection connection, sqlite3_stmt handle) : ID
         return this;
     }
 
+    /// <summary>Binds a text in UTF-8.</summary>
+    public Statement BindText(int parameter, ReadOnlySpan<byte> value)
+    {
+        connection.Check(raw.sqlite3_bind_text(handle, parameter, value));
+        return this;
+    }
+
     /// <summary>Moves to the next row.</summary>
     /// <returns>False if there is no further row.</returns>
     public bool Step()

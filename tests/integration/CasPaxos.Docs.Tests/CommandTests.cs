@@ -51,6 +51,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["Operation-Since: $since"] = ["HTTP/1.1 200", "Operation-Recovered: true"],
         ["http://127.0.0.1:8080/cluster"] = ["HTTP/1.1 200", "\"state\":\"leaves\""],
         ["caspaxos incr visits"] = ["quorum: yes (2 of 3 slots serve"],
+        ["is not true"] = ["grain_key\n1", "order\t1"],
         ["caspaxos init"] = ["3 slots, 2 must promise, 2 must accept"],
         ["caspaxos import-adonet"] = ["0 rows"],
         ["caspaxos cluster show"] = ["BEHIND", "accept 2 of 3 slots"],

@@ -43,7 +43,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
         "docs/expiry.md" => OfExpiryAsync(),
-        "docs/state-changes.md" => OfStateChangesAsync(),
+        "docs/state-changes.md" or "docs/queries.md" => OfStateChangesAsync(),
         "docs/forgetting.md" => OfForgettingAsync(),
         "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
         "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
@@ -167,7 +167,8 @@ internal sealed class PageReader : IAsyncDisposable
         using var folder = new TemporaryFolder("caspaxos-state-");
         await File.WriteAllBytesAsync(folder.PathOf("state"), [1, 0, .. "{}"u8]);
         await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/order/1/order --file {folder.PathOf("state")}");
-        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
+        var shell = new PageShell();
+        return new PageReader(shell, [.. OfDrill(drill), new("/backups", () => shell.Folder.FullName)], drill);
     }
 
     private static async Task<PageReader> OfForgettingAsync()
