@@ -26,9 +26,8 @@ internal sealed partial record CommandBlock(string Page, int Line, string Text)
     public static IReadOnlyList<string> Drill { get; } =
     [
         "docs/commands.md", "docs/deployment.md", "docs/runbooks/restart.md", "docs/runbooks/catch-up.md",
-        "docs/runbooks/self-healing.md", "docs/runbooks/verify.md", "docs/runbooks/upgrade-silos.md",
-        "docs/runbooks/move-node.md", "docs/runbooks/replace-node.md", "docs/runbooks/replace-database.md",
-        "docs/runbooks/move-slot.md",
+        "docs/runbooks/self-healing.md", "docs/runbooks/damaged-data.md", "docs/runbooks/upgrade-silos.md",
+        "docs/runbooks/replace-replica.md",
     ];
 
     /// <summary>The blocks that one reader types who begins with this page.</summary>
