@@ -242,8 +242,17 @@ internal sealed class ChainKeeper : IAsyncDisposable
         var work = Task.Run(async () =>
         {
             var merged = await _writer.MergeAsync(chain, _end.Token);
-            await _verifier.VerifyAsync(merged.File, _end.Token);
-            return merged;
+            try
+            {
+                await _verifier.VerifyAsync(merged.File, _end.Token);
+                return merged;
+            }
+            catch (InvalidDataException)
+            {
+                // A silo of 0.4 ignores the note of damage, and would delete the intact sources of this file.
+                await _store.DeleteAsync(merged.File with { IsDamaged = true }, _end.Token);
+                throw;
+            }
         });
         return new RunningMerge(work, chain[^1].Id, isOfHead);
     }
