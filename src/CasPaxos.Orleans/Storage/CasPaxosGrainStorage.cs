@@ -80,7 +80,7 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
-        if (codec.MustReadFirst(grainState))
+        if (codec.MustReadFirst(grainState, grainId.Type))
         {
             codec.Open<T>(call.Key, await ReadAsync(call), grainState);
         }

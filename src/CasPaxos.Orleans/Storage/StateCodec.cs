@@ -109,9 +109,13 @@ internal sealed partial class StateCodec : IStateChain
         }
     }
 
-    /// <summary>True if a write must first read the stored record, to learn which members it has to keep.</summary>
-    public bool MustReadFirst<T>(IGrainState<T> owner) =>
-        _binary.IsValueCreated && owner.ETag is not null && _binaryOwners.MayMissMembers(owner);
+    /// <summary>
+    /// True if a write must first read the stored record, to learn which members it has to keep. A grain that Orleans
+    /// has migrated arrives with its state, and without a read.
+    /// </summary>
+    public bool MustReadFirst<T>(IGrainState<T> owner, GrainType type) => owner.ETag is not null && (IsBinary(type)
+        ? !_binaryOwners.Contains(owner)
+        : _binary.IsValueCreated && _binaryOwners.MayMissMembers(owner));
 
     /// <summary>Returns the version that the next write of a state stores.</summary>
     public int ChooseVersion<T>(IGrainState<T> owner) => StateClass.Of<T>().IsFirst
@@ -144,6 +148,11 @@ internal sealed partial class StateCodec : IStateChain
         {
             throw new ArgumentException(
                 $"The state '{stateName}' of grain {grain} was not written. {loss.Message}", loss);
+        }
+
+        if (record.IsBinary && !_binaryOwners.Contains(owner))
+        {
+            _binaryOwners.Remember(owner, kept: null);
         }
 
         // A state above a limit stays unpacked, and is then refused. So no limit depends on how well it packs.

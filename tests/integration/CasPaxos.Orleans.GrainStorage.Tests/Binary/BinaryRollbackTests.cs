@@ -31,6 +31,22 @@ public sealed class BinaryRollbackTests
     }
 
     [Fact]
+    public async Task A_grain_that_has_migrated_to_a_silo_without_a_read_keeps_the_member()
+    {
+        var cluster = new MemoryCluster();
+        var first = cluster.Storage(options => options.Serializer = StateSerializer.Binary);
+        var second = cluster.Storage(options => options.Serializer = StateSerializer.Binary);
+        var grain = Storages.NewGrain();
+        var newer = new GrainState<Two<int, int>>(new(1, 500));
+        await first.WriteStateAsync("s", grain, newer);
+
+        await second.WriteStateAsync("s", grain, new GrainState<LeftOnly<int>>(new(2), newer.ETag!));
+
+        await first.ReadStateAsync("s", grain, newer);
+        Assert.Equal(new Two<int, int>(2, 500), newer.State);
+    }
+
+    [Fact]
     public async Task A_storage_keeps_the_member_until_the_state_is_cleared()
     {
         var cluster = new MemoryCluster();
