@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using CasPaxos.Journals.Tests.Simulated;
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Orleans.Storage;
 
@@ -64,6 +66,25 @@ public sealed class HoldRuleTests
     public void A_binary_member_may_keep_its_id_and_leave_its_name_to_a_new_one() =>
         Assert.Null(new MemberPaths(isBinary: true).FindGap(typeof(Repriced), "Price#0"));
 
+    [Theory]
+    [InlineData("Price#0")]
+    [InlineData("Discount#1")]
+    public void An_id_that_another_member_has_taken_is_no_rename(string stored) => Assert.Equal(
+        HoldCause.MovedMember, new MemberPaths(isBinary: true).FindGap(typeof(Renumbered), stored)?.Hold.Cause);
+
+    [Theory]
+    [InlineData(6, "")]
+    [InlineData(5, "Total")]
+    public void A_stored_value_that_is_now_computed_is_lost_if_it_differs(int total, string lost)
+    {
+        var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new PlainJson() };
+        var build = new RunningBuild(typeof(Builds), typeof(Line), typeof(Computed), options, Builds.Binary);
+
+        var holds = build.FindLosses<Computed>(null!, new BinaryData($$"""{"Count":2,"Total":{{total}}}"""));
+
+        Assert.Equal(lost, string.Concat(holds.Select(static hold => hold.Member)));
+    }
+
     [Fact]
     public void Marks_that_somebody_has_garbled_throw_nothing_and_are_kept()
     {
@@ -104,6 +125,16 @@ public sealed class HoldRuleTests
         public Cart<TLine>? Next { get; set; }
     }
 
+    [RemovedMembers("Discount")]
+    internal sealed class Renumbered
+    {
+        [Id(0)]
+        public int UnitPrice { get; set; }
+
+        [Id(1)]
+        public int Price { get; set; }
+    }
+
     internal sealed class Repriced
     {
         [Id(0)]
@@ -114,6 +145,11 @@ public sealed class HoldRuleTests
     }
 
     private sealed record Line(int Count, int Price);
+
+    private sealed record Computed(int Count)
+    {
+        public int Total => 3 * Count;
+    }
 
     private sealed record Shorter(int Count);
 

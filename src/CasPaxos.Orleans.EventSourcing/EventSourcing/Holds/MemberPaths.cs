@@ -54,10 +54,8 @@ internal sealed class MemberPaths(bool isBinary)
             var place = isBinary ? step.Split('[')[0][name.Length..] : "";
             walked = MemberLoss.Join(walked + brackets, name);
             var members = MembersOf(type);
-
-            // A member may keep its id as LegacyPrice, and leave the name Price to a new one.
             var member = members.Find(one => one.Place == place && (one.Name == name
-                    || (place is ['#', not 'p', ..] && one.Name.Contains(name, StringComparison.Ordinal))))
+                    || (place is ['#', not 'p', ..] && HasPassedNameOn(one, name, members))))
                 ?? members.Find(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
                 ?? members.Find(one => place is not "" && one.Place == place);
             if (member is null)
@@ -68,7 +66,7 @@ internal sealed class MemberPaths(bool isBinary)
                     IsRemoved(type, name));
             }
 
-            if (place is not "" && member.Place != place)
+            if (place is not "" && (member.Place != place || (member.Name != name && IsRemoved(type, name))))
             {
                 return new(new TrimHold(HoldCause.MovedMember, MemberLoss.NameOf(root), walked));
             }
@@ -78,6 +76,15 @@ internal sealed class MemberPaths(bool isBinary)
 
         return null;
     }
+
+    /// <summary>
+    /// A member may keep its id as LegacyPrice, and leave the name Price to a new one. But UnitPrice beside a Price of
+    /// the same type may as well have been inserted before it.
+    /// </summary>
+    private static bool HasPassedNameOn(Member member, string name, List<Member> members) =>
+        member.Name == $"Legacy{name}" || member.Name == $"Old{name}"
+        || (member.Name.Contains(name, StringComparison.Ordinal)
+            && !members.Exists(other => other.Name == name && other.Type == member.Type));
 
     private static bool IsRemoved(Type type, string name) => type.GetCustomAttributes<RemovedMembersAttribute>()
         .Any(removed => removed.Names.Contains(name, StringComparer.OrdinalIgnoreCase));

@@ -42,7 +42,6 @@ internal sealed class RunningBuild
             ? _binary.Inspect(typeof(T), payload)
                 .SelectMany(one => Marks.Name(log.Root.Metadata, new(HoldCause.LostMember, one.Type, one.Member)))
             : from loss in PayloadComparison.FindLosses<T>(serializer, payload)
-              where loss.Kind != LossKind.Recomputed
               select loss.Kind == LossKind.Unchecked
                   ? new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(serializer.GetType()))
                   : new TrimHold(HoldCause.LostMember, loss.Type, loss.Member);
