@@ -80,9 +80,10 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
-        if (codec.MustReadFirst(grainState, grainId.Type))
+        if (codec.MustReadFirst(grainState, grainId.Type)
+            && await ReadAsync(call) is var found && TextOf(found.ETag) == call.Held)
         {
-            codec.Open<T>(call.Key, await ReadAsync(call), grainState);
+            codec.Open<T>(call.Key, found, grainState); // With another ETag, the write ends as a conflict.
         }
 
         var value = await codec.WriteAsync(grainState, stateName, grainId, call.Key.FullName, cancellationToken);
