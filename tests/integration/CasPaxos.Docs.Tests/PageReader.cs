@@ -43,7 +43,8 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/recovery.md" => OfRecoveryAsync(),
         "docs/continuous-backup.md" => OfContinuousBackupAsync(),
         "docs/expiry.md" => OfExpiryAsync(),
-        "docs/state-changes.md" or "docs/queries.md" => OfStateChangesAsync(),
+        "docs/state-changes.md" => OfOneOrderAsync(writesFiles: false),
+        "docs/queries.md" => OfOneOrderAsync(writesFiles: true),
         "docs/forgetting.md" => OfForgettingAsync(),
         "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
         "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
@@ -160,7 +161,7 @@ internal sealed class PageReader : IAsyncDisposable
         return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
-    private static async Task<PageReader> OfStateChangesAsync()
+    private static async Task<PageReader> OfOneOrderAsync(bool writesFiles)
     {
         // The record of a state has a zero byte, which no argument can contain.
         var drill = await Drill.StartAsync(withDatabases: false);
@@ -168,7 +169,8 @@ internal sealed class PageReader : IAsyncDisposable
         await File.WriteAllBytesAsync(folder.PathOf("state"), [1, 0, .. "{}"u8]);
         await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/order/1/order --file {folder.PathOf("state")}");
         var shell = new PageShell();
-        return new PageReader(shell, [.. OfDrill(drill), new("/backups", () => shell.Folder.FullName)], drill);
+        Filling[] files = writesFiles ? [new("/backups", () => shell.Folder.FullName)] : [];
+        return new PageReader(shell, [.. OfDrill(drill), .. files], drill);
     }
 
     private static async Task<PageReader> OfForgettingAsync()
