@@ -11,9 +11,10 @@ namespace CasPaxos.Orleans;
 public sealed class CasPaxosClusterOptions
 {
     /// <summary>
-    /// The addresses of all nodes, such as <c>http://db0:7070</c>; 1 to 9, the same on every silo. For a slot in a
-    /// PostgreSQL database, use its connection string instead of an address. If <see cref="CasPaxosOptions.Slots"/> is
-    /// set, only addresses are needed here.
+    /// The addresses of the seed nodes, such as <c>http://db0:7070</c>; 1 to 9. A new cluster lists its first members.
+    /// Later, one present member is enough, because it names all others. For a slot in a PostgreSQL database, use its
+    /// connection string instead of an address. If <see cref="CasPaxosOptions.Slots"/> is set, only addresses are
+    /// needed here.
     /// </summary>
     [Redact]
     public IList<string> Nodes { get; } = [];

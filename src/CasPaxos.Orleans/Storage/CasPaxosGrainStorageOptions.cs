@@ -59,8 +59,8 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>
-    /// Which serializer writes the states. Each state says what wrote it, so you can change this at any time. Default
-    /// <c>Default</c>.
+    /// Which serializer writes the states. Each state says what wrote it, so you can change this silo by silo.
+    /// <c>Binary</c> is refused in the phases <c>Prepare</c> and <c>Move</c> of a move. Default <c>Default</c>.
     /// </summary>
     public StateSerializer Serializer { get; set; }
 
