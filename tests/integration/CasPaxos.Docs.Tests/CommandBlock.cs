@@ -26,7 +26,7 @@ internal sealed partial record CommandBlock(string Page, int Line, string Text)
     public static IReadOnlyList<string> Drill { get; } =
     [
         "docs/commands.md", "docs/deployment.md", "docs/runbooks/restart.md", "docs/runbooks/catch-up.md",
-        "docs/runbooks/self-healing.md", "docs/runbooks/damaged-data.md", "docs/runbooks/upgrade-silos.md",
+        "docs/runbooks/self-healing.md", "docs/runbooks/damaged-data.md", "docs/upgrade.md",
         "docs/runbooks/replace-replica.md",
     ];
 
