@@ -34,12 +34,12 @@ internal static class SetupChecks
         {
             return Finding.Fail(
                 $"These connections are not encrypted: {ports}.",
-                "Set TLS up as docs/certificates.md describes. If the network encrypts by itself, add --skip tls.");
+                "Set TLS up as docs/security.md describes. If the network encrypts by itself, add --skip tls.");
         }
 
         if (facts.Collect(static setup => [setup.CertificateWarning]) is { } expiring)
         {
-            return Finding.Fail(expiring, "Replace the files, as docs/certificates.md describes.");
+            return Finding.Fail(expiring, "Replace the files, as docs/security.md describes.");
         }
 
         return facts.UnknownSetups ?? (slots.All(static slot => HasScheme(slot.Address, "https"))

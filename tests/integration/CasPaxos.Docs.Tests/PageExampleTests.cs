@@ -15,11 +15,12 @@ public sealed partial class PageExampleTests
         Assert.Equal([], ExamplesOf(page).Where(IsProgram).SelectMany(ExampleCompiler.Errors));
 
     [Fact]
-    public void Every_page_of_the_part_Use_begins_with_a_program()
+    public void Every_page_on_an_API_begins_with_a_program()
     {
-        var part = File.ReadAllText(Checkout.PathOf("docs", "README.md")).Split("\n## ")
-            .Single(text => text.StartsWith("Use\n", StringComparison.Ordinal));
-        var pages = Regex.Matches(part, @"\]\(([\w-]+\.md)\)").Select(link => $"docs/{link.Groups[1]}").ToList();
+        var parts = File.ReadAllText(Checkout.PathOf("docs", "README.md")).Split("\n## ")
+            .Where(text => text.Split('\n')[0] is "Build" or "Advanced");
+        var pages = Regex.Matches(string.Concat(parts), @"\]\(([\w-]+\.md)\)").Select(link => $"docs/{link.Groups[1]}")
+            .Where(page => page is not ("docs/databases.md" or "docs/weights.md")).ToList();
 
         Assert.NotEmpty(pages);
         Assert.Equal([], pages.Where(page => ExamplesOf(page) is not [var first, ..] || !IsProgram(first)));

@@ -25,16 +25,9 @@ internal static class ConfigurationReference
         """
         # Settings
 
-        Most applications need only [the first section](#a-cluster-that-keeps-its-own-state), in `appsettings.json`:
-
-        ```json
-        { "CasPaxos": { "Cluster": {
-            "Nodes": [ "http://node0:7070", "http://node1:7070", "http://node2:7070" ],
-            "Node": "http://node0:7070",
-            "DataDirectory": "/var/lib/app",
-            "ClusterSecretsFile": "/run/secrets/cluster",
-            "ClientSecretsFile": "/run/secrets/client" } } }
-        ```
+        Most applications need only [the first section](#a-cluster-that-keeps-its-own-state).
+        [Deployment](deployment.md#settings) has an example, and the [production checklist](production.md) names the
+        settings that matter.
 
         The items of a list are numbered (`Nodes:0`), and [values](values.md) have units, as in `6h` or `4MiB`. An
         `OrleansConfigurationException` at the start names every invalid setting and its limits.

@@ -16,8 +16,8 @@ internal static partial class MetricReference
         """
         # Metrics
 
-        All instruments belong to the meter `CasPaxos`. [Diagnostics](diagnostics.md#metrics-and-traces) shows how
-        to export them, and [Runbooks and monitoring](operations.md#alarms) says which values need attention.
+        All instruments belong to the meter `CasPaxos`. [Monitoring](operations.md#metrics-and-traces) shows how
+        to export them, and [Alarms](operations.md#alarms) says which values need attention.
 
         Prometheus writes `_` for each dot, adds the unit, and ends a counter with `_total`. So `caspaxos.backup.age`
         becomes `caspaxos_backup_age_seconds`.
