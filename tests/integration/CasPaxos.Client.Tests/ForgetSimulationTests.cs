@@ -92,11 +92,9 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var run = MutantBuilder.Build(ForgetMutants.All.Single(one => one.Name == name), typeof(ForgetRun))
-            .GetMethod(nameof(ForgetRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int)>>();
+        var broken = MutantCompiler.Build(ForgetMutants.All.Single(one => one.Name == name), typeof(ForgetRun));
 
-        var (seed, violation) = Enumerable.Range(0, SearchMax).Select(seed => (seed, run(seed).Violation))
-            .FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
 
         Assert.NotNull(violation);
         Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);
@@ -106,12 +104,9 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
 
     private static void Run(int first, int count)
     {
-        var results = Enumerable.Range(first, count).Select(static seed => (Seed: seed, Result: ForgetRun.Run(seed)))
-            .ToList();
+        var results = SeedLoop.Require(ForgetRun.Run, first, count);
 
-        var (failed, (violation, _, _)) = results.Find(static one => one.Result.Violation is not null);
-        Assert.True(violation is null, $"Seed {failed}: {violation}");
-        Assert.InRange(results.Sum(static one => one.Result.Deleted), 3 * count, int.MaxValue);
-        Assert.InRange(results.Sum(static one => one.Result.Repeats), count / 4, int.MaxValue);
+        Assert.InRange(results.Sum(static one => one.Deleted), 3 * count, int.MaxValue);
+        Assert.InRange(results.Sum(static one => one.Repeats), count / 4, int.MaxValue);
     }
 }

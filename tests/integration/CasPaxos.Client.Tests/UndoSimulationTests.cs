@@ -30,11 +30,9 @@ public sealed class UndoSimulationTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var run = MutantBuilder.Build(UndoMutants.All.Single(one => one.Name == name), typeof(UndoRun))
-            .GetMethod(nameof(UndoRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int)>>();
+        var broken = MutantCompiler.Build(UndoMutants.All.Single(one => one.Name == name), typeof(UndoRun));
 
-        var (seed, violation) = Enumerable.Range(0, SearchMax).Select(seed => (seed, run(seed).Violation))
-            .FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
 
         Assert.NotNull(violation);
         Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);
@@ -44,12 +42,9 @@ public sealed class UndoSimulationTests(ITestOutputHelper output)
 
     private static void Run(int first, int count)
     {
-        var results = Enumerable.Range(first, count).Select(static seed => (Seed: seed, Result: UndoRun.Run(seed)))
-            .ToList();
+        var results = SeedLoop.Require(UndoRun.Run, first, count);
 
-        var (failed, (violation, _, _)) = results.Find(static one => one.Result.Violation is not null);
-        Assert.True(violation is null, $"Seed {failed}: {violation}");
-        Assert.InRange(results.Sum(static one => one.Result.Deleted), count / 2, int.MaxValue);
-        Assert.InRange(results.Sum(static one => one.Result.Repeats), count / 2, int.MaxValue);
+        Assert.InRange(results.Sum(static one => one.Deleted), count / 2, int.MaxValue);
+        Assert.InRange(results.Sum(static one => one.Repeats), count / 2, int.MaxValue);
     }
 }

@@ -31,11 +31,9 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
     public void A_mutant_is_caught(string name)
     {
         var mutant = ExpiryMutants.All.Single(one => one.Name == name);
-        var run = MutantBuilder.Build(mutant, typeof(ExpiryRun))
-            .GetMethod(nameof(ExpiryRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, long)>>();
+        var broken = MutantCompiler.Build(mutant, typeof(ExpiryRun));
 
-        var (seed, violation) = Enumerable.Range((int)mutant.From, SearchMax)
-            .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = SeedLoop.Hunt(broken, mutant.From, SearchMax);
 
         Assert.NotNull(violation);
         Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);
@@ -45,12 +43,8 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
 
     private static void Run(int first, int count)
     {
-        var results = Enumerable.Range(first, count).Select(static seed => (Seed: seed, Result: ExpiryRun.Run(seed)))
-            .ToList();
+        var results = SeedLoop.Require(ExpiryRun.Run, first, count);
 
-        var violations = results.Where(static one => one.Result.Violation is not null).Take(10)
-            .Select(static one => $"Seed {one.Seed}: {one.Result.Violation}").ToList();
-        Assert.True(violations is [], string.Join('\n', violations));
-        Assert.InRange(results.Sum(static one => one.Result.Deleted), 5 * count, int.MaxValue);
+        Assert.InRange(results.Sum(static one => one.Deleted), 5 * count, int.MaxValue);
     }
 }

@@ -24,7 +24,7 @@ public sealed class MoveProofTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public async Task A_mutant_of_the_proof_is_caught(string name)
     {
-        var parts = MutantBuilder.Build(MoveMutants.All.Single(mutant => mutant.Name == name), typeof(StorageParts));
+        var parts = MutantCompiler.Build(MoveMutants.All.Single(mutant => mutant.Name == name), typeof(StorageParts));
 
         var violation = await FindViolationAsync(parts);
 

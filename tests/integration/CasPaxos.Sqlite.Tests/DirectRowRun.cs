@@ -36,9 +36,9 @@ internal sealed class DirectRowRun : IDisposable
     }
 
     /// <returns>The violation, and how many rows were restored or copied to keys that had none.</returns>
-    public static (string? Violation, int Loaded) Run(int seed)
+    public static (string? Violation, int Loaded) Run(long seed)
     {
-        var (random, folder) = (new Random(seed), TestStores.NewFolder(inMemory: true));
+        var (random, folder) = (new Random((int)seed), TestStores.NewFolder(inMemory: true));
         var options = TestStores.OptionsFor(Path.Combine(folder, "registers.db")) with
         {
             GenerationBytes = random.Next(200, 8_000),

@@ -48,23 +48,21 @@ public sealed class DirectRowTests
     [Fact]
     public void Some_seeds_have_no_violation()
     {
-        Assert.Null(Search(DirectRowRun.Run, seeds: 10));
+        SeedLoop.Require(DirectRowRun.Run, first: 0, count: 10);
         Assert.True(DirectRowRun.Run(seed: 0).Loaded > 40, "Keys must be erased and loaded again.");
     }
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Assert.Null(Search(DirectRowRun.Run, seeds: 200));
+    public void Many_seeds_have_no_violation() => SeedLoop.Require(DirectRowRun.Run, first: 0, count: 200);
 
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
-    public void A_mutant_is_caught(string name) => Assert.NotNull(Search(
-        MutantBuilder.Build(All.Single(one => one.Name == name), typeof(DirectRowRun))
-            .GetMethod(nameof(DirectRowRun.Run))!.CreateDelegate<Func<int, (string?, int)>>(),
-        seeds: 200));
+    public void A_mutant_is_caught(string name)
+    {
+        var broken = MutantCompiler.Build(All.Single(one => one.Name == name), typeof(DirectRowRun));
 
-    private static string? Search(Func<int, (string? Violation, int)> run, int seeds) => Enumerable.Range(0, seeds)
-        .Select(seed => run(seed).Violation is { } violation ? $"Seed {seed}: {violation}" : null)
-        .FirstOrDefault(static violation => violation is not null);
+        Assert.NotNull(SeedLoop.Hunt(broken, first: 0, count: 200).Violation);
+    }
 }

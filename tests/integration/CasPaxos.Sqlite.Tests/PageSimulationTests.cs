@@ -44,7 +44,7 @@ public sealed class PageSimulationTests
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
     public async Task A_mutant_is_caught(string name) => Assert.NotNull(await SearchAsync(
-        MutantBuilder.Build(All.Single(one => one.Name == name), typeof(PageRun))
+        MutantCompiler.Build(All.Single(one => one.Name == name), typeof(PageRun))
             .GetMethod(nameof(PageRun.RunAsync))!.CreateDelegate<Func<int, Task<string?>>>()));
 
     private static async Task<string?> SearchAsync(Func<int, Task<string?>> run)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs;
 using CasPaxos.Simulation;
@@ -61,8 +60,7 @@ public sealed class RolloutTests
     public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_few_seeds_with_several_builds_have_no_violation() =>
-        Run(long.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture), 200);
+    public void A_few_seeds_with_several_builds_have_no_violation() => Run(first: 0, count: 200);
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -73,11 +71,10 @@ public sealed class RolloutTests
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var run = MutantBuilder.Build(All.Single(one => one.Name == name), typeof(RolloutRun), typeof(Log).Assembly)
-            .GetMethod(nameof(RolloutRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int)>>();
+        var mutant = All.Single(one => one.Name == name);
+        var broken = MutantCompiler.Build(mutant, typeof(RolloutRun), typeof(Log).Assembly);
 
-        var (seed, violation) = Enumerable.Range(0, SearchMax)
-            .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
 
         Assert.Matches("^the right build (does not have the sum|has lost)", violation);
         Assert.Null(RolloutRun.Run(seed).Violation);
@@ -85,13 +82,9 @@ public sealed class RolloutTests
 
     private static void Run(long first, int count)
     {
-        var (events, trims) = (0, 0);
-        for (var seed = first; seed < first + count; seed++)
-        {
-            var result = RolloutRun.Run(seed);
-            Assert.True(result.Violation is null, $"CASPAXOS_SEED={seed} repeats this: {result.Violation}");
-            (events, trims) = (events + result.Events, trims + result.Trims);
-        }
+        var results = SeedLoop.Require(RolloutRun.Run, first, count);
+        var events = results.Sum(static one => one.Events);
+        var trims = results.Sum(static one => one.Trims);
 
         Assert.True(events > 10 * count && trims > 2 * count, $"{events} events, {trims} trims");
     }

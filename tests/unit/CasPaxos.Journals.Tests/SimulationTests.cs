@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs;
 using CasPaxos.Simulation;
@@ -15,10 +14,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     public static TheoryData<string> Mutants => [.. All.Skip(1).Select(static mutant => mutant.Name)];
 
-    /// <summary>With <c>CASPAXOS_SEED</c>, the seeds begin at this one.</summary>
     [Fact]
-    public void A_few_seeds_have_no_violation() =>
-        Run(long.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture), 100);
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 100);
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -45,11 +42,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_mutant_is_caught(string name)
     {
         var mutant = All.Single(one => one.Name == name);
-        var run = MutantBuilder.Build(mutant, typeof(JournalRun), typeof(Log).Assembly)
-            .GetMethod(nameof(JournalRun.Run))!.CreateDelegate<Func<long, (string? Violation, int, int, int, long)>>();
+        var broken = MutantCompiler.Build(mutant, typeof(JournalRun), typeof(Log).Assembly);
 
-        var (seed, violation) = Enumerable.Range((int)mutant.From, SearchMax)
-            .Select(seed => (seed, run(seed).Violation)).FirstOrDefault(static one => one.Violation is not null);
+        var (seed, violation) = SeedLoop.Hunt(broken, mutant.From, SearchMax);
 
         Assert.NotNull(violation);
         Assert.Null(JournalRun.Run(seed).Violation);
@@ -58,14 +53,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     private static void Run(long first, int count)
     {
-        var (confirmed, overwritten, trims) = (0, 0, 0);
-        for (var seed = first; seed < first + count; seed++)
-        {
-            var result = JournalRun.Run(seed);
-            Assert.True(result.Violation is null, $"CASPAXOS_SEED={seed} repeats this: {result.Violation}");
-            (confirmed, overwritten) = (confirmed + result.Confirmed, overwritten + result.Overwritten);
-            trims += result.Trims;
-        }
+        var results = SeedLoop.Require(JournalRun.Run, first, count);
+        var confirmed = results.Sum(static one => one.Confirmed);
+        var overwritten = results.Sum(static one => one.Overwritten);
+        var trims = results.Sum(static one => one.Trims);
 
         Assert.True(confirmed > 10 * count && overwritten > count, $"{confirmed} events, {overwritten} logs replaced");
         Assert.True(first < JournalRun.FirstTrimmingSeed || trims > count, $"{trims} trims");

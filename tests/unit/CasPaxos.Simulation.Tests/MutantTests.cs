@@ -27,7 +27,7 @@ public sealed class MutantTests
     {
         var mutant = MutantCatalog.All.First(one => one.Patches[0].File.StartsWith(folder, StringComparison.Ordinal));
 
-        Assert.NotEmpty(MutantCompiler.Load(mutant).GetTypes());
+        Assert.NotEmpty(MutantLoader.Load(mutant).GetTypes());
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class MutantTests
     {
         var broken = MutantCatalog.Find("listed-by-a-prepare-quorum")!;
         var harmless = new Mutant("harmless", "Selects small prepare quorums.", broken.Patches[^1]);
-        var campaign = MutantCompiler.Load(harmless).GetType(typeof(Campaign).FullName!)!;
+        var campaign = MutantLoader.Load(harmless).GetType(typeof(Campaign).FullName!)!;
         var entry = campaign.GetMethod(nameof(Campaign.FindViolation))!;
 
         var found = (string[])entry.Invoke(null, [broken.From, 200, 0, false])!;

@@ -54,14 +54,14 @@ public sealed class BinaryMutants
     [MemberData(nameof(Names))]
     public void A_mutant_of_the_check_is_caught(string name)
     {
-        var states = MutantBuilder.Build(All.Single(mutant => mutant.Name == name), typeof(BinaryStates));
+        var states = MutantCompiler.Build(All.Single(mutant => mutant.Name == name), typeof(BinaryStates));
 
         Assert.ThrowsAny<XunitException>(() => Check(states));
     }
 
     [Fact]
     public void A_copy_without_a_patch_passes() =>
-        Check(MutantBuilder.Build(new("binary-control", "Nothing is changed."), typeof(BinaryStates)));
+        Check(MutantCompiler.Build(new("binary-control", "Nothing is changed."), typeof(BinaryStates)));
 
     private static void Check(Type states)
     {

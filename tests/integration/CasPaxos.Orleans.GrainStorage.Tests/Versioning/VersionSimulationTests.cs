@@ -39,7 +39,7 @@ public sealed class VersionSimulationTests
     [MemberData(nameof(Mutants))]
     public async Task The_mutant_is_caught(string name)
     {
-        var broken = MutantBuilder.Build(All.Single(one => one.Name == name), typeof(CasPaxosGrainStorage));
+        var broken = MutantCompiler.Build(All.Single(one => one.Name == name), typeof(CasPaxosGrainStorage));
 
         await Assert.ThrowsAsync<FailException>(() => RunAsync(broken));
     }

@@ -159,13 +159,13 @@ internal static class SimulationCommand
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
         (Option<bool> Option, Mutant[] Mutants, Func<long, long, TextWriter, int> Run)[] layers =
         [
-            (Coordination, CoordinationMutants.All, CoordinationReport.Run),
-            (Logs, LogMutants.All, LogReport.Run),
-            (Parts, PartMutants.All, PartReport.Run),
-            (Streams, QueueMutants.All, QueueReport.Run),
-            (Copies, CopyMutants.All, NodeReport.Copies.Run),
-            (Healing, HealingMutants.All, NodeReport.Healing.Run),
-            (Backups, ChainMutants.All, NodeReport.Backups.Run),
+            (Coordination, CoordinationMutants.All, SeedReport.Coordination.Run),
+            (Logs, LogMutants.All, SeedReport.Logs.Run),
+            (Parts, PartMutants.All, SeedReport.Parts.Run),
+            (Streams, QueueMutants.All, SeedReport.Streams.Run),
+            (Copies, CopyMutants.All, SeedReport.Copies.Run),
+            (Healing, HealingMutants.All, SeedReport.Healing.Run),
+            (Backups, ChainMutants.All, SeedReport.Backups.Run),
             (Growth, GrowthMutants.All, GrowthReport.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))

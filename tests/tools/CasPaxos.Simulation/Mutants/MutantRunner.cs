@@ -28,42 +28,42 @@ internal static class MutantRunner
     {
         if (CoordinationMutants.All.Contains(mutant))
         {
-            return CoordinationReport.Hunt(mutant, first);
+            return SeedReport.Coordination.Hunt(mutant, first);
         }
 
         if (LogMutants.All.Contains(mutant))
         {
-            return LogReport.Hunt(mutant, first);
+            return SeedReport.Logs.Hunt(mutant, first);
         }
 
         if (QueueMutants.All.Contains(mutant))
         {
-            return QueueReport.Hunt(mutant, first);
+            return SeedReport.Streams.Hunt(mutant, first);
         }
 
         if (PartMutants.All.Contains(mutant))
         {
-            return PartReport.Hunt(mutant, first);
+            return SeedReport.Parts.Hunt(mutant, first);
         }
 
         if (CopyMutants.All.Contains(mutant))
         {
-            return NodeReport.Copies.Hunt(mutant, Math.Max(first, mutant.From));
+            return SeedReport.Copies.Hunt(mutant, first);
         }
 
         if (HealingMutants.All.Contains(mutant))
         {
-            return NodeReport.Healing.Hunt(mutant, first);
+            return SeedReport.Healing.Hunt(mutant, first);
         }
 
         if (ChainMutants.All.Contains(mutant))
         {
-            return NodeReport.Backups.Hunt(mutant, first);
+            return SeedReport.Backups.Hunt(mutant, first);
         }
 
         if (GrowthMutants.All.Contains(mutant))
         {
-            return NodeReport.Growth.Hunt(mutant, Math.Max(first, mutant.From), seedsMax: 30);
+            return SeedReport.Growth.Hunt(mutant, first, seedsMax: 30);
         }
 
         var clock = Stopwatch.StartNew();
@@ -88,12 +88,12 @@ internal static class MutantRunner
 
     /// <summary>Explores a scenario of the exhaustive model under a mutant of the core.</summary>
     public static (long States, string? Violation, bool IsDeepEnough) Explore(Mutant mutant, ModelScenario scenario) =>
-        ((long, string?, bool))MutantCompiler.Load(mutant, forModel: true).GetType(typeof(ExhaustiveModel).FullName!)!
+        ((long, string?, bool))MutantLoader.Load(mutant, forModel: true).GetType(typeof(ExhaustiveModel).FullName!)!
             .GetMethod(nameof(ExhaustiveModel.Explore))!.Invoke(null, [scenario.Name, false])!;
 
     private static T Call<T>(Mutant mutant, string method, params object[] arguments)
     {
-        var type = MutantCompiler.Load(mutant).GetType(typeof(Campaign).FullName!)!;
+        var type = MutantLoader.Load(mutant).GetType(typeof(Campaign).FullName!)!;
         var entry = type.GetMethod(method, BindingFlags.Public | BindingFlags.Static)!;
         return (T)entry.Invoke(null, arguments)!;
     }
