@@ -194,15 +194,16 @@ internal sealed class StreamCursor : IQueueCacheCursor
 
     public void RecordDeliveryFailure()
     {
-        // Combined batches may include some that a stream filter has left out. Those have no failure.
-        var wasObserved = _handedOut.Exists(static batch => batch.Delivery.Failure is not null);
-        var failed = _handedOut.FindAll(batch =>
-            !batch.Delivery.HasSucceeded && (!wasObserved || batch.Delivery.Failure is not null));
-        if (IsGone)
+        var failed = Delivery.FindFailed(_handedOut);
+        if (IsGone || failed.Exists(static batch => batch.Delivery.IsExcused))
         {
-            IsGone = false;
             Jump(failed is [var first, ..] ? new Position(first.Index, first.First) : _next);
-            _ = LeaveAsync();
+            if (IsGone)
+            {
+                IsGone = false;
+                _ = LeaveAsync();
+            }
+
             return;
         }
 

@@ -4,12 +4,14 @@ using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Metadata;
 using Orleans.Providers;
+using Orleans.Runtime.Providers;
 using Orleans.Serialization;
 using Orleans.Streams;
 
@@ -103,6 +105,8 @@ public static class CasPaxosStreamExtensions
 
         services.AddSingleton<QueueMap>();
         services.AddSingleton<AgentCaches>();
+        services.AddSingleton<SiloOutages>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static provider => provider.GetRequiredService<SiloOutages>());
         services.AddSingleton<ImplicitSubscribers>();
         builder.AddGrainExtension<ISubscriberTurn, SubscriberTurn>();
         services.AddPlacementDirector<QueuePlacement, QueuePlacementDirector>();
@@ -135,6 +139,8 @@ public static class CasPaxosStreamExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new TurnRelease(HostOf(provider)));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new QueueMap.Label(name, () => OptionsOf(provider).Queues));
+        services.TryAddKeyedSingleton<IMessageDeliveryBackoffProvider>(
+            name, static (provider, _) => provider.GetRequiredService<SiloOutages>());
 
         // First, so that the application's own value wins wherever it sets it.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<StreamPullingAgentOptions>>(

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using static CasPaxos.Orleans.OrleansInternals.Consumer;
@@ -10,10 +11,14 @@ namespace CasPaxos.Orleans.Streaming;
 /// Orleans has no way to move a cursor from outside. But a consumer may refuse a delivery and name the position that it
 /// wants. So this filter gives that answer in the consumer's place, which works for one that cannot activate too.
 /// </remarks>
-internal sealed partial class ConsumerFilter(ILogger<ConsumerFilter> logger)
+internal sealed partial class ConsumerFilter(AgentCaches caches, SiloOutages outages, ILogger<ConsumerFilter> logger)
     : IOutgoingGrainCallFilter, IDisposable
 {
     private static readonly Type HandshakeToken = typeof(IBatchContainer).Assembly.GetType(HandshakeType)!;
+
+    /// <summary>For how long a call may still take after an eviction. A poll waits for events.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(750);
+    private static readonly TimeSpan PollGrace = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentDictionary<GrainId, StuckReporter> _agents = [];
     private readonly ConsumerCalls _calls = new();
@@ -27,16 +32,33 @@ internal sealed partial class ConsumerFilter(ILogger<ConsumerFilter> logger)
     /// <summary>Call it after adding <see cref="DeliveryFilter"/>, which must see these answers as any other.</summary>
     public static void AddTo(ISiloBuilder builder) => builder.AddOutgoingGrainCallFilter<ConsumerFilter>();
 
-    public Task Invoke(IOutgoingGrainCallContext context) =>
-        context.SourceId is not { } agent || agent.Type != OrleansInternals.StreamAgent || context.MethodName != Deliver
-            ? context.Invoke()
-            : context.Request.GetArgument(BatchArgument) switch
+    public Task Invoke(IOutgoingGrainCallContext context)
+    {
+        if (context.TargetId.Type == QueueMap.QueueType)
+        {
+            var grace = context.MethodName == nameof(IQueueGrain.PollAsync) ? PollGrace : Grace;
+            return outages.WatchAsync(context.Invoke(), grace);
+        }
+
+        if (context.SourceId is not { } agent || agent.Type != OrleansInternals.StreamAgent)
+        {
+            return context.Invoke();
+        }
+
+        return context.MethodName switch
+        {
+            Deliver => context.Request.GetArgument(BatchArgument) switch
             {
                 EventBatch batch => DeliverAsync(context, agent, [batch]),
                 IBatchContainerBatch { BatchContainers: [EventBatch, ..] all } =>
                     DeliverAsync(context, agent, [.. all.Cast<EventBatch>()]),
                 _ => context.Invoke(),
-            };
+            },
+            OrleansInternals.Consumer.Handshake or OrleansInternals.Subscriptions.LookUp
+                when caches.ContainsKey(agent) => CallAsync(context, delivery: null),
+            _ => context.Invoke(),
+        };
+    }
 
     /// <summary>Lets an idle agent remove reports that an import has brought back, or a silo has left.</summary>
     public void NoteIdle(GrainId agent, StreamHost host, QueueName queue) =>
@@ -62,7 +84,7 @@ internal sealed partial class ConsumerFilter(ILogger<ConsumerFilter> logger)
         async Task<bool> SendAsync(object? handshake)
         {
             call.SetArgument(HandshakeArgument, handshake!);
-            await context.Invoke();
+            await CallAsync(context, batches[0].Delivery);
             return context.Result is null;
         }
 
@@ -70,6 +92,22 @@ internal sealed partial class ConsumerFilter(ILogger<ConsumerFilter> logger)
         {
             LogMoved(context.TargetId, subscription.Stream, batches[0].Index, next, request);
             return context.Result = AnswerAfter(HandshakeToken, token);
+        }
+    }
+
+    private async Task CallAsync(IOutgoingGrainCallContext context, Delivery? delivery)
+    {
+        var since = delivery?.SentAt ?? Stopwatch.GetTimestamp();
+        delivery?.SentAt = since;
+        try
+        {
+            await outages.WatchAsync(context.Invoke(), Grace);
+        }
+        catch (Exception failure)
+        {
+            var isExcused = await outages.ExcusesAsync(failure, since);
+            delivery?.IsExcused = isExcused;
+            throw;
         }
     }
 

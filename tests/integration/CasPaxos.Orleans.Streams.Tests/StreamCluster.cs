@@ -90,7 +90,7 @@ public class StreamCluster : IAsyncLifetime
             ((global::Orleans.Providers.IControllable)silo.ServiceProvider
                 .GetRequiredKeyedService<IStreamProvider>(provider)).ExecuteCommand((int)command, null)));
 
-    private void Configure(ISiloBuilder silo)
+    protected virtual void Configure(ISiloBuilder silo)
     {
         if (Environment.GetEnvironmentVariable("CASPAXOS_TEST_LOG") is not null)
         {

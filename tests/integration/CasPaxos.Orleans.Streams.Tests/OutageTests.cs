@@ -1,0 +1,57 @@
+using CasPaxos.Orleans.Service;
+using CasPaxos.Testing;
+using Orleans.Streams;
+using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
+
+namespace CasPaxos.Orleans.Streams.Tests;
+
+/// <summary>Rule F11.</summary>
+[Trait("Category", "Slow")]
+public sealed class OutageTests : IAsyncLifetime
+{
+    private readonly Unreachable _cluster = new();
+
+    public Task InitializeAsync() => _cluster.InitializeAsync();
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_timeout_gives_a_dead_letter_only_while_all_silos_answer()
+    {
+        var (stream, inbox) = (_cluster.Get<int>(Strict, NewStream()), new Inbox<int>());
+        inbox.Handle = number => number switch
+        {
+            1 => throw new FormatException(),
+            2 when _cluster.IsSilent => throw new TimeoutException(),
+            3 => throw new TimeoutException(),
+            _ => Task.CompletedTask,
+        };
+        await stream.SubscribeAsync(inbox);
+        _cluster.IsSilent = true;
+
+        await stream.OnNextAsync(1);
+        await HasDeadLettersAsync(1);
+
+        // The agent tells the consumer each time that it gives a delivery up.
+        await stream.OnNextAsync(2);
+        await Eventually.HoldsAsync(() => Task.FromResult(inbox.Errors.Count >= 3));
+        _cluster.IsSilent = false;
+        await inbox.WaitForAsync(2);
+        await HasDeadLettersAsync(1);
+
+        await stream.OnNextAsync(3);
+        await HasDeadLettersAsync(2);
+        Assert.Equal([2], inbox.Items);
+    }
+
+    private Task<int> HasDeadLettersAsync(int count) => Eventually.ReachedAsync(
+        async () => await _cluster.AdminOf(Strict).ListDeadLettersAsync().CountAsync(), found => found == count);
+
+    private sealed class Unreachable : StreamCluster
+    {
+        public bool IsSilent { get; set; }
+
+        protected override void Configure(ISiloBuilder silo) => base.Configure(silo.AddIncomingGrainCallFilter(call =>
+            IsSilent && call.Grain is IStoreProbeGrain ? throw new SiloUnavailableException() : call.Invoke()));
+    }
+}
