@@ -141,6 +141,7 @@ install_programs() {
     scripts/install.sh /usr/bin/gcc=gcc /usr/include/dlfcn.h=libc6-dev || missing=true
     if [[ $mode == all || $mode == slow ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
+            /usr/sbin/iptables=iptables \
             promtool=prometheus "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
         scripts/object-stores.sh || echo "The tests that need these servers will be skipped."
     fi

@@ -145,8 +145,14 @@ internal static class SiloApplication
         silo.Configure<SiloOptions>(names => names.SiloName = options.EffectiveName);
         silo.Configure<ClusterMembershipOptions>(membership =>
         {
-            membership.ProbeTimeout = options.ProbeTimeout;
-            membership.NumMissedProbesLimit = options.MissedProbesMax;
+            // Any assignment would override PauseLimit.
+            var section = configuration.GetSection(SiloHostOptions.Section);
+            if (!string.IsNullOrWhiteSpace(section[nameof(options.ProbeTimeout)])
+                || !string.IsNullOrWhiteSpace(section[nameof(options.MissedProbesMax)]))
+            {
+                membership.ProbeTimeout = options.ProbeTimeout;
+                membership.NumMissedProbesLimit = options.MissedProbesMax;
+            }
         });
         AddClustering(silo, options, tls, configuration);
         silo.ConfigureEndpoints(IPAddress.Parse(options.AdvertisedIPAddress), options.SiloPort, options.GatewayPort);

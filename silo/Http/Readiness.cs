@@ -92,6 +92,7 @@ internal sealed record ReadinessReport(
                     .Append(certificate?.FindWarning(now))
                     .Append(clock)
                     .Append(jobs)
+                    .Append(Find(RegisterHealth.EvictionsName)?.Evictions)
                     .Append(backup is { NeedsAttention: true } ? $"{backup}" : null)
                     .Append(continuous is { NeedsAttention: true } ? $"{continuous}" : null).OfType<string>(),
             ],

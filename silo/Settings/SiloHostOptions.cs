@@ -66,8 +66,7 @@ public sealed class SiloHostOptions
     /// <summary>
     /// The time between two probes of a silo by others, and the wait for an answer, until Orleans has measured the
     /// response times. It then uses between half of this value and four times it. Default 5 s; 0.5 s to 1 min.
-    /// Registers stay available during a failure. A shorter time only moves the acceptors of a dead silo to other silos
-    /// sooner.
+    /// If this or <see cref="MissedProbesMax"/> is set, they replace <c>PauseLimit</c>.
     /// </summary>
     public TimeSpan ProbeTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -10,9 +11,15 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
 {
     /// <summary>
     /// For clients: the time between two reads of the gateways. Default null: the value in
-    /// <see cref="GatewayOptions"/>, which is 1 min unless set; 0.1 s to 1 h.
+    /// <see cref="GatewayOptions"/>, which is 5 s unless set; 0.1 s to 1 h.
     /// </summary>
     public TimeSpan? GatewayRefreshPeriod { get; set; }
+
+    /// <summary>
+    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
+    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
+    /// </summary>
+    public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
     /// <summary>Reports every invalid setting, so that an operator sees all of them at once.</summary>
     internal sealed class Validator(IOptions<ClusterOptions> cluster, IServiceProvider services)
@@ -25,6 +32,8 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
         {
             var errors = new ValidateOptionsResultBuilder();
             options.Check(errors, services, needed: services.GetService<INodeSlots>() is null);
+            errors.Within(
+                options.PauseLimit, ProbeSettings.PauseLimitMin, ProbeSettings.PauseLimitMax, nameof(PauseLimit));
             if (options.GatewayRefreshPeriod is { } period)
             {
                 errors.Within(

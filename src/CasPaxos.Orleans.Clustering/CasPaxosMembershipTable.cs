@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -28,6 +29,7 @@ internal partial class CasPaxosMembershipTable(
 {
     private readonly MembershipKeys _keys = new(cluster);
     private readonly FutureTimes? _future = silo is null ? null : new(silo, registers.Time);
+    private readonly SiloAddress? _local = silo;
     private SiloAddress? _self = silo;
     private MembershipRecord _seen = MembershipRecord.Empty;
     private int? _restored;
@@ -37,6 +39,9 @@ internal partial class CasPaxosMembershipTable(
     /// with the same. Null if the application looks after this.
     /// </summary>
     public bool? UsesOrleansDirectory { get; set; }
+
+    /// <summary>Decides about evictions, and writes them. Null outside of silos.</summary>
+    public Func<Eviction, CancellationToken, Task<bool>>? Guard { get; init; }
 
     /// <summary>Nothing needs to be created.</summary>
     public Task InitializeMembershipTableAsync(
@@ -98,11 +103,15 @@ internal partial class CasPaxosMembershipTable(
             cancellationToken);
     }
 
-    public async Task<bool> UpdateRowAsync(
-        MembershipEntry entry,
-        string etag,
-        TableVersion tableVersion,
-        CancellationToken cancellationToken = default)
+    public Task<bool> UpdateRowAsync(
+        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken = default) =>
+        Guard is { } guard && entry.Status == SiloStatus.Dead && !entry.SiloAddress.Equals(_local)
+            ? guard(new(entry, etag, tableVersion, Eviction.CauseOf(entry)), cancellationToken)
+            : WriteRowAsync(entry, etag, tableVersion, cancellationToken);
+
+    /// <summary>Changes a row without the guard.</summary>
+    public async Task<bool> WriteRowAsync(
+        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken)
     {
         if (entry.Status == SiloStatus.Dead && entry.SiloAddress.Equals(_self))
         {

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Sqlite;
 
 namespace CasPaxos.Orleans;
@@ -119,6 +120,12 @@ public sealed class CasPaxosClusterOptions
     /// <c>UseCasPaxosGrainDirectoryAsDefault</c> always means <c>Registers</c>. Only for <c>UseCasPaxosCluster</c>.
     /// </summary>
     public GrainDirectoryKind? GrainDirectory { get; set; }
+
+    /// <summary>
+    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
+    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
+    /// </summary>
+    public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
     /// <summary>The store of this node.</summary>
     internal SqliteAcceptorOptions Store => new()

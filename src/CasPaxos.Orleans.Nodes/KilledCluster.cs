@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using CasPaxos.Orleans.Failover;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans;
@@ -98,7 +99,10 @@ internal sealed partial class KilledCluster(
         {
             silo.Status = SiloStatus.Dead;
             silo.AddSuspector(self, time.GetUtcNow().UtcDateTime);
-            if (await table.UpdateRowAsync(silo, etag, members.Version.Next(), cancellationToken))
+            var written = table is CasPaxosMembershipTable { Guard: { } guard }
+                ? guard(new(silo, etag, members.Version.Next(), EvictionCause.Restart), cancellationToken)
+                : table.UpdateRowAsync(silo, etag, members.Version.Next(), cancellationToken);
+            if (await written)
             {
                 LogDead(silo.SiloAddress, Silence.TotalSeconds);
             }

@@ -16,10 +16,14 @@ internal static class NodeFigures
         // The store may be asked while the services are disposed.
         var certificates = services.GetServices<ICertificateSource>();
         var lifetime = services.GetService<IHostApplicationLifetime>();
+        var silo = services.GetService<ILocalSiloDetails>();
         return options with
         {
-            CompleteFigures = store =>
-                catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)) with { Zone = offer.Zone },
+            CompleteFigures = store => catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)) with
+            {
+                Zone = offer.Zone,
+                Silo = silo?.SiloAddress.ToParsableString(),
+            },
             CompleteFacts = offer.AddTo,
         };
     }

@@ -18,6 +18,7 @@ internal static class WireFigures
             Warning = store.Warning ?? "",
             CatchesUp = store.CatchesUp,
             Zone = store.Zone ?? "",
+            Silo = store.Silo ?? "",
         };
         if (store is { MemoryUsedBytes: { } used, MemoryFreeBytes: { } free })
         {
@@ -65,6 +66,7 @@ internal static class WireFigures
                 : null,
             Lacking = store.HasLacking ? store.Lacking : null,
             Zone = store.Zone is "" ? null : store.Zone,
+            Silo = store.Silo is "" ? null : store.Silo,
         }
         : null;
 }

@@ -18,6 +18,8 @@ public sealed record RegisterHealth(
     Guid? ClusterId = null,
     long? Epoch = null)
 {
+    internal const string EvictionsName = "evictions";
+
     /// <summary>
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
     /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. In the entry
@@ -25,11 +27,11 @@ public sealed record RegisterHealth(
     /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating. With
     /// several teams, also true if some of them have no quorum, and others do. An entry <c>expiry of STORAGE</c> exists
     /// only while the expiry of that storage's states rests or fails, and the entry <c>jobs</c> only while a
-    /// background job keeps failing.
+    /// background job keeps failing. The entry <c>evictions</c> exists while the eviction of a silo is refused.
     /// </summary>
     public bool IsDegraded => IsUsable
         && (Backup is { Degrades: true } || Clock is not null || Expiry is not null || Jobs is not null
-            || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
+            || Evictions is not null || Slots.Any(slot => !slot.Reachable || slot.Store?.Warning is not null));
 
     /// <summary>The teams, in their order; null unless there are several.</summary>
     public IReadOnlyList<TeamHealth>? Teams { get; init; }
@@ -55,6 +57,9 @@ public sealed record RegisterHealth(
     /// <summary>In the entry <c>jobs</c>, which of them keep failing; otherwise null.</summary>
     internal string? Jobs { get; init; }
 
+    /// <summary>In the entry <c>evictions</c>, which silos are kept, and why; otherwise null.</summary>
+    internal string? Evictions { get; init; }
+
     /// <summary>
     /// True if any registers can be used. All silos see the same sick team, so taking them out of service would stop
     /// the other teams too.
@@ -62,7 +67,7 @@ public sealed record RegisterHealth(
     internal bool IsUsable => HasQuorum || Teams?.Any(static team => team.ServesRegisters) == true;
 
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
-    public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Jobs ?? Backup?.ToString()
+    public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Jobs ?? Evictions ?? Backup?.ToString()
         ?? string.Join(' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
 
     private static string? FindProblem(SlotHealth slot) => slot.Reachable

@@ -27,6 +27,9 @@ internal sealed record Overview(
     /// <summary>True if one more node may stop; null if the silo that answered is too old to tell.</summary>
     public bool? MayStop { get; init; }
 
+    /// <summary>The latest decisions of the running silos, the newest first; null from an older silo.</summary>
+    public IReadOnlyList<EvictionNote>? Evictions { get; init; }
+
     /// <summary>Why no node may stop; null if one may.</summary>
     public string? StopObstacle { get; init; }
 
@@ -180,3 +183,6 @@ internal sealed record Sample(
 
 /// <summary>A register, and its estimated share of all operations, from 0 to 1.</summary>
 internal sealed record BusyRegister(string Key, double Share);
+
+/// <summary>An eviction that a silo has made or refused. It names silos, but no addresses.</summary>
+internal sealed record EvictionNote(DateTimeOffset At, string Silo, string By, bool IsRefused, string Reason);

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -47,7 +48,8 @@ public static class CasPaxosClusteringExtensions
         builder.Services.AddSingleton(Connect);
         builder.Services.AddSingleton<IServiceMembership>(
             static services => services.GetRequiredService<ServiceMembership>());
-        builder.Services.AddSingleton<IMembershipTable>(Make);
+        builder.Services.AddSingleton(Make);
+        FailoverHosting.AddToSilo(builder.Services);
         return builder;
     }
 
@@ -72,6 +74,7 @@ public static class CasPaxosClusteringExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         AddOptions(builder.Services, configure);
+        FailoverHosting.AddToClient(builder.Services);
         builder.Services.AddOptions<GatewayOptions>().PostConfigure<IOptions<CasPaxosClusteringOptions>>(
             (gateways, clustering) => gateways.GatewayListRefreshPeriod =
                 clustering.Value.GatewayRefreshPeriod ?? gateways.GatewayListRefreshPeriod);
@@ -84,7 +87,11 @@ public static class CasPaxosClusteringExtensions
         services.GetRequiredService<IOptions<ClusterOptions>>().Value,
         services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.TimeLimit,
         services.GetRequiredService<ILogger<CasPaxosMembershipTable>>(),
-        services.GetService<ILocalSiloDetails>()?.SiloAddress);
+        services.GetService<ILocalSiloDetails>()?.SiloAddress)
+    {
+        // Resolved late, because the guard needs Orleans' membership, which needs this table.
+        Guard = (eviction, stop) => services.GetRequiredService<EvictionGuard>().TryEvictAsync(eviction, stop),
+    };
 
     private static ServiceMembership Connect(IServiceProvider services)
     {

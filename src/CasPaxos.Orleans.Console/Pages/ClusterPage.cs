@@ -31,7 +31,7 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             <div>{Progress(visit, cluster)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
             <div>{Teams(cluster)}</div>{Slots(cluster)}{Nodes(cluster)}{Silos(cluster, Destination.Of(cluster))}
-            {History(cluster)}
+            <div>{Evictions(cluster)}</div>{History(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
                 static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
@@ -127,6 +127,12 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             .. destinations.Select(one => one.Describe(silo)),
             silo.Version,
         ]));
+
+    private static Html? Evictions(Overview cluster) => cluster.Evictions is not [_, ..] notes ? null : Table(
+        "Evictions",
+        ["Time", "Silo", "Decision", "By", "Why"],
+        notes.Select(static object?[] (one) =>
+            [$"{one.At:u}", one.Silo, one.IsRefused ? "refused" : "evicted", one.By, one.Reason]));
 
     private static Html History(Overview cluster) => H($"""
         <div>{(cluster.History is not [_, ..] events ? (Html?)null : Table(

@@ -26,7 +26,10 @@ internal static class OrleansAssumptions
     private const string Service = "CasPaxos.Orleans";
 
     public static IReadOnlyList<OrleansAssumption> All { get; } =
-        [.. OfGuards().Select(static one => one with { OnlyWith = Service }), .. OfStreams(), .. OfOthers()];
+    [
+        .. OfGuards().Select(static one => one with { OnlyWith = Service }), .. OfStreams(), .. OfDepartures(),
+        .. OfOthers(),
+    ];
 
     private static OrleansAssumption[] OfGuards() =>
     [
@@ -89,6 +92,21 @@ internal static class OrleansAssumptions
 
         static OrleansAssumption Streaming(string type, string purpose, Func<Type, bool> holds) =>
             new("Orleans.Streaming", $"Orleans.Streams.{type}", purpose, holds, "CasPaxos.Orleans.Streams");
+    }
+
+    private static IEnumerable<OrleansAssumption> OfDepartures()
+    {
+        const string Cache = "IGrainDirectoryCache";
+        yield return Runtime(Calls.Directory, static type =>
+            type.GetProperty(Calls.DirectoryCache, Any)?.PropertyType.Name == Cache);
+        yield return Runtime(Calls.Locator, static type =>
+            type.GetField(Calls.LocatorCache, Any)?.FieldType.Name == Cache);
+        yield return Runtime(Calls.Client, static type => Has<IDictionary>(type, Calls.Waiting)
+            && type.GetField(Calls.Waiting, Any)!.FieldType.GenericTypeArguments[1].GetProperty(Calls.Message)
+                ?.PropertyType.GetProperty(Calls.Target)?.PropertyType == typeof(SiloAddress));
+
+        static OrleansAssumption Runtime(string type, Func<Type, bool> holds) =>
+            new("Orleans.Runtime", type, "stop a silo without failed calls", holds, "CasPaxos.Orleans.Clustering");
     }
 
     private static OrleansAssumption[] OfOthers() =>

@@ -1,3 +1,5 @@
+using System.Reflection;
+
 namespace CasPaxos.Orleans;
 
 /// <summary>
@@ -22,6 +24,7 @@ namespace CasPaxos.Orleans;
 /// <item>The reminder service ignores the rows of a read that ends after its stop.</item>
 /// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
 /// <item>The resolvers of grain directories are asked in their order, and once for each grain type.</item>
+/// <item>A silo whose vote evicts another one lists itself twice among the suspectors.</item>
 /// </list>
 /// </remarks>
 internal static class OrleansInternals
@@ -55,6 +58,26 @@ internal static class OrleansInternals
     {
         public const string TypeName = "Orleans.Runtime.ActivationCollector";
         public const string PositionField = "_nextTicketTicks";
+    }
+
+    /// <summary>Where a silo keeps the addresses of grains, and the calls that wait for an answer.</summary>
+    public static class Calls
+    {
+        public const string Directory = "Orleans.Runtime.GrainDirectory.LocalGrainDirectory";
+        public const string DirectoryCache = "DirectoryCache";
+        public const string Locator = "Orleans.Runtime.GrainDirectory.CachedGrainLocator";
+        public const string LocatorCache = "cache";
+        public const string Client = "Orleans.Runtime.InsideRuntimeClient";
+        public const string Waiting = "callbacks";
+        public const string Message = "Message";
+        public const string Target = "TargetSilo";
+
+        private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance;
+
+        /// <summary>Reads a property or a field.</summary>
+        public static object? Read(object owner, string member) => owner.GetType().GetProperty(member, Any) is { } found
+            ? found.GetValue(owner)
+            : owner.GetType().GetField(member, Any)!.GetValue(owner);
     }
 
     /// <summary>Where a pulling agent keeps its streams. A stream provider checks these when it is created.</summary>

@@ -1,6 +1,7 @@
 using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
@@ -73,12 +74,12 @@ public static class CasPaxosClusterExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>()
-            .PostConfigure(cluster => WarnOfDirectory(cluster, builder.Services))
+            .PostConfigure(cluster => WarnOfUnused(cluster, builder.Services))
             .BindCluster(section, builder.Configuration);
         return AddNode(builder).AddCasPaxos(options => options.DefaultToParent(section, builder.Configuration));
     }
 
-    private static void WarnOfDirectory(CasPaxosClusterOptions cluster, IServiceCollection services)
+    private static void WarnOfUnused(CasPaxosClusterOptions cluster, IServiceCollection services)
     {
         if (cluster.GrainDirectory is { } directory && !OwnsMembership(services))
         {
@@ -86,6 +87,14 @@ public static class CasPaxosClusterExtensions
                 cluster,
                 $"The setting GrainDirectory = {directory} has no effect, because UseCasPaxosNodes leaves the " +
                 "directory as it is. It applies with UseCasPaxosCluster.");
+        }
+
+        if (cluster.PauseLimit != ProbeSettings.PauseLimitDefault && !OwnsMembership(services))
+        {
+            SettingsWarnings.Add(
+                cluster,
+                "The setting PauseLimit has no effect, because UseCasPaxosNodes leaves the membership as it is. It " +
+                "applies with UseCasPaxosCluster.");
         }
     }
 
@@ -102,6 +111,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<SiloNode>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Healer>();
         services.AddSingleton<IInitStores, NodeInitStores>();
+        services.AddSingleton<INodeSurvey, NodeSurvey>();
         StoppableHost.AddTo(services);
         NearStatePlacement.AddTo(services);
         DescriptorReserve.AddTo(services);
@@ -130,6 +140,7 @@ public static class CasPaxosClusterExtensions
         }
 
         AddNode(builder);
+        ApplyPauseLimit(services);
         DefaultDirectory.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
@@ -139,6 +150,24 @@ public static class CasPaxosClusterExtensions
             .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases))
             .AddCasPaxosGrainStorageAsDefault()
             .UseCasPaxosReminders();
+    }
+
+    private static void ApplyPauseLimit(IServiceCollection services)
+    {
+        services.AddOptions<CasPaxosClusteringOptions>().PostConfigure<IOptions<CasPaxosClusterOptions>>(
+            static (clustering, cluster) =>
+            {
+                if (cluster.Value.PauseLimit != ProbeSettings.PauseLimitDefault)
+                {
+                    clustering.PauseLimit = cluster.Value.PauseLimit;
+                }
+            });
+
+        // First, so that the application's own duration wins wherever it sets it.
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<CasPaxosOptions>>(static provider =>
+            new ConfigureOptions<CasPaxosOptions>(registers =>
+                registers.Coordination.SessionDuration = ProbeSettings.SessionDurationFor(
+                    provider.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit))));
     }
 
     private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)
@@ -194,6 +223,7 @@ public static class CasPaxosClusterExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         configure(builder.Services.AddProviderOptions<CasPaxosClientClusterOptions, NodeClientOptionsValidator>());
+        FailoverHosting.AddToClient(builder.Services);
         builder.Services.AddSingleton<IGatewayListProvider, NodeGatewayList>();
         return builder.AddCasPaxos(options => options.WarnOfUnknown(builder.Configuration));
     }

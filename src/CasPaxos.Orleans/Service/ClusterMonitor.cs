@@ -14,7 +14,8 @@ using CasPaxos.Registers.Membership;
 namespace CasPaxos.Orleans.Service;
 
 /// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
-internal sealed record SiloReport(SlotCheck[] Slots, OperationCounts Counts, SiloSetup? Setup = null);
+internal sealed record SiloReport(
+    SlotCheck[] Slots, OperationCounts Counts, SiloSetup? Setup = null, EvictionNote[]? Evictions = null);
 
 /// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
 internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
@@ -34,7 +35,8 @@ internal sealed class ClusterMonitor(
     ClockWatch clocks,
     SetupReporter setup,
     IClusterMembershipService membership,
-    ILocalSiloDetails self)
+    ILocalSiloDetails self,
+    Direct.EvictionHistory? evictions = null)
 {
     // For admins, the lag of a small cluster is measured anew. Otherwise it is that of the background verification.
     private const int SmallRows = 5000;
@@ -87,7 +89,7 @@ internal sealed class ClusterMonitor(
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
         var checks = await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot)));
-        return new(checks, counts, setup.Describe());
+        return new(checks, counts, setup.Describe(), evictions?.Latest);
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
@@ -153,6 +155,8 @@ internal sealed class ClusterMonitor(
                 ? (await healing)?.Describe(clocks.Time.GetUtcNow())
                 : null,
             Heals = (await healing)?.IsActive(clocks.Time.GetUtcNow()),
+            Evictions = [.. silos.SelectMany(static silo => silo.Report?.Evictions ?? [])
+                .OrderByDescending(static note => note.At).Take(EventsShown)],
             History = (await record)?.History.Reverse().Take(EventsShown).ToList(),
         };
     }

@@ -42,4 +42,7 @@ public sealed record StoreFigures(
 
     /// <summary>The zone of the node; null if its settings name none.</summary>
     public string? Zone { get; init; }
+
+    /// <summary>The address and generation of the silo that has opened the store; null if it names none.</summary>
+    internal string? Silo { get; init; }
 }

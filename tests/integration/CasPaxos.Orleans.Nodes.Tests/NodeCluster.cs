@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -11,9 +12,15 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 /// <summary>Silos in separate processes. The first ones are nodes, and there are no other servers.</summary>
 internal sealed class NodeCluster : IAsyncDisposable
 {
+    /// <summary>In a network, all silos begin with this port.</summary>
+    public const int SiloPort = 11111;
+
     private const string ClusterSecret = "a secret of nodes that are only tests";
     private const string ClientSecret = "a secret of clients that are only tests";
 
+    private readonly SiloNetwork? _network;
+    private readonly Dictionary<string, string> _settings;
+    private readonly LoggedProcess[] _silos;
     private readonly int[] _gateways;
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-nodes-");
 
@@ -21,24 +28,30 @@ internal sealed class NodeCluster : IAsyncDisposable
     /// <param name="silos">How many silos.</param>
     /// <param name="nodes">How many of them have a slot.</param>
     /// <param name="more">Returns more settings for all silos, from the addresses of the nodes.</param>
-    public NodeCluster(int silos = 3, int nodes = 3, Func<IReadOnlyList<Uri>, Dictionary<string, string>>? more = null)
+    /// <param name="network">Gives each silo an address of its own; null for the loopback address.</param>
+    public NodeCluster(
+        int silos = 3,
+        int nodes = 3,
+        Func<IReadOnlyList<Uri>, Dictionary<string, string>>? more = null,
+        SiloNetwork? network = null)
     {
+        _network = network;
         _gateways = [.. Enumerable.Range(0, silos).Select(_ => FreePorts.Next())];
-        Nodes = [.. Enumerable.Range(0, nodes).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
-        var settings = more?.Invoke(Nodes) ?? [];
-        Silos = [.. Enumerable.Range(0, silos).Select(number => MakeSilo(number, settings))];
+        Nodes = [.. Enumerable.Range(0, nodes).Select(node => new Uri($"http://{AddressOf(node)}:{FreePorts.Next()}"))];
+        _settings = more?.Invoke(Nodes) ?? [];
+        _silos = [.. Enumerable.Range(0, silos).Select(number => MakeSilo(number, network is null ? null : SiloPort))];
     }
 
     /// <summary>The addresses of the nodes.</summary>
     public IReadOnlyList<Uri> Nodes { get; }
 
     /// <summary>The silos. The first ones are the nodes, in the same order.</summary>
-    public IReadOnlyList<LoggedProcess> Silos { get; }
+    public IReadOnlyList<LoggedProcess> Silos => _silos;
 
     /// <summary>Starts all silos, initialises the cluster, and waits until all are ready.</summary>
-    public static async Task<NodeCluster> StartAsync(int silos = 3, int nodes = 3)
+    public static async Task<NodeCluster> StartAsync(int silos = 3, int nodes = 3, SiloNetwork? network = null)
     {
-        var cluster = new NodeCluster(silos, nodes);
+        var cluster = new NodeCluster(silos, nodes, network: network);
         try
         {
             cluster.Start([.. Enumerable.Range(0, silos)]);
@@ -88,6 +101,18 @@ internal sealed class NodeCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Starts silos again at other ports. Their nodes keep their addresses and stores.</summary>
+    public async Task MoveAsync(params int[] silos)
+    {
+        foreach (var silo in silos)
+        {
+            await _silos[silo].DisposeAsync();
+            _silos[silo] = MakeSilo(silo, port: null);
+        }
+
+        Start(silos);
+    }
+
     /// <summary>Waits until the silos have joined the cluster after their last start.</summary>
     public async Task WaitUntilReadyAsync(params int[] silos)
     {
@@ -112,7 +137,7 @@ internal sealed class NodeCluster : IAsyncDisposable
 
     /// <summary>Connects one client to each of these silos. Each client knows only its own silo.</summary>
     public Task<IHost[]> ConnectToEachAsync(params int[] silos) => Task.WhenAll(silos.Select(silo => ConnectAsync(
-        client => client.UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _gateways[silo])).AddCasPaxos())));
+        client => client.UseStaticClustering(new IPEndPoint(AddressOf(silo), _gateways[silo])).AddCasPaxos())));
 
     private static async Task<IHost> ConnectAsync(Action<IClientBuilder> find)
     {
@@ -143,13 +168,16 @@ internal sealed class NodeCluster : IAsyncDisposable
         _folder.Delete(recursive: true);
     }
 
-    private LoggedProcess MakeSilo(int number, Dictionary<string, string> more)
+    private IPAddress AddressOf(int silo) => _network?.AddressOf(silo) ?? IPAddress.Loopback;
+
+    private LoggedProcess MakeSilo(int number, int? port)
     {
         const string section = "CasPaxos__Cluster__";
-        var settings = new Dictionary<string, string>(more)
+        var settings = new Dictionary<string, string>(_settings)
         {
             ["Name"] = $"silo-{number}",
-            ["SiloPort"] = FreePorts.Next().ToString(CultureInfo.InvariantCulture),
+            ["SiloAddress"] = $"{AddressOf(number)}",
+            ["SiloPort"] = (port ?? FreePorts.Next()).ToString(CultureInfo.InvariantCulture),
             ["GatewayPort"] = _gateways[number].ToString(CultureInfo.InvariantCulture),
             [$"{section}ClusterSecrets__0"] = ClusterSecret,
             [$"{section}ClientSecrets__0"] = ClientSecret,
@@ -169,7 +197,7 @@ internal sealed class NodeCluster : IAsyncDisposable
 
         return new LoggedProcess(
             Path.Combine(_folder.FullName, $"silo-{number}.log"),
-            ["dotnet", "exec", typeof(SiloProgram).Assembly.Location],
+            [.. _network?.LauncherOf(number) ?? [], "dotnet", "exec", typeof(SiloProgram).Assembly.Location],
             settings);
     }
 }

@@ -55,7 +55,8 @@ internal static class SiloProgram
                     Storage, options => (options.Invariant, options.ConnectionString) = ("Npgsql", storage));
             }
 
-            silo.ConfigureEndpoints(IPAddress.Loopback, Port("SiloPort"), Port("GatewayPort"));
+            var address = IPAddress.Parse(builder.Configuration["SiloAddress"] ?? "127.0.0.1");
+            silo.ConfigureEndpoints(address, Port("SiloPort"), Port("GatewayPort"));
             silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = ClusterId);
             silo.Configure<SiloOptions>(options => options.SiloName = builder.Configuration["Name"]!);
             silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));

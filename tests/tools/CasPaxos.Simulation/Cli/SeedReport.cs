@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Coordinating;
 using CasPaxos.Simulation.Copies;
+using CasPaxos.Simulation.Evictions;
 using CasPaxos.Simulation.Growing;
 using CasPaxos.Simulation.Healing;
 using CasPaxos.Simulation.Logs;
@@ -31,6 +32,8 @@ internal sealed class SeedReport(Type simulation, string option, params string[]
 
     public static readonly SeedReport Healing =
         new(typeof(HealingRun), "--healing", "members replaced", "stores set aside");
+
+    public static readonly SeedReport Evictions = new(typeof(EvictionRun), "--evictions", "evictions", "refused");
 
     public static readonly SeedReport Backups = new(typeof(ChainRun), "--backups", "increments", "files deleted");
 

@@ -9,7 +9,7 @@ internal static class MutantCatalog
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
         .. CutMutants.All, .. CatchUpMutants.All, .. LoadMutants.All, .. LogMutants.All,
         .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All, .. ChainMutants.All,
-        .. TeamMutants.All, .. GrowthMutants.All, .. WeightMutants.All,
+        .. TeamMutants.All, .. GrowthMutants.All, .. WeightMutants.All, .. EvictionMutants.All,
     ];
 
     /// <summary>Mutants that are caught soon, for the default test run.</summary>

@@ -48,6 +48,12 @@ internal static class MutantLoader
         .AddReferences(new[] { typeof(Ballot), typeof(IRegisterClient), typeof(Coordinator), typeof(LogClient) }
             .Select(static type => MetadataReference.CreateFromFile(type.Assembly.Location))));
 
+    /// <summary>The rules of evictions with their simulation, which uses internals of the core.</summary>
+    private static readonly Lazy<CSharpCompilation> Evictions = new(() =>
+        Compile("evictions/", "kit/SimulationRandom.cs")
+            .WithAssemblyName(typeof(MutantLoader).Assembly.GetName().Name)
+            .AddReferences(MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location)));
+
     /// <summary>Loads the broken assembly in its own context, with the engine or the exhaustive model.</summary>
     /// <remarks>
     /// The context is never unloaded. The assemblies are small, and the runtime has crashed when some were unloaded
@@ -65,6 +71,8 @@ internal static class MutantLoader
             ? MutantCompiler.Load(mutant, Queues.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("slots/", StringComparison.Ordinal)
             ? MutantCompiler.Load(mutant, Copies.Value, new AssemblyLoadContext(mutant.Name))
+            : mutant.Patches[0].File.StartsWith("evictions/", StringComparison.Ordinal)
+            ? MutantCompiler.Load(mutant, Evictions.Value, new AssemblyLoadContext(mutant.Name))
             : LoadBelowSimulator(mutant);
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>

@@ -56,6 +56,11 @@ internal static class MutantRunner
             return SeedReport.Healing.Hunt(mutant, first);
         }
 
+        if (EvictionMutants.All.Contains(mutant))
+        {
+            return SeedReport.Evictions.Hunt(mutant, first);
+        }
+
         if (ChainMutants.All.Contains(mutant))
         {
             return SeedReport.Backups.Hunt(mutant, first);

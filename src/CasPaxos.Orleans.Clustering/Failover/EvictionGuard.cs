@@ -1,0 +1,105 @@
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>A change of the table that declares another silo dead.</summary>
+internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion Version, EvictionCause Cause)
+{
+    public IReadOnlyList<Testimony> Testimonies { get; init; } = [];
+
+    public SiloAddress Silo => Entry.SiloAddress;
+
+    /// <summary>Orleans lists the silo that declares a death. If that has just voted, it is listed twice.</summary>
+    public static EvictionCause CauseOf(MembershipEntry entry) =>
+        entry.SuspectTimes is [.., var last] all && all.Count(last.Equals) > 1
+            ? EvictionCause.Votes
+            : EvictionCause.Request;
+}
+
+/// <summary>Gathers the facts for <see cref="EvictionRules"/>, and writes the evictions that they allow.</summary>
+internal sealed class EvictionGuard(
+    CasPaxosMembershipTable table,
+    Witnesses witnesses,
+    SuspectWatch suspects,
+    EvictionReports reports,
+    ProbeSettings settings,
+    ILocalSiloDetails self,
+    INodeSurvey? nodes = null)
+{
+    /// <summary>Returns false like a lost race. Orleans would repeat a request that throws, however stale.</summary>
+    public async Task<bool> TryEvictAsync(Eviction eviction, CancellationToken cancellationToken)
+    {
+        // If this table is newer than the caller's, the write fails. So no other eviction is overlooked.
+        var record = await table.ReadRecordAsync(cancellationToken);
+        if (record?.Find(eviction.Silo) is not { } row || record.Version >= eviction.Version.Version)
+        {
+            return false;
+        }
+
+        var facts = await GatherAsync(eviction, record, row, cancellationToken);
+        if (!facts.PortRefuses && EvictionRules.FindObstacle(facts) is not null
+            && EvictionRules.FindObstacle(facts with { PortRefuses = true }) is null)
+        {
+            facts = facts with { PortRefuses = await Ports.RefusesAsync(eviction.Silo.Endpoint, cancellationToken) };
+        }
+
+        if (EvictionRules.FindObstacle(facts) is { } obstacle)
+        {
+            suspects.Keep(eviction, facts, obstacle);
+            return false;
+        }
+
+        var votes = settings.Orleans.NumVotesForDeathDeclaration;
+        var isStale = facts.Cause == EvictionCause.Witnesses
+            && WitnessRules.Judge(eviction.Testimonies, votes, Witnesses.Now) != EvictionCause.Witnesses;
+        if (isStale || !await table.WriteRowAsync(eviction.Entry, eviction.ETag, eviction.Version, cancellationToken))
+        {
+            return false;
+        }
+
+        reports.Evicted(eviction, facts);
+        return true;
+    }
+
+    private static SiloRow Describe(MembershipRow row, DateTime now)
+    {
+        // Without votes, the row of an active silo was last written when it became active.
+        var joinedAt = row switch
+        {
+            { Status: SiloStatus.Joining } => now,
+            { Status: SiloStatus.Active, Suspicions: null or [] } => row.AliveTime,
+            _ => row.StartTime,
+        };
+        var last = row.Status == SiloStatus.Dead ? row.Suspicions?.LastOrDefault() : null;
+        return new(row.Silo, joinedAt, row.Status.IsTerminating(), last?.By == row.Silo ? null : last?.At);
+    }
+
+    private async Task<EvictionCase> GatherAsync(
+        Eviction eviction, MembershipRecord record, MembershipRow row, CancellationToken cancellationToken)
+    {
+        var (silo, now) = (eviction.Silo, DateTime.UtcNow);
+        var hasSuccessor = self.SiloAddress.IsSuccessorOf(silo) || nodes?.HasSuccessor(silo) == true;
+        var cause = hasSuccessor ? EvictionCause.Successor : eviction.Cause;
+        var facts = new EvictionCase(
+            row.Silo, cause, [.. record.Rows.Select(one => Describe(one, now))], SlotSurvey.Empty, now);
+        if (cause is EvictionCause.Successor or EvictionCause.Restart)
+        {
+            return facts;
+        }
+
+        // A vote may have waited for a quorum until the suspect was back.
+        var ping = cause == EvictionCause.Votes && row.Status == SiloStatus.Active && witnesses.HasGuard(silo) == true
+            ? witnesses.PingAsync(silo, cancellationToken)
+            : Task.FromResult(Finding.Unsure);
+        var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
+        return facts with
+        {
+            Survey = nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken),
+            AnswersCalls = await ping == Finding.Answers,
+            PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall,
+            HasOlderSilos = !settings.IsExplicit && witnesses.HasOlderSilos,
+            IsLeftOver = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining
+                && now - eviction.Entry.IAmAliveTime > staleAfter,
+            Observed = suspects.WatchTimeOf(silo),
+            Patience = settings.Patience,
+        };
+    }
+}

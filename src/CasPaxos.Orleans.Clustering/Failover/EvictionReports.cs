@@ -1,0 +1,65 @@
+using System.Diagnostics;
+using CasPaxos.Orleans.Direct;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>Puts the guard's decisions into words. Only the log gets addresses.</summary>
+internal sealed partial class EvictionReports(
+    EvictionHistory history, ILocalSiloDetails self, ILogger<EvictionGuard> logger)
+{
+    public void Evicted(Eviction eviction, EvictionCase facts)
+    {
+        var evidence = DescribeEvidence(eviction, facts);
+        LogEvicted(eviction.Entry.SiloName, eviction.Silo, evidence);
+        history.Add(new(facts.Now, eviction.Entry.SiloName, self.Name, IsRefused: false, evidence), facts.Cause);
+    }
+
+    /// <summary>Returns the warning for the health check.</summary>
+    public string Refused(Eviction eviction, EvictionCase facts, EvictionObstacle obstacle)
+    {
+        var (name, reason) = (eviction.Entry.SiloName, $"{DescribeEvidence(eviction, facts)} {Describe(obstacle)}");
+        LogRefused(name, eviction.Silo, reason);
+        history.Add(new(facts.Now, name, self.Name, IsRefused: true, reason), obstacle);
+        return $"Silo {name} is not evicted, and its grains may be unavailable. {reason}";
+    }
+
+    private static string DescribeEvidence(Eviction eviction, EvictionCase facts)
+    {
+        var witnesses = string.Join(
+            ", ", from one in eviction.Testimonies where one.Finding == Finding.Refuses select one.Witness);
+        var votes = eviction.Entry.SuspectTimes?.DistinctBy(static vote => vote.Item1).Count();
+        var cause = facts.Cause switch
+        {
+            EvictionCause.Votes => $"It has missed Orleans' probes (votes: {votes}).",
+            EvictionCause.Request => "The application or its hosting has asked for the eviction.",
+            EvictionCause.Witnesses or EvictionCause.RollCall => $"Its ports refuse connections from {witnesses}.",
+            EvictionCause.Successor => "A new process has its address or its store.",
+            EvictionCause.Restart => "No active silo writes heartbeats or accepts connections.",
+            _ => throw new UnreachableException(),
+        };
+        return facts.Observed.Silence > TimeSpan.Zero
+            ? $"{cause} It has shown no life for {facts.Observed.Silence.TotalSeconds:F0} s."
+            : cause;
+    }
+
+    private static string Describe(EvictionObstacle obstacle) => obstacle switch
+    {
+        EvictionObstacle.Answers => "But it has just answered.",
+        EvictionObstacle.Quorum =>
+            "But its team has no quorum without its node, so it stays while it may be alive. Bring the team's other " +
+            "nodes back.",
+        EvictionObstacle.MassEviction =>
+            "But too many silos were evicted in the last five minutes, so it stays while it may be alive. Start " +
+            "those silos again, and check the network and the load.",
+        EvictionObstacle.OlderSilos => "But a silo of an earlier release runs, so it gets another minute.",
+        EvictionObstacle.RollCall => "But too few silos can confirm this, so it gets time for a heartbeat.",
+        _ => throw new UnreachableException(),
+    };
+
+    [LoggerMessage(3030, LogLevel.Warning, "Silo {Name} ({Silo}) is evicted. {Evidence}")]
+    private partial void LogEvicted(string name, SiloAddress silo, string evidence);
+
+    [LoggerMessage(3031, LogLevel.Warning, "Silo {Name} ({Silo}) is not evicted. {Reason}")]
+    private partial void LogRefused(string name, SiloAddress silo, string reason);
+}

@@ -1,0 +1,75 @@
+using CasPaxos.Orleans.Direct;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>Adds the services and defaults of failover.</summary>
+internal static class FailoverHosting
+{
+    /// <summary>A client sends calls to a frozen gateway until it reads the list again.</summary>
+    private static readonly TimeSpan GatewayRefresh = TimeSpan.FromSeconds(5);
+
+    public static void AddToClient(IServiceCollection services) =>
+        services.AddDefault<GatewayOptions>(static gateways => gateways.GatewayListRefreshPeriod = GatewayRefresh);
+
+    /// <summary>Makes the registered <see cref="CasPaxosMembershipTable"/> that of Orleans.</summary>
+    public static void AddToSilo(IServiceCollection services)
+    {
+        Func<IServiceProvider, IMembershipTable> own = GetTable;
+        services.AddSingleton(own);
+        if (services.Any(static service => service.ServiceType == typeof(CrashWatch)))
+        {
+            return;
+        }
+
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ProbeSettings>(
+            provider,
+            own.Equals(services.LastOrDefault(static service => service.ServiceType == typeof(IMembershipTable))
+                ?.ImplementationFactory)));
+        services.AddSingleton<IOptionsFactory<ClusterMembershipOptions>>(
+            static provider => provider.GetRequiredService<ProbeSettings>());
+        services.AddSingleton<EvictionHistory>().AddSingleton<EvictionReports>().AddSingleton<EvictionGuard>();
+        services.AddSingleton<SuspectWatch>().AddSingleton<Witnesses>().AddSingleton<CrashWatch>();
+        services.AddGrainService<WitnessService>();
+        services.AddSingleton<IGrainPropertiesProvider, Witnesses.Label>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static provider => provider.GetRequiredService<CrashWatch>());
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+            ActivatorUtilities.CreateInstance<StartWarnings>(provider, services.Any(StartWarnings.AddsTransactions)));
+        services.AddSingleton<Departure>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static provider => provider.GetRequiredService<Departure>());
+        services.Configure<SiloConnectionOptions>(static connections =>
+        {
+            connections.ConfigureSiloInboundConnection(Watch);
+            connections.ConfigureSiloOutboundConnection(Watch);
+        });
+    }
+
+    private static CasPaxosMembershipTable GetTable(IServiceProvider services) =>
+        services.GetRequiredService<CasPaxosMembershipTable>();
+
+    /// <summary>It comes first, so that the application's own value wins wherever it sets it.</summary>
+    private static void AddDefault<TOptions>(this IServiceCollection services, Action<TOptions> configure)
+        where TOptions : class => services.Insert(
+        0, ServiceDescriptor.Singleton<IConfigureOptions<TOptions>>(new ConfigureOptions<TOptions>(configure)));
+
+    private static void Watch(IConnectionBuilder connections)
+    {
+        var watch = connections.ApplicationServices.GetRequiredService<CrashWatch>();
+        connections.Use(next => async connection =>
+        {
+            try
+            {
+                await next(connection);
+            }
+            finally
+            {
+                watch.OnConnectionEnded();
+            }
+        });
+    }
+}

@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>
+/// Derives Orleans' probes from the pause limit, unless the application sets any of them (rule F1). As the factory of
+/// the options, it comes after all of the application's code, in whatever order that was added.
+/// </summary>
+internal sealed class ProbeSettings(
+    bool applies,
+    IOptions<CasPaxosClusteringOptions> clustering,
+    IEnumerable<IConfigureOptions<ClusterMembershipOptions>> setups,
+    IEnumerable<IPostConfigureOptions<ClusterMembershipOptions>> laterSetups,
+    IEnumerable<IValidateOptions<ClusterMembershipOptions>> validations) : IOptionsFactory<ClusterMembershipOptions>
+{
+    public static readonly TimeSpan PauseLimitDefault = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan PauseLimitMin = TimeSpan.FromSeconds(9);
+    public static readonly TimeSpan PauseLimitMax = TimeSpan.FromSeconds(60);
+
+    private static readonly ClusterMembershipOptions Stock = new();
+
+    private bool? _isExplicit;
+
+    /// <summary>False if the application has replaced the membership table, and with it the guard.</summary>
+    public bool Applies => applies;
+
+    public ClusterMembershipOptions Orleans => field ??= Create(Options.DefaultName);
+
+    /// <summary>True if the application sets a probe timeout or the number of probes, even to its default.</summary>
+    public bool IsExplicit => _isExplicit ??=
+        ProbesOf(new MarkedFactory(setups, laterSetups).Create(Options.DefaultName)) != ProbesOf(Mark());
+
+    /// <summary>Longer probes say that this network refuses connections to living silos.</summary>
+    public bool EvictsOnRefusal => applies && Orleans.LivenessEnabled
+        && Orleans.ProbeTimeout <= Stock.ProbeTimeout && Orleans.MinProbeTimeout <= Stock.MinProbeTimeout
+        && Orleans.MaxProbeTimeout <= Stock.MaxProbeTimeout
+        && Orleans.NumMissedProbesLimit <= Stock.NumMissedProbesLimit;
+
+    /// <inheritdoc cref="EvictionCase.Patience"/>
+    public TimeSpan Patience => !IsExplicit ? EvictionRules.PatienceDefault : Clamp(
+        Orleans.MaxProbeTimeout * Orleans.NumMissedProbesLimit,
+        EvictionRules.RollCallTime,
+        EvictionRules.PatienceDefault);
+
+    /// <summary>Above 20 s, taking over a lock would not fit into Orleans' timeout for an activation.</summary>
+    public static TimeSpan SessionDurationFor(TimeSpan pauseLimit) =>
+        Clamp(pauseLimit, PauseLimitMin, TimeSpan.FromSeconds(30)) * 2 / 3;
+
+    public ClusterMembershipOptions Create(string name)
+    {
+        var options = new OptionsFactory<ClusterMembershipOptions>(setups, laterSetups, validations).Create(name);
+        if (applies && name == Options.DefaultName && !IsExplicit)
+        {
+            // Orleans does not vote while a connection has received anything within this many longest probes. An
+            // invalid limit is reported with the other settings.
+            var limit = Clamp(clustering.Value.PauseLimit, PauseLimitMin, PauseLimitMax);
+            options.MaxProbeTimeout = limit / options.NumMissedProbesLimit;
+            options.ProbeTimeout = Clamp(options.MaxProbeTimeout, TimeSpan.Zero, Stock.ProbeTimeout);
+            options.MinProbeTimeout = options.ProbeTimeout / 2;
+        }
+
+        return options;
+    }
+
+    private static TimeSpan Clamp(TimeSpan time, TimeSpan least, TimeSpan most) =>
+        new(Math.Clamp(time.Ticks, least.Ticks, most.Ticks));
+
+    private static (TimeSpan, TimeSpan, TimeSpan, int) ProbesOf(ClusterMembershipOptions options) =>
+        (options.ProbeTimeout, options.MinProbeTimeout, options.MaxProbeTimeout, options.NumMissedProbesLimit);
+
+    /// <summary>Values that nobody chooses, so that each assignment shows.</summary>
+    private static ClusterMembershipOptions Mark() =>
+        new() { ProbeTimeout = Stock.ProbeTimeout + new TimeSpan(ticks: 2), NumMissedProbesLimit = -3 };
+
+    private sealed class MarkedFactory(
+        IEnumerable<IConfigureOptions<ClusterMembershipOptions>> setups,
+        IEnumerable<IPostConfigureOptions<ClusterMembershipOptions>> laterSetups)
+        : OptionsFactory<ClusterMembershipOptions>(setups, laterSetups)
+    {
+        protected override ClusterMembershipOptions CreateInstance(string name) => Mark();
+    }
+}

@@ -1,0 +1,100 @@
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>Why a silo is to be evicted.</summary>
+internal enum EvictionCause
+{
+    /// <summary>Orleans' probes have failed.</summary>
+    Votes,
+
+    /// <summary>The application or its hosting has called <c>TryKill</c>.</summary>
+    Request,
+
+    /// <summary>Enough witnesses have seen its ports refuse connections.</summary>
+    Witnesses,
+
+    /// <summary>Its ports refuse connections, and too few silos are left to confirm this.</summary>
+    RollCall,
+
+    /// <summary>Another process has its address or its store.</summary>
+    Successor,
+
+    /// <summary>All silos were killed, and one that starts has found no sign of life.</summary>
+    Restart,
+}
+
+/// <summary>Why a silo stays.</summary>
+internal enum EvictionObstacle
+{
+    Answers,
+    Quorum,
+    MassEviction,
+    OlderSilos,
+    RollCall,
+}
+
+/// <summary>A row of the membership table.</summary>
+/// <param name="Name">The address and generation of the silo.</param>
+/// <param name="JoinedAt">When it has joined; the present while it is joining.</param>
+/// <param name="IsGone">True if it is leaving or dead.</param>
+/// <param name="EvictedAt">When another silo has declared it dead; null if none has.</param>
+internal sealed record SiloRow(string Name, DateTime JoinedAt, bool IsGone, DateTime? EvictedAt = null);
+
+/// <summary>What a slot has just answered.</summary>
+/// <param name="Slot">Its number.</param>
+/// <param name="IsNode">False for a database, which does not end with a silo.</param>
+/// <param name="Silo">The silo of the node, as last known; null if it is not known.</param>
+/// <param name="Answers">True if the node has answered.</param>
+/// <param name="Serves">True if its acceptor takes part in quorums.</param>
+internal sealed record SlotReport(int Slot, bool IsNode, string? Silo, bool Answers, bool Serves);
+
+/// <summary>The slots, and the configurations of which each needs a quorum. Empty without nodes.</summary>
+internal sealed record SlotSurvey(IReadOnlyList<Configuration> Views, IReadOnlyList<SlotReport> Slots)
+{
+    public static readonly SlotSurvey Empty = new([], []);
+
+    public bool HasAnswerOf(string silo) => Slots.Any(slot => slot.Answers && slot.Silo == silo);
+}
+
+/// <summary>All that the guard knows when it decides.</summary>
+/// <param name="Suspect">The silo that is to be evicted.</param>
+/// <param name="Cause">Who asks for this.</param>
+/// <param name="Rows">The version of the table that the eviction would replace.</param>
+/// <param name="Survey">Taken after the table was read.</param>
+/// <param name="Now">The clock of the deciding silo.</param>
+internal sealed record EvictionCase(
+    string Suspect, EvictionCause Cause, IReadOnlyList<SiloRow> Rows, SlotSurvey Survey, DateTime Now)
+{
+    /// <summary>True if the suspect has just answered a call through Orleans.</summary>
+    public bool AnswersCalls { get; init; }
+
+    public bool PortRefuses { get; init; }
+
+    /// <summary>True if a silo has no guard, and this one probes faster than that one's defaults.</summary>
+    public bool HasOlderSilos { get; init; }
+
+    /// <summary>True if it keeps the deciding silo from joining, and has missed several of its heartbeats.</summary>
+    public bool IsLeftOver { get; init; }
+
+    public WatchTime Observed { get; init; }
+
+    /// <summary>For how long a protected silo must be silent, unless its port refuses.</summary>
+    public TimeSpan Patience { get; init; } = EvictionRules.PatienceDefault;
+}
+
+/// <summary>For how long a suspect has been watched, and for how long it has shown no life (rule F7).</summary>
+internal readonly record struct WatchTime(TimeSpan Watched, TimeSpan Silence, TimeSpan? LookedAt)
+{
+    /// <summary>A longer gap means that the observer has stalled, or has waited for a quorum.</summary>
+    public static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>Adds a look that has had a quorum.</summary>
+    public WatchTime After(TimeSpan now, bool showsLife)
+    {
+        var gap = now - (LookedAt ?? now);
+        var counted = gap <= GapMax ? gap : TimeSpan.Zero;
+        return new(Watched + counted, showsLife ? TimeSpan.Zero : Silence + counted, now);
+    }
+
+    /// <summary>Adds a look without a quorum. Nobody could write a heartbeat then.</summary>
+    public WatchTime AfterFailure() => this with { LookedAt = null };
+}

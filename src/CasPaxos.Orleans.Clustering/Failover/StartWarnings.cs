@@ -1,0 +1,52 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>Warns of settings with which a failover does not go as their author expects.</summary>
+internal sealed partial class StartWarnings(
+    bool hasTransactions, IServiceProvider services, ILogger<StartWarnings> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>By name, because we do not depend on the package of transactions.</summary>
+    public static bool AddsTransactions(ServiceDescriptor service) =>
+        service.ServiceType.FullName == "Orleans.Transactions.Abstractions.ITransactionalStateFactory";
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(StartWarnings), ServiceLifecycleStage.ApplicationServices, WarnAsync);
+
+    private Task WarnAsync(CancellationToken cancellationToken)
+    {
+        var limit = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit;
+        if (limit != ProbeSettings.PauseLimitDefault
+            && services.GetRequiredService<ProbeSettings>() is { IsExplicit: true } or { Applies: false })
+        {
+            LogOverridden(limit.TotalSeconds);
+        }
+
+        var longest = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.MaxRequestProcessingTime;
+        if (hasTransactions && longest == new SiloMessagingOptions().MaxRequestProcessingTime
+            && services.GetService<IMembershipTable>() is CasPaxosMembershipTable { UsesOrleansDirectory: not false }
+            && services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
+        {
+            LogTransactions(longest.TotalHours);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    [LoggerMessage(3033, LogLevel.Warning,
+        "PauseLimit = {Seconds} s does not decide when a silo is evicted, because the application sets Orleans' " +
+        "probes in ClusterMembershipOptions, or has another membership. Remove one of the settings.")]
+    private partial void LogOverridden(double seconds);
+
+    [LoggerMessage(3034, LogLevel.Warning,
+        "This silo uses transactions with Orleans' own grain directory. After the death of a silo, a transactional " +
+        "grain can then hang for {Hours} hours. Use the directory in registers (CasPaxos:Cluster:GrainDirectory = " +
+        "Registers, after a stop of all silos), or lower SiloMessagingOptions.MaxRequestProcessingTime to a little " +
+        "more than your longest grain call.")]
+    private partial void LogTransactions(double hours);
+}

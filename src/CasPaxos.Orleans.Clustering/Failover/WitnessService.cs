@@ -1,0 +1,50 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Services;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>What silos ask each other when one ends. Orleans derives its address from the full name.</summary>
+[Alias("caspaxos.IWitnessService")]
+internal interface IWitnessService : IGrainService
+{
+    [Alias("Ping")]
+    Task PingAsync();
+
+    /// <summary>Returns a <see cref="Finding"/>.</summary>
+    [Alias("Examine")]
+    Task<int> ExamineAsync(SiloAddress suspect, int? slot);
+
+    /// <summary>Makes the silo read the membership, unless it has this version.</summary>
+    [Alias("Refresh")]
+    Task RefreshAsync(long version);
+
+    /// <inheritdoc cref="Departure.ReleaseAsync"/>
+    [Alias("Release")]
+    Task ReleaseAsync(SiloAddress leaving);
+}
+
+/// <summary>A grain service needs no directory, and answers while its silo is still joining.</summary>
+internal sealed class WitnessService(GrainId id, Silo silo, ILoggerFactory loggers, IServiceProvider services)
+    : GrainService(id, silo, loggers), IWitnessService, IIncomingGrainCallFilter
+{
+    public Task PingAsync() => Task.CompletedTask;
+
+    public async Task<int> ExamineAsync(SiloAddress suspect, int? slot) => (int)await Task.Run(
+        () => services.GetRequiredService<Witnesses>().ExamineAsync(suspect, slot, CancellationToken.None));
+
+    public Task RefreshAsync(long version)
+    {
+        var membership = services.GetRequiredService<IClusterMembershipService>();
+        return Task.Run(() => membership.Refresh(new MembershipVersion(version)).AsTask());
+    }
+
+    public Task ReleaseAsync(SiloAddress leaving) =>
+        Task.Run(() => services.GetRequiredService<Departure>().ReleaseAsync(leaving));
+
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        context.SourceId is { } caller && (!caller.IsClient()
+            || caller.Key.ToString().StartsWith(OrleansInternals.HostedClientPrefix, StringComparison.Ordinal))
+            ? context.Invoke()
+            : throw new UnauthorizedAccessException("Only silos may ask for witnesses.");
+}

@@ -1,0 +1,96 @@
+using System.Diagnostics.Metrics;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Nodes.Tests.Failover;
+
+public sealed class GuardTests
+{
+    private readonly RecordingLogger _log = new();
+
+    [Fact]
+    public async Task The_only_node_is_not_evicted_and_the_refusal_is_reported()
+    {
+        var counted = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var meters = Listen(counted);
+        await using var cluster = await StartAsync(static silo => silo.UseTransactions(), 0, 1);
+        var node = cluster[0].GetRequiredService<ILocalSiloDetails>();
+        var witnesses = cluster[1].GetRequiredService<Witnesses>();
+
+        await cluster[1].GetRequiredService<IClusterMembershipService>().TryKill(node.SiloAddress);
+
+        Assert.Equal("[outcome, refused] [reason, quorum]", await counted.Task.WaitAsync(TimeSpan.FromMinutes(3)));
+        var health = await cluster[1].GetRequiredService<SuspectWatch>().AskAsync(default);
+        Assert.True(health.IsDegraded);
+        Assert.Contains($"Silo {node.Name} is not evicted", $"{health}");
+        Assert.Contains("has asked", Assert.Single(cluster[1].GetRequiredService<EvictionHistory>().Latest).Reason);
+        Assert.Equal([3031, 3034], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
+        await Eventually.HoldsAsync(async () =>
+            await witnesses.PingAsync(node.SiloAddress, default) == Finding.Answers && witnesses.AreAllGuarded);
+    }
+
+    [Theory]
+    [InlineData(GrainDirectoryKind.Registers, 120)]
+    [InlineData(GrainDirectoryKind.Orleans, 1)]
+    [Trait("Category", "Slow")]
+    public async Task Each_remedy_ends_the_warning_of_transactions(GrainDirectoryKind directory, int minutes)
+    {
+        await using var cluster = await StartAsync(
+            silo => silo.UseTransactions()
+                .Configure<CasPaxosClusterOptions>(options => options.GrainDirectory = directory)
+                .Configure<SiloMessagingOptions>(one => one.MaxRequestProcessingTime = TimeSpan.FromMinutes(minutes)),
+            0);
+
+        Assert.DoesNotContain(3034, _log.Ids);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_pause_limit_beside_explicit_probes_gives_a_warning()
+    {
+        await using var cluster = await StartAsync(
+            static silo => silo.Configure<ClusterMembershipOptions>(static probes => probes.NumMissedProbesLimit = 3)
+                .Configure<CasPaxosClusterOptions>(static options => options.PauseLimit = TimeSpan.FromSeconds(30)),
+            0);
+
+        Assert.Contains(3033, _log.Ids);
+    }
+
+    private static MeterListener Listen(TaskCompletionSource<string> counted)
+    {
+        var meters = new MeterListener
+        {
+            InstrumentPublished = static (instrument, listener) =>
+            {
+                if (instrument.Name == "caspaxos.silo.evictions")
+                {
+                    listener.EnableMeasurementEvents(instrument);
+                }
+            },
+        };
+        meters.SetMeasurementEventCallback<long>((_, _, tags, _) =>
+        {
+            // Other tests of this process evict silos.
+            if (tags[1].Value is "quorum")
+            {
+                counted.TrySetResult(string.Join(' ', tags.ToArray()));
+            }
+        });
+        meters.Start();
+        return meters;
+    }
+
+    private async Task<InProcessCluster> StartAsync(Action<ISiloBuilder> configure, params int[] silos)
+    {
+        var cluster = new InProcessCluster(nodes: 1)
+        {
+            Configure = silo => configure(silo.ConfigureLogging(logging => logging.AddProvider(_log))),
+        };
+        await cluster.StartAsync(silos);
+        return cluster;
+    }
+}

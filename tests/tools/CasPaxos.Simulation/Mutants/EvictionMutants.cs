@@ -1,0 +1,81 @@
+namespace CasPaxos.Simulation;
+
+/// <summary>Mutants of the guard of evictions (rules F2 and F5 to F8).</summary>
+internal static class EvictionMutants
+{
+    private const string Rules = "evictions/EvictionRules.cs";
+    private const string Facts = "evictions/EvictionCase.cs";
+    private const string Witnesses = "evictions/WitnessRules.cs";
+
+    public static readonly Mutant[] All =
+    [
+        new(
+            "eviction-by-one-witness",
+            "One witness suffices if Orleans needs only one vote.",
+            new Patch(Witnesses, "Math.Max(2, votes)", "votes")),
+        new(
+            "eviction-despite-an-answer",
+            "Two refusals count although a third witness gets an answer.",
+            new Patch(Witnesses, "one.Finding == Finding.Answers", "false")),
+        new(
+            "eviction-on-old-evidence",
+            "Testimonies never expire.",
+            new Patch(Witnesses, " && now - one.At <= AgeMax", "")),
+        new(
+            "eviction-without-roll-call",
+            "A lone witness evicts without waiting for a heartbeat.",
+            new Patch(Rules, "facts.Cause == EvictionCause.RollCall ?", "false ?")),
+        new(
+            "eviction-by-outdated-vote",
+            "A vote counts although the suspect answers again.",
+            new Patch(Rules, "facts.AnswersCalls || ", "")),
+        new(
+            "eviction-takes-the-quorum",
+            "The suspect's own slot counts for the quorum that is left.",
+            new Patch(Rules, ".Except(default(SlotSet).With(slot.Slot))", "")),
+        new(
+            "eviction-counts-the-evicted",
+            "The node of an evicted or leaving silo counts, because it still serves.",
+            new Patch(Rules, "Where(static row => row.IsGone)", "Take(0)")),
+        new(
+            "eviction-ignores-the-old-half",
+            "During a change, only the new members need a quorum.",
+            new Patch(Rules, "view.IsReadQuorum", "view.Halves[^1].IsReadQuorum")),
+        new(
+            "eviction-ignores-other-teams",
+            "Only the team of the membership needs a quorum.",
+            new Patch(Rules, "Views.Any(", "Views.Take(1).Any(")),
+        new(
+            "eviction-forgets-unknown-nodes",
+            "A silo whose node is not known counts as one without a node.",
+            new Patch(Rules, "own.Count == 0", "false")),
+        new(
+            "eviction-of-all",
+            "Any number of silos may be evicted.",
+            new Patch(Rules, " || 3 * missing >= all", "")),
+        new(
+            "eviction-ignores-replacements",
+            "A silo that has been replaced still counts as missing.",
+            new Patch(Rules, "Change: -1", "Change: 0")),
+        new(
+            "eviction-ignores-life",
+            "A heartbeat does not end the silence.",
+            new Patch(Facts, "showsLife ? TimeSpan.Zero : ", "")),
+        new(
+            "eviction-counts-its-own-pause",
+            "An observer that has stalled takes the suspect for silent all the time.",
+            new Patch(Facts, "gap <= GapMax", "true")),
+        new(
+            "eviction-counts-an-outage",
+            "The time without a quorum counts as silence.",
+            new Patch(Facts, "this with { LookedAt = null }", "this")),
+        new(
+            "eviction-never-of-the-protected",
+            "A protected silo stays although it is dead.",
+            new Patch(Rules, "facts.Observed.Silence < needed", "true")),
+        new(
+            "eviction-hurries-older-silos",
+            "A cluster with older silos evicts as early as any other.",
+            new Patch(Rules, "facts.HasOlderSilos && isHasty", "false")),
+    ];
+}
