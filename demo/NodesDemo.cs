@@ -27,16 +27,16 @@ internal static class NodesDemo
         }
 
         await using var orders = await OrderLoad.ConnectAsync(cluster);
-        return await DemoRun.RunAsync(cluster, settings, Events(settings.Seconds, cluster), orders);
+        return await DemoRun.RunAsync(cluster, settings, Events(settings.Seconds, cluster, orders), orders);
     }
 
     /// <summary>The two starts need most of the time, because they share the cores with the load.</summary>
-    private static DemoEvent[] Events(int seconds, SiloProcessCluster cluster) =>
+    private static DemoEvent[] Events(int seconds, SiloProcessCluster cluster, OrderLoad orders) =>
     [
         new(
             seconds / 6,
             $"kill -9 of silo {Returning}; all requests to this silo are lost",
-            cluster.Silos[Returning].KillAsync),
+            () => orders.KillAsync(cluster.Silos[Returning].KillAsync)),
         new(
             seconds * 3 / 10,
             $"silo {Returning} starts again, with its file",
@@ -44,7 +44,7 @@ internal static class NodesDemo
         new(
             seconds * 3 / 5,
             $"kill -9 of silo {Lost}, and its file is deleted; two of three silos are left",
-            () => cluster.LoseAsync(Lost)),
+            () => orders.KillAsync(() => cluster.LoseAsync(Lost))),
         new(
             seconds * 3 / 4,
             $"a new silo with an empty file takes its place: caspaxos cluster replace --slot {Lost} --with …",

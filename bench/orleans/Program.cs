@@ -31,6 +31,12 @@ if (args is [TeamSilo.Command, .. var node])
     return 0;
 }
 
+if (args is [FailoverSilo.Command, .. var failing])
+{
+    await FailoverSilo.RunAsync(failing);
+    return 0;
+}
+
 const string Embedded = "embedded";
 const string Postgres = "postgres";
 var store = new Option<string>("--store")
@@ -176,6 +182,7 @@ root.Add(MaintenanceBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
 root.Add(ExpiryBench.CreateCommand());
 root.Add(ContinuousBackupBench.CreateCommand());
+root.Add(FailoverBench.CreateCommand(json));
 root.Add(TeamsBench.CreateCommand());
 
 var slices = new Command("slices", "Runs one side of the comparison of bench/compare.sh.") { store };

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
@@ -22,6 +23,7 @@ internal sealed class OrderLoad : IAsyncDisposable
 
     private readonly IHost _client;
     private readonly string[] _carts = [.. Enumerable.Range(0, Carts).Select(static number => $"cart-{number}")];
+    private readonly ConcurrentQueue<Task<TimeSpan>> _absences = [];
     private int _repeated;
 
     private OrderLoad(IHost client) => _client = client;
@@ -48,6 +50,21 @@ internal sealed class OrderLoad : IAsyncDisposable
     public Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(_carts.Concat(_carts).Select((cart, customer) => OrderAsync(cart, $"customer-{customer}", stop)));
 
+    /// <summary>Kills a silo, and measures the time until every cart and every packer has answered again.</summary>
+    public async Task KillAsync(Func<Task> kill)
+    {
+        var clock = Stopwatch.StartNew();
+        await kill();
+        _absences.Enqueue(MeasureAsync());
+
+        async Task<TimeSpan> MeasureAsync()
+        {
+            await Task.WhenAll(_carts.SelectMany(
+                cart => new Task[] { InsistAsync(Cart(cart).CountAsync), InsistAsync(Packer(cart).CountAsync) }));
+            return clock.Elapsed;
+        }
+    }
+
     /// <summary>Prints what became of the orders.</summary>
     public async Task<OrderFigures> CountAsync()
     {
@@ -65,6 +82,11 @@ internal sealed class OrderLoad : IAsyncDisposable
         DemoRun.Say($"Grain states    {stored:N0} of {acknowledged:N0} acknowledged orders are stored");
         DemoRun.Say($"                {_repeated:N0} calls were repeated, since a grain waits until Orleans has " +
             "replaced its killed silo");
+        foreach (var (kill, absence) in (await Task.WhenAll(_absences)).Index())
+        {
+            DemoRun.Say($"Failover        after kill {kill + 1}, the grains were away for {absence.TotalSeconds:N1} s");
+        }
+
         DemoRun.Say($"Stream          {delivered:N0} of {stored:N0} orders have reached their consumers");
         DemoRun.Say($"Reminders       {reminded} of {Carts} still fire");
         return new OrderFigures(acknowledged, stored, delivered, reminded);
