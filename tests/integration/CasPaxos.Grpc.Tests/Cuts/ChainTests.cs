@@ -205,6 +205,22 @@ public sealed class ChainTests : IAsyncLifetime
         Assert.Equal(values, await RestoreAsync(rest.ChainOf(id)));
     }
 
+    [Fact]
+    public async Task A_merge_that_the_storage_damages_is_deleted_and_its_sources_stay()
+    {
+        var values = await StartAsync("n");
+        await StepAsync();
+        _store = new ChainStore(new DamagingStorage(new FolderStorage(Place)));
+
+        await BeginAsync(_keeper.State, kept: TimeSpan.FromTicks(1));
+        var id = await StepAsync();
+        await Assert.ThrowsAsync<InvalidDataException>(() => _keeper.Merge!);
+
+        var folder = await ListAsync();
+        Assert.DoesNotContain(folder.Files, static file => file.IsDamaged);
+        Assert.Equal(values, await RestoreAsync(folder.ChainOf(id)));
+    }
+
     [SkippableFact]
     public async Task Databases_get_one_base_in_their_interval_and_another_if_that_is_damaged()
     {
