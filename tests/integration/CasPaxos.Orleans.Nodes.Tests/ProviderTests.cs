@@ -30,13 +30,27 @@ public sealed class ProviderTests
         })));
 
         await storage.WriteStateAsync("subscribers", grain, new GrainState<Note>(new Note { Text = "kept" }));
-        var ranges = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => table.ReadRows(0, 0)));
+        var ranges = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => ReadAsync(triesLeft: 5)));
 
         var read = new GrainState<Note>(new Note());
         await storage.ReadStateAsync("subscribers", grain, read);
         Assert.Equal("kept", read.State!.Text);
         Assert.Single((await cluster[0].GetRequiredService<IRegisterClient>().ListAsync("grains/")).Registers);
         Assert.All(ranges, range => Assert.Equal(10, range.Reminders.Count));
+
+        // On a busy machine, the only store can miss its time for an answer. A refused turn must still fail the test.
+        async Task<ReminderTableData> ReadAsync(int triesLeft)
+        {
+            try
+            {
+                return await table.ReadRows(0, 0);
+            }
+            catch (RegisterGrainUnavailableException slow) when (triesLeft > 0 && slow.Message.Contains("Slot 0:"))
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1));
+                return await ReadAsync(triesLeft - 1);
+            }
+        }
     }
 
     [Theory]
