@@ -12,6 +12,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
 {
     private static readonly TimeSpan UploadAgeMin = TimeSpan.FromSeconds(5);
 
+    private ErasingBacklog _backlog;
     private bool _wasDenied;
 
     public static BackgroundJob Of(RegisterHost host) =>
@@ -59,7 +60,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
         try
         {
             var counts = await host.Registers.Client.Sweeper.EraseDeletedAsync(
-                host.Options.ErasePrefix, host.Options.TombstoneAge, SweepRests.Background, stop);
+                host.Options.ErasePrefix, host.Options.TombstoneAge, SweepRests.For(host.Options.EraseInterval), stop);
             LogErased(counts.Erased, counts.TooYoung, counts.Incomplete, counts.Promises, counts.Repaired);
             if (counts.Denied is { } reason && !_wasDenied)
             {
@@ -67,11 +68,26 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
             }
 
             _wasDenied = counts.Denied is not null;
+            CheckBacklog();
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)
         {
             LogErasureFailed(failure);
             throw;
+        }
+    }
+
+    /// <summary>A job that keeps failing shows in the status and in the health.</summary>
+    private void CheckBacklog()
+    {
+        var before = _backlog;
+        _backlog = host.Registers.Client.Sweeper.Backlog;
+        ErasingTelemetry.Record(host.Options.Name, _backlog);
+        if (_backlog.HasGrownSince(before) && !_wasDenied)
+        {
+            throw new InvalidOperationException(
+                $"Erasing falls behind: {_backlog.Overdue:N0} of {_backlog.Tombstones:N0} deleted registers are " +
+                "overdue. Check that all replicas answer. If they do, lower EraseInterval or TombstoneAge.");
         }
     }
 

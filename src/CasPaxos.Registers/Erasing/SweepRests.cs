@@ -10,7 +10,7 @@ namespace CasPaxos.Registers.Erasing;
 /// <param name="period">For how long after its start the sweep rests; 0 for a sweep at full speed.</param>
 internal sealed class SweepRests(TimeProvider time, TimeSpan period)
 {
-    /// <summary>The period of a sweep in the background. It is enough for several 100,000 tombstones.</summary>
+    /// <summary>The longest period in the background. It is enough for several 100,000 tombstones.</summary>
     public static readonly TimeSpan Background = TimeSpan.FromMinutes(20);
 
     /// <summary>A user's request may wait behind a whole batch.</summary>
@@ -19,6 +19,9 @@ internal sealed class SweepRests(TimeProvider time, TimeSpan period)
     private readonly long _began = time.GetTimestamp();
 
     private bool Yields => time.GetElapsedTime(_began) < period;
+
+    /// <summary>Returns the period of regular sweeps. Whoever wants them often must not get long ones.</summary>
+    public static TimeSpan For(TimeSpan interval) => interval < Background / 2 ? 2 * interval : Background;
 
     /// <summary>Returns the size of the next batch.</summary>
     public int Limit(int batch) => Yields ? Math.Min(batch, SmallBatch) : batch;

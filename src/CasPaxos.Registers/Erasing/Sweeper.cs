@@ -16,6 +16,16 @@ internal sealed class Sweeper(RegisterClient client)
 {
     private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.
 
+    /// <summary>What the last sweeps of the present teams have found.</summary>
+    public ErasingBacklog Backlog => client.Configuration.Teams
+        .Select(team => _last.GetValueOrDefault(team.Holder.Team)?.Backlog ?? default)
+        .Aggregate(static (sum, one) => new(sum.Tombstones + one.Tombstones, sum.Overdue + one.Overdue));
+
+    /// <summary>The teams share the memory, but each has room for an hour of ordinary deletions.</summary>
+    private long TombstonesMax => Math.Max(
+        1_000_000,
+        client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / client.Configuration.Teams.Count());
+
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
         RegisterKey key, Position? tombstone, CancellationToken cancellationToken)
@@ -62,7 +72,7 @@ internal sealed class Sweeper(RegisterClient client)
         var last = _last.GetValueOrDefault(team.Holder.Team);
         var sweep = new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow()));
         var laggards = new RepairSweep(last?.Laggards);
-        var tombstones = new TombstoneSweep(last?.Tombstones, tombstoneAge, client.Time);
+        var tombstones = BeginTombstones(last, tombstoneAge);
         var awaited = client.Configuration.All;
         var erasing = new ErasingPace(HealthOf(team), maySweep: last?.WasDenied != true);
         var query = new ListQuery(prefix) { Team = team.Holder.Team };
@@ -100,12 +110,7 @@ internal sealed class Sweeper(RegisterClient client)
             counts = await EraseAllAsync(deleted, erasing, rests, counts, cancellationToken);
             counts = counts with
             {
-                Promises = counts.Promises + await sweep.SendAsync(
-                    page.Configuration.Epoch,
-                    (slot, key) => client.ShardOf(key).Find(page.Configuration, slot),
-                    client.Options.Timeout,
-                    client.Time,
-                    cancellationToken),
+                Promises = counts.Promises + await ErasePromisesAsync(sweep, page.Configuration, cancellationToken),
                 Repaired = counts.Repaired + await RepairAsync(laggards.TakeOld(), cancellationToken),
             };
             query = query with { After = page.Next };
@@ -113,9 +118,24 @@ internal sealed class Sweeper(RegisterClient client)
         while (query.After is not null);
 
         counts = counts with { Denied = counts.Denied ?? sweep.Denied };
-        _last[team.Holder.Team] = new LastSweep(sweep, laggards, tombstones, WasDenied: counts.Denied is not null);
+        _last[team.Holder.Team] = new LastSweep(
+            sweep, laggards, tombstones.End(), tombstones.Backlog, client.Time.GetTimestamp(), counts.Denied != null);
         return counts;
     }
+
+    private Task<int> ErasePromisesAsync(PromiseSweep sweep, Configuration configuration, CancellationToken stop) =>
+        sweep.SendAsync(
+            configuration.Epoch,
+            (slot, key) => client.ShardOf(key).Find(configuration, slot),
+            client.Options.Timeout,
+            client.Time,
+            stop);
+
+    private TombstoneSweep BeginTombstones(LastSweep? last, TimeSpan age) =>
+        new(last?.Tombstones ?? [], TombstonesMax, age, client.Time)
+        {
+            Pause = last is null ? TimeSpan.Zero : client.Time.GetElapsedTime(last.EndedAt),
+        };
 
     /// <summary>Each enumeration has the members of that moment, because one that has left never gets well.</summary>
     private IEnumerable<SlotAvailability> HealthOf(Configuration team) =>
@@ -184,7 +204,7 @@ internal sealed class Sweeper(RegisterClient client)
         {
             try
             {
-                var counts = await EraseDeletedAsync("", tombstoneAge, SweepRests.Background, cancellationToken);
+                var counts = await EraseDeletedAsync("", tombstoneAge, SweepRests.For(interval), cancellationToken);
                 swept?.Invoke(counts);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)
@@ -231,5 +251,10 @@ internal sealed class Sweeper(RegisterClient client)
 
     /// <summary>What a sweep has seen. After one that was refused, the next one begins with one register.</summary>
     private sealed record LastSweep(
-        PromiseSweep Promises, RepairSweep Laggards, TombstoneSweep Tombstones, bool WasDenied);
+        PromiseSweep Promises,
+        RepairSweep Laggards,
+        IReadOnlyList<TombstoneBlock> Tombstones,
+        ErasingBacklog Backlog,
+        long EndedAt,
+        bool WasDenied);
 }
