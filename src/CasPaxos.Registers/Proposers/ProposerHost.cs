@@ -79,7 +79,7 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
     public bool IsIdle => _proposer.IsIdle;
 
     /// <summary>True if the register is probably used again. Another thread may see an old value.</summary>
-    public bool IsInUse => _calls.HasReplaced || _lastTicket > 2;
+    public bool IsInUse => _calls.HasReplaced ? _seen?.IsTombstone != true : _lastTicket > 2;
 
     public ProposerStatistics Statistics => _proposer.Statistics;
 
@@ -303,6 +303,10 @@ internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
             if (_seen?.Position != _proposer.Position)
             {
                 _hosts.Announce(_key, _proposer.LastChosen!);
+                if (_proposer.LastChosen is { IsTombstone: true } && _seen is { IsTombstone: false })
+                {
+                    _hosts.RemoveUnlessUsed(_key);
+                }
             }
 
             Volatile.Write(ref _seen, _proposer.LastChosen);

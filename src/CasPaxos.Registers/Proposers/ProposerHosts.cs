@@ -101,6 +101,14 @@ internal sealed class ProposerHosts
     /// <summary>Records the size of a host whose register is not in use yet.</summary>
     public void NewcomerGrew(long bytes) => _newcomerBytes += (bytes - _newcomerBytes) / 16;
 
+    /// <summary>Gives the host of a new or deleted register a short time to come into use.</summary>
+    public void RemoveUnlessUsed(RegisterKey key)
+    {
+        _newcomers.Enqueue(key);
+        RemoveNewcomer();
+        RemoveNewcomer(); // Twice, so that the queue shrinks again after a burst.
+    }
+
     private ProposerHost Make(RegisterKey key)
     {
         // Counting takes all locks of the dictionary, so it is not done for each new host.
@@ -110,9 +118,7 @@ internal sealed class ProposerHosts
             SweepSoon();
         }
 
-        _newcomers.Enqueue(key);
-        RemoveNewcomer();
-        RemoveNewcomer(); // Twice, so that the queue shrinks again after a burst.
+        RemoveUnlessUsed(key);
         return _make(key);
     }
 

@@ -94,6 +94,26 @@ public sealed class MemoryBudgetTests
             ProposerHosts.NewcomersMax + 1);
     }
 
+    [Fact]
+    public async Task Deleted_registers_are_forgotten_even_if_they_were_in_use_for_long()
+    {
+        var client = _cluster.Client(new RegisterClientOptions { Timeout = Small.Timeout });
+        var numbers = Enumerable.Range(0, 2 * ProposerHosts.NewcomersMax).ToList();
+        foreach (var chunk in numbers.Chunk(256))
+        {
+            await Task.WhenAll(chunk.Concat(chunk).Select(i => PutAsync(client, i, bytes: 1)));
+        }
+
+        foreach (var chunk in numbers.Skip(1).Chunk(256))
+        {
+            await Task.WhenAll(chunk.Select(i => client.DeleteAsync(Register(i))));
+        }
+
+        Assert.NotNull(client.Statistics(Register(0)));
+        Assert.InRange(
+            numbers.Count(i => client.Statistics(Register(i)) is not null), 1, ProposerHosts.NewcomersMax + 256);
+    }
+
     private static RegisterKey Register(int number) => new($"register {number}");
 
     private static Task<Outcome> PutAsync(RegisterClient client, int register, int bytes) =>
