@@ -1,7 +1,9 @@
+using System.Buffers;
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using RecentRow = System.Collections.Generic.KeyValuePair<CasPaxos.RegisterKey, CasPaxos.Acceptors.AcceptorRow?>;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -138,20 +140,31 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     /// <summary>Looks up all rows that a scan may need, at the same moment.</summary>
     public RecentView View(ScanRequest request)
     {
+        RecentRow[] copy;
+        RecentView view;
+        int count;
+
+        // The writer waits for this lock, and copying the rows is much faster than comparing their keys.
         lock (_gate)
         {
-            var rows = new Dictionary<RegisterKey, AcceptorRow?>();
-            foreach (var (key, row) in _old.Concat(_young))
-            {
-                if (!(key <= request.After) && !(key > request.Through)
-                    && key.Text.StartsWith(request.Prefix, StringComparison.Ordinal))
-                {
-                    rows[key] = row;
-                }
-            }
-
-            return new RecentView(_state, rows, _generation, Ceiling);
+            count = _old.Count + _young.Count;
+            copy = ArrayPool<RecentRow>.Shared.Rent(count);
+            ((ICollection<RecentRow>)_old).CopyTo(copy, 0);
+            ((ICollection<RecentRow>)_young).CopyTo(copy, _old.Count);
+            view = new RecentView(_state, [], _generation, Ceiling);
         }
+
+        foreach (var (key, row) in copy.AsSpan(0, count))
+        {
+            if (key.Text.StartsWith(request.Prefix, StringComparison.Ordinal)
+                && !(key <= request.After) && !(key > request.Through))
+            {
+                view.Rows[key] = row;
+            }
+        }
+
+        ArrayPool<RecentRow>.Shared.Return(copy, clearArray: true);
+        return view;
     }
 
     /// <summary>
