@@ -179,7 +179,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
 
     private async Task WaitUntilErasedAsync()
     {
-        while ((await registers.ListAsync(new ListQuery("grains/default/basket/") { Limit = 1 })).Next is not null)
+        var query = new ListQuery("grains/default/basket/") { Limit = 1, IsProbe = true };
+        while ((await registers.ListAsync(query)).Next is not null)
         {
             await Task.Delay(1000);
         }

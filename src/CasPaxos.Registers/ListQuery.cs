@@ -15,7 +15,10 @@ public sealed record ListQuery(string Prefix)
     /// <summary>Only keys up to and including this one, in byte order; null for all.</summary>
     public RegisterKey? Through { get; init; }
 
-    /// <summary>The greatest number of rows to examine; 1 to <see cref="RegisterPage.Max"/>.</summary>
+    /// <summary>
+    /// The number of rows to examine; 1 to <see cref="RegisterPage.Max"/>. If a small page would be empty, such as
+    /// among deleted registers, it looks further. It never has more registers than this.
+    /// </summary>
     public int Limit { get; init; } = LimitDefault;
 
     /// <summary>True to return values too. A page then ends earlier, when its values reach 4 MiB.</summary>
@@ -23,6 +26,9 @@ public sealed record ListQuery(string Prefix)
 
     /// <summary>True to list deleted registers too, if they have a fence. Needs the values.</summary>
     internal bool WithFences { get; init; }
+
+    /// <summary>True to examine no further rows if the page is empty.</summary>
+    internal bool IsProbe { get; init; }
 
     /// <summary>True to leave compressed states as they are.</summary>
     internal bool KeepsPacked { get; init; }

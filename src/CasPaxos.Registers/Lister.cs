@@ -11,6 +11,8 @@ namespace CasPaxos.Registers;
 /// <summary>Lists the registers of a client by prefix. Safe for concurrent use.</summary>
 internal sealed class Lister(RegisterClient client)
 {
+    private const int ScanGrowth = 32;
+
     /// <summary>How long to wait for further wanted slots after a quorum has answered.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(1);
 
@@ -24,20 +26,51 @@ internal sealed class Lister(RegisterClient client)
     {
         ArgumentNullException.ThrowIfNull(query);
         query.Validate();
-        var scan = await ScanAsync(query, awaited: default, isPatient: false, cancellationToken);
+        var began = client.Time.GetTimestamp();
+        var page = await ReadPageAsync(query, query.Limit, cancellationToken);
+
+        // A small limit must not mean small steps over deleted registers. But the caller waits only for one page.
+        for (var rows = query.Limit;
+            page is { Registers: [], Unreadable: [], Next: not null } && rows < ListQuery.LimitDefault && !query.IsProbe
+                && client.Time.GetElapsedTime(began) < client.Options.Timeout / 4;)
+        {
+            rows = Math.Min(ScanGrowth * rows, ListQuery.LimitDefault);
+            try
+            {
+                page = await ReadPageAsync(query with { After = page.Next }, rows, cancellationToken);
+            }
+            catch (AcceptorUnavailableException)
+            {
+                break; // The caller keeps its progress, and meets a lasting failure with its next page.
+            }
+        }
+
+        return page;
+    }
+
+    /// <summary>Examines so many rows, but ends before the page would exceed the limit of the query.</summary>
+    private async Task<RegisterPage> ReadPageAsync(ListQuery query, int rows, CancellationToken cancellationToken)
+    {
+        var scan = await ScanAsync(query with { Limit = rows }, awaited: default, isPatient: false, cancellationToken);
         var page = new PageBuilder(query, scan.Configuration);
+        var end = scan.Next;
         foreach (var group in scan.Rows.Where(
             group => query.OfParts ? PartKeys.Contains(group.Key.Text) : !SystemKeys.Contains(group.Key)))
         {
             var intact = Intact(group, query.WithValues);
             page.Add(group.Key, intact, isDamaged: intact.Length < group.Count());
+            if (rows > query.Limit && page.Count == query.Limit)
+            {
+                end = group.Key;
+                break;
+            }
         }
 
         var time = query.PageTime(client.Options.Timeout);
         var longest = RegisterClientOptions.TimeoutMax;
         await ReadAgainAsync(page, time < longest ? time : longest, cancellationToken);
-        var isAmongParts = !query.OfParts && scan.Next is { } next && PartKeys.Contains(next.Text);
-        var stored = page.ToPage(isAmongParts ? PartKeys.End : scan.Next);
+        var isAmongParts = !query.OfParts && end is { } next && PartKeys.Contains(next.Text);
+        var stored = page.ToPage(isAmongParts ? PartKeys.End : end);
         return query is { WithValues: true, KeepsPacked: false }
             ? PackedState.Unpack(stored, ScanRequest.ValueBytesMax)
             : stored;

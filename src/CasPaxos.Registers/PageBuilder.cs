@@ -18,6 +18,9 @@ internal sealed class PageBuilder(ListQuery query, Configuration configuration)
     /// </summary>
     public IReadOnlyList<(RegisterKey Key, ETag Latest, bool IsDamaged)> Disputed => _disputed;
 
+    /// <summary>How many registers the page can have, until the disputed ones are read.</summary>
+    public int Count => _listed.Count + _unreadable.Count + _disputed.Count;
+
     /// <summary>Adds the rows that acceptors have for a register.</summary>
     /// <param name="key">The register.</param>
     /// <param name="rows">The rows that are not damaged.</param>

@@ -117,7 +117,7 @@ public static class RegisterOperations
         /// <param name="after">
         /// The <see cref="RegisterPage.Next"/> of the previous page; null for the first page.
         /// </param>
-        /// <param name="limit">The greatest number of rows to examine; 1 to <see cref="RegisterPage.Max"/>.</param>
+        /// <param name="limit">See <see cref="ListQuery.Limit"/>.</param>
         /// <param name="cancellationToken">Stops waiting.</param>
         public Task<RegisterPage> ListAsync(
             string prefix,

@@ -20,7 +20,7 @@ internal static class FirstStart
             try
             {
                 if ((await HealingRecord.ReadAsync(registers, cancellationToken)).On is null
-                    && await registers.ListAsync(new(prefix) { Limit = 10 }, cancellationToken)
+                    && await registers.ListAsync(new(prefix) { Limit = 10, IsProbe = true }, cancellationToken)
                         is { Registers: [], Next: null })
                 {
                     await HealingRecord.StartAsync(registers, cancellationToken);

@@ -33,6 +33,29 @@ public sealed class ListingTests
         Assert.Equal(["a/1", "a/3", "a/\uFFFD", "a/\U0001F600"], listed);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(100)]
+    public async Task Small_pages_pass_deleted_registers_in_large_steps_and_miss_no_live_one(int limit)
+    {
+        var client = new Cluster().Client(new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(3) });
+        var keys = Enumerable.Range(0, 2000).Select(static number => new RegisterKey($"{number:D4}")).ToList();
+        RegisterKey[] live = [keys[1500], keys[1501], keys[1502], keys[1999]];
+        await Task.WhenAll(keys.Select(key => client.PutAsync(key, Bytes("1"))));
+        await Task.WhenAll(keys.Except(live).Select(key => client.DeleteAsync(key)));
+
+        List<RegisterPage> pages = [await client.ListAsync("", after: null, limit)];
+        while (pages[^1].Next is { } after)
+        {
+            pages.Add(await client.ListAsync("", after, limit));
+        }
+
+        Assert.Equal(live, pages.SelectMany(static page => page.Registers).Select(static one => one.Key));
+        Assert.All(pages, page => Assert.InRange(page.Registers.Count, 0, limit));
+        Assert.InRange(pages.Count, 1, 7);
+    }
+
     [Fact]
     public async Task Listing_sees_what_a_quorum_has_when_one_acceptor_missed_it()
     {

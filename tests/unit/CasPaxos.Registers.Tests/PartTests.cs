@@ -28,7 +28,7 @@ public sealed class PartTests
         await Assert.ThrowsAsync<InvalidDataException>(() => Parts.CreateAsync(Key, new(_id, 0), new byte[2], default));
         await Assert.ThrowsAsync<ArgumentException>(() => _client.GetAsync(PartKeys.Of(Key, new(_id, 0))));
 
-        var first = await _client.ListAsync(new ListQuery("") { Limit = 2 });
+        var first = await _client.ListAsync(new ListQuery("") { Limit = 2, IsProbe = true });
         var second = await _client.ListAsync(new ListQuery("") { Limit = 2, After = first.Next });
         Assert.Equal([Key], first.Registers.Concat(second.Registers).Select(one => one.Key));
         var page = await Parts.ListAsync(Key, new(_id, 1, 3), limit: 2, withValues: true, default);

@@ -90,7 +90,7 @@ internal sealed class ExpiryKeeper(
     {
         try
         {
-            await registers.ListAsync(new ListQuery(settings.DataPrefix) { Limit = 1 }, cancellationToken);
+            await registers.ListAsync(new(settings.DataPrefix) { Limit = 1, IsProbe = true }, cancellationToken);
             return true;
         }
         catch (Exception failure) when (MoveGate.IsOutage(failure) || failure is AcceptorUnavailableException)
