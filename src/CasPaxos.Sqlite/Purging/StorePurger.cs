@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Snapshots;
 using CasPaxos.Sqlite.Storage;
@@ -101,7 +102,8 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log,
                 resting.Salts == salts ? from : resting.ClearLog(from, StepPages * LogFormat.PageBytes));
         }
 
-        _progress = "waits for the end of a backup, which keeps rows from before the purge";
+        _progress = "waits for the end of a backup, which keeps rows from before the purge. If the backup was " +
+            $"interrupted, this takes up to {SnapshotSet.IdleMax.TotalMinutes} minutes";
         while (saved.Exists(File.Exists))
         {
             await Task.Delay(PauseMax);

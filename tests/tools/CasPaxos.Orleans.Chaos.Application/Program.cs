@@ -22,7 +22,11 @@ builder.UseOrleans(silo =>
             IPAddress.Parse(settings["Silo:AdvertisedIPAddress"] ?? "127.0.0.1"),
             settings.GetValue<int>("Silo:SiloPort"),
             gatewayPort: 0);
-    Timeouts.Shorten(silo, settings.GetValue<bool>("Silo:IsCrowded"));
+    if (!settings.GetValue<bool>("Silo:KeepsTimeouts"))
+    {
+        Timeouts.Shorten(silo, settings.GetValue<bool>("Silo:IsCrowded"));
+    }
+
     features.Values.ToList().ForEach(feature => feature.Configure(silo));
 });
 var app = builder.Build();

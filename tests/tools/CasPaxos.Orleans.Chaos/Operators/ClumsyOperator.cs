@@ -31,6 +31,9 @@ internal sealed record Order(string Line)
 
     /// <summary>The cluster that is meant; null for the one under load.</summary>
     public GrowingNodes? Cluster { get; init; }
+
+    /// <summary>False if it only works on files, so that it cannot reach another cluster.</summary>
+    public bool NeedsCluster { get; init; } = true;
 }
 
 /// <summary>Has one mishap with each command, and then does only what the messages advise.</summary>
@@ -51,7 +54,12 @@ internal sealed class ClumsyOperator(Site site, ExpectedData data, Random random
     /// <exception cref="InvalidOperationException">It cannot be made to work, or has changed other data.</exception>
     public async Task RunAsync(Order order)
     {
-        var possible = Array.FindAll(mishaps, mishap => mishap != Mishap.Typo || order.Typo is not null);
+        var possible = Array.FindAll(mishaps, mishap => mishap switch
+        {
+            Mishap.Typo => order.Typo is not null,
+            Mishap.Elsewhere => order.NeedsCluster,
+            _ => true,
+        });
         Mishap? mishap = possible is [] ? null : possible[random.Next(possible.Length)];
         Console.WriteLine($"{DateTime.Now:HH:mm:ss} {mishap,-9} {order.Line}");
         var cluster = order.Cluster ?? site.Nodes;
@@ -68,17 +76,27 @@ internal sealed class ClumsyOperator(Site site, ExpectedData data, Random random
                 await data.CheckAsync();
                 break;
             case Mishap.Elsewhere:
-                await StrayAsync(order);
+                await RequireRefusalAsync(
+                    site.Other,
+                    order.Foreign is null ? $"{order.Line} --expect-cluster {site.ClusterId}" : order.Line,
+                    order.Foreign ?? "correct the id of the cluster");
+                await site.RequireOtherUnchangedAsync();
                 break;
         }
 
         await InsistAsync(cluster, order, mayBeDone: mishap == Mishap.Kill);
     }
 
+    public void Complain(string complaint)
+    {
+        Console.WriteLine($"    PROBLEM {complaint}");
+        Complaints.Enqueue(complaint);
+    }
+
     private static async Task<(int Code, string Output)> TryAsync(GrowingNodes cluster, string line)
     {
         await using var command = cluster.StartCommand(line);
-        var code = await command.WaitForExitAsync(TimeSpan.FromMinutes(10));
+        var code = await command.WaitForExitAsync(TimeSpan.FromMinutes(15)); // A purge outwaits a killed backup.
         var output = command.ReadLog().Trim();
         if (code != 0)
         {
@@ -135,22 +153,7 @@ internal sealed class ClumsyOperator(Site site, ExpectedData data, Random random
     {
         if (!holds)
         {
-            Complaints.Enqueue(otherwise);
+            Complain(otherwise);
         }
     }
-
-    private async Task StrayAsync(Order order)
-    {
-        var before = await DescribeOtherAsync();
-        await RequireRefusalAsync(
-            site.Other,
-            order.Foreign is null ? $"{order.Line} --expect-cluster {site.ClusterId}" : order.Line,
-            order.Foreign ?? "correct the id of the cluster");
-        var after = await DescribeOtherAsync();
-        Expect.That(before == after, $"'{order.Line}' has changed the other cluster from {before} to {after}");
-    }
-
-    /// <summary>Returns its history, and the ETags of the registers that its own silo does not write.</summary>
-    private async Task<string> DescribeOtherAsync() => await site.Other.RunAsync("cluster history") + string.Join(
-        '\n', Regex.Matches(await site.Other.RunAsync("list"), "(?m)^(kept|grains/events|caspaxos/logs)/.*"));
 }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using CasPaxos.Orleans.Chaos.Application;
 
 namespace CasPaxos.Orleans.Chaos.Operators;
@@ -20,6 +21,9 @@ internal sealed class DataTasks(Site site, ExpectedData data, ClumsyOperator ope
         OperatorAct.Expiry => PauseExpiryAsync(),
         OperatorAct.Upkeep => KeepUpAsync(),
         OperatorAct.Restore => RestoreAsync(),
+        OperatorAct.Conditions => ChangeConditionallyAsync(),
+        OperatorAct.Locks => new CoordinationTasks(site, data, operating).ChangeLocksAsync(),
+        OperatorAct.Letters => new CoordinationTasks(site, data, operating).ChangeDeadLettersAsync(),
         _ => throw new ArgumentOutOfRangeException(nameof(act)),
     };
 
@@ -39,12 +43,29 @@ internal sealed class DataTasks(Site site, ExpectedData data, ClumsyOperator ope
         data.Registers[Key] = value;
     }
 
+    /// <summary>A condition or an operation id lets each of these take effect only once.</summary>
+    private async Task ChangeConditionallyAsync()
+    {
+        var key = $"{ExpectedData.Prefix}number-{data.NextValue()}";
+        await operating.RunAsync(new($"create {key} 1") { Done = "exists" });
+        await operating.RunAsync(new($"cas {key} 2 --etag {await ReadETagAsync()}") { Done = "expected ETag" });
+        foreach (var change in new[] { $"incr {key} 5", $"append {key} 0" })
+        {
+            await operating.RunAsync(new($"{change} --operation-id {Guid.NewGuid()} --since {await ReadETagAsync()}"));
+        }
+
+        data.Registers[key] = "70";
+
+        async Task<string> ReadETagAsync() =>
+            Regex.Match(await site.Nodes.RunAsync($"get {key} --json"), @"\d+-[0-9a-f]{32}").Value;
+    }
+
     private async Task ChangeLogsAsync()
     {
         const string Absent = "There is no log";
         var (log, file) = ($"audit-{data.NextValue()}", site.NewFile());
         await File.WriteAllLinesAsync(file, ["first", "second", "third"]);
-        await site.Nodes.RunAsync($"log append {log} --lines --file {file}");
+        await operating.RunAsync(new($"log append {log} --lines --file {file} --at 0") { Done = "next index is 3" });
         await operating.RunAsync(new($"log trim {log} --before 2") { Typo = ("audit", "adit", Absent) });
         var left = await site.Nodes.RunAsync($"log read {log}");
         Expect.That(left.Contains("third") && !left.Contains("second"), $"After its trim, the log has: {left}");
@@ -111,6 +132,7 @@ internal sealed class DataTasks(Site site, ExpectedData data, ClumsyOperator ope
     private async Task KeepUpAsync()
     {
         await operating.RunAsync(new("verify --repair --rate 100"));
+        await operating.RunAsync(new("parts resume"));
         await operating.RunAsync(new("parts collect"));
         await operating.RunAsync(new("purge"));
     }
@@ -131,5 +153,17 @@ internal sealed class DataTasks(Site site, ExpectedData data, ClumsyOperator ope
         await next.Silos[0].WaitUntilReadyAsync();
         var problem = await data.FindProblemAsync(next, acknowledged);
         Expect.That(problem is null, $"In the restored cluster: {problem}");
+
+        await next.Silos[0].KillAsync();
+        var salvaged = site.NewFile();
+        await operating.RunAsync(new($"salvage {salvaged} --from {next.DataOf(0)} --rate 100")
+        {
+            Cluster = next,
+            Typo = ("node-0", "node0", "node0"),
+            Done = "exists. Choose another name",
+            NeedsCluster = false,
+        });
+        var lines = await File.ReadAllTextAsync(salvaged);
+        Expect.That(data.Registers.Keys.All(lines.Contains), $"{salvaged} lacks a register.");
     }
 }

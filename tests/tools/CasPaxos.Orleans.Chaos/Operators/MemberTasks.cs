@@ -29,6 +29,9 @@ internal sealed class MemberTasks(Site site, ClumsyOperator operating, Random ra
             OperatorAct.Drain => DrainAsync(chosen),
             OperatorAct.Cancel => CancelAsync(),
             OperatorAct.Reshard => ReshardAsync(second),
+            OperatorAct.Abort => AbortAsync(chosen),
+            OperatorAct.Readdress => ReaddressAsync(chosen),
+            OperatorAct.Auto => SwitchHealingAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(act)),
         });
         members = await RequireMembersAsync();
@@ -52,6 +55,32 @@ internal sealed class MemberTasks(Site site, ClumsyOperator operating, Random ra
         await operating.RunAsync(
             new($"cluster replace --slot {member.Slot} --with {spare} {Rate}") { Typo = WrongSlot, Done = "is made" });
         _expected.SymmetricExceptWith([member.Address, spare]);
+    }
+
+    private async Task AbortAsync(ShownMember member)
+    {
+        const string NoChange = "(?i)no change";
+        var spare = await site.FindSpareAsync();
+        await site.Nodes.RunAsync($"cluster replace --slot {member.Slot} --with {spare} --rate 1 --detach");
+        await operating.RunAsync(new("cluster abort") { Done = NoChange, Foreign = NoChange });
+    }
+
+    private async Task ReaddressAsync(ShownMember member)
+    {
+        foreach (var address in new[] { member.Address.Replace("127.0.0.1", "localhost"), member.Address })
+        {
+            await operating.RunAsync(
+                new($"cluster readdress --slot {member.Slot} --to {address}") { Typo = WrongSlot });
+            await RequireShownAsync(address);
+        }
+    }
+
+    private async Task SwitchHealingAsync()
+    {
+        await operating.RunAsync(new("cluster auto pause --for 2h") { Typo = ("2h", "2hh", "2hh") });
+        Expect.That((await site.Nodes.RunAsync("cluster auto")).Contains("paused"), "Self-healing is not paused.");
+        await operating.RunAsync(new("cluster auto on"));
+        Expect.That(!(await site.Nodes.RunAsync("cluster auto")).Contains("paused"), "Self-healing is still paused.");
     }
 
     private async Task ResizeAsync()

@@ -13,12 +13,18 @@ internal enum OperatorAct
     Expiry,
     Upkeep,
     Restore,
+    Conditions,
+    Locks,
+    Letters,
     Replace,
     Resize,
     Weights,
     Drain,
     Cancel,
     Reshard,
+    Abort,
+    Readdress,
+    Auto,
 }
 
 /// <summary>Runs an operator's commands on a grown cluster under load, each with a mishap.</summary>
@@ -81,9 +87,18 @@ internal static class OperatorCampaign
                 // An act makes the same choices when it runs alone.
                 var random = new Random(unchecked((seed * 1_000_003) + (7_919 * (int)act)));
                 var operating = new ClumsyOperator(site, data, random, mishaps);
-                await (act < OperatorAct.Replace
-                    ? new DataTasks(site, data, operating, random).RunAsync(act)
-                    : new MemberTasks(site, operating, random).RunAsync(act));
+                try
+                {
+                    await (act < OperatorAct.Replace
+                        ? new DataTasks(site, data, operating, random).RunAsync(act)
+                        : new MemberTasks(site, operating, random).RunAsync(act));
+                }
+                catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
+                {
+                    // While the data is right, the other acts can still find faults of their own.
+                    operating.Complain($"{act}: {failure.Message}");
+                }
+
                 await data.CheckAsync();
                 complaints.AddRange(operating.Complaints);
             }

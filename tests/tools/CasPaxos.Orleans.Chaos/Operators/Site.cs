@@ -15,6 +15,7 @@ internal sealed partial class Site : IAsyncDisposable
 
     private readonly TemporaryFolder _folder = new("caspaxos-operators-");
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private string _otherAtStart = "";
 
     public GrowingNodes Nodes { get; } = NewCluster(Members + 1);
 
@@ -26,9 +27,9 @@ internal sealed partial class Site : IAsyncDisposable
         nodes,
         new Dictionary<string, string>
         {
-            ["Workloads"] = $"{Features.States} {Features.Journals} {Features.Baskets}",
+            ["Workloads"] = $"{Features.States} {Features.Journals} {Features.Baskets} {Features.Streams}",
             ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}", // A grain that complains fails its call.
-            ["Silo:IsCrowded"] = "true",
+            ["Silo:KeepsTimeouts"] = "true",
         })
     {
         Program = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.Application.dll"),
@@ -41,6 +42,13 @@ internal sealed partial class Site : IAsyncDisposable
         await Nodes.Silos[Members].WaitUntilReadyAsync();
         await Other.RunAsync($"put {ExpectedData.Prefix}1 other");
         ClusterId = IdOfCluster().Match(await Nodes.RunAsync("cluster show")).Value;
+        _otherAtStart = await DescribeOtherAsync();
+    }
+
+    public async Task RequireOtherUnchangedAsync()
+    {
+        var now = await DescribeOtherAsync();
+        Expect.That(now == _otherAtStart, $"The other cluster has changed from {_otherAtStart} to {now}");
     }
 
     public string NewFile() => _folder.PathOf($"{Guid.NewGuid().ToString()[..8]}.jsonl");
@@ -91,6 +99,10 @@ internal sealed partial class Site : IAsyncDisposable
         _http.Dispose();
         _folder.Dispose();
     }
+
+    /// <summary>Returns its history, and the ETags of the registers that its own silo does not write.</summary>
+    private async Task<string> DescribeOtherAsync() => await Other.RunAsync("cluster history") + string.Join(
+        '\n', Regex.Matches(await Other.RunAsync("list"), "(?m)^(kept|fenced|grains/events|caspaxos/logs/audit).*"));
 
     [GeneratedRegex("(?<=Cluster )[0-9a-f-]{36}")]
     private static partial Regex IdOfCluster();
