@@ -13,7 +13,9 @@ internal sealed record ClusterFacts(ServiceStatus Status, Overview? Overview, bo
         "Only the silos know this.", "Connect with --nodes or --gateway instead of --direct.");
 
     public static Finding NeedsAdmin { get; } = Finding.Unknown(
-        "Only admins may see this.", "Give --token-file an access token with the right Admin.");
+        "Only admins may see this.",
+        "Give --token-file an access token with the right Admin. A cluster without access rules has no admins, so " +
+        "add such a rule to CasPaxos:Access first.");
 
     public bool IsAdmin => Status.Silos.All(static silo => silo.Address is not null);
 

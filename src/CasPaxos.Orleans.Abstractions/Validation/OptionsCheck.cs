@@ -7,6 +7,9 @@ namespace CasPaxos.Orleans.Validation;
 /// <summary>Validates one options object before a silo or client starts.</summary>
 internal abstract class OptionsCheck
 {
+    /// <summary>The warnings that the check has logged.</summary>
+    public IReadOnlyList<string> Warnings { get; protected set; } = [];
+
     /// <summary>Returns the problems; null if there are none.</summary>
     public abstract OptionsValidationException? Find(IServiceProvider services);
 
@@ -38,6 +41,7 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
             ? services.GetRequiredService<IOptionsFactory<TOptions>>().Create(name)
             : services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
         SettingsWarnings.AddForSecrets(options);
+        Warnings = [.. SettingsWarnings.Of(options)];
         SettingsWarnings.Log(
             options, services.GetRequiredService<ILoggerFactory>().CreateLogger(SettingsWarnings.Category));
         var result = ActivatorUtilities.CreateInstance<TValidator>(services).Validate(name, options);

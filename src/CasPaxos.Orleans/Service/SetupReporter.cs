@@ -19,6 +19,7 @@ internal sealed class SetupReporter(
     ContinuousSettings settings,
     BackupCoverage coverage,
     IEnumerable<ICertificateSource> certificates,
+    IEnumerable<OptionsCheck> checks,
     IEnumerable<SetupPart> parts)
 {
     /// <summary>By how much the verification may lag. Reading a large base takes hours.</summary>
@@ -31,7 +32,7 @@ internal sealed class SetupReporter(
             HasAccessRules = !access.IsOpen,
             CertificateWarning = certificates.FindFirst()?.FindWarning(TimeProvider.System.GetUtcNow()),
             Relaxed = options.Value.AllowSharedServer ? [nameof(CasPaxosOptions.AllowSharedServer)] : [],
-            Warnings = [.. SettingsWarnings.Of(options.Value)],
+            Warnings = [.. SettingsWarnings.Of(options.Value).Union(checks.SelectMany(static one => one.Warnings))],
             Backups =
             [
                 .. settings.IsOn ? new[] { ViewOf(continuous.Health) } : [],
