@@ -113,7 +113,8 @@ internal static class ForgetCommand
             [
                 .. remains.Select(static text => $"REMAINS: {ShellText.Escape(text)}"),
                 backups?.ToString() ?? "Backup files keep the data until they are deleted.",
-                isApplied
+                report.Changes.Count == 0 ? "Nothing was deleted, because no such grain has stored anything."
+                : isApplied
                     ? $"Registers: {numbers} {PurgeCommand.Conclude(purge)}"
                     : $"Nothing was changed. With {owner!.ToOptions()} --apply" +
                         $"{(context.Get(Purge) ? " --purge" : "")}, registers would be: {numbers}",

@@ -84,7 +84,9 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
             : null;
         if (age is not null && Months().IsMatch(text))
         {
-            WarnOfMeaning(key, text, age.Value);
+            warn(
+                $"{key.Path} is '{text}', which means {DurationText.Describe(age.Value)}. There is no unit for " +
+                "months, so write these as days, such as 90d. If you mean minutes, write a small m.");
         }
 
         return age?.ToString() ?? Refuse(key, "a time with its unit, such as 30d, 12h or 20m, or else never");

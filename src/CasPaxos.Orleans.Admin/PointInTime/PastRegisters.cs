@@ -40,7 +40,8 @@ internal static class PastRegisters
         {
             if (RootImport.IsLog(value) && LogRootFormat.Decode(value) is var log)
             {
-                return $"(a log of {log.Next - log.First:N0} {(log.Next - log.First == 1 ? "entry" : "entries")}" +
+                return $"(a log of {log.Next:N0} {(log.Next == 1 ? "entry" : "entries")}" +
+                    (log.First > 0 ? $", {log.First:N0} of them trimmed" : "") +
                     $"{(log.LastAppend is { } time ? $", the last from {time:u}" : "")})";
             }
 
