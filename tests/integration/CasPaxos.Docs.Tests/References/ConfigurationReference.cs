@@ -7,6 +7,7 @@ using CasPaxos.Grpc;
 using CasPaxos.Logs;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
 using CasPaxos.Proposers;
@@ -30,7 +31,7 @@ internal static class ConfigurationReference
         settings that matter.
 
         The items of a list are numbered (`Nodes:0`), and [values](values.md) have units, as in `6h` or `4MiB`. An
-        `OrleansConfigurationException` at the start names every invalid setting and its limits.
+        `OrleansConfigurationException` at the start names the invalid settings and their limits.
 
         `UseCasPaxosCluster` and `AddCasPaxos` read the section `CasPaxos` of the application's configuration, in
         silos and in clients, also if they are given a delegate.
@@ -78,6 +79,7 @@ internal static class ConfigurationReference
         ("Grain directory", typeof(CasPaxosGrainDirectoryOptions),
             "`siloBuilder.UseCasPaxosGrainDirectoryAsDefault(…)` and `AddCasPaxosGrainDirectory(…)`; section " +
             "`Orleans:GrainDirectory:{name}` with `ProviderType` `CasPaxos`."),
+        ("Rehearsal", typeof(RehearsalOptions), "Given to the rehearsal of a release."),
         ("Databases of a provider", typeof(DirectRegisterOptions),
             "Grain storage, clustering, reminders and the grain directory all have these settings."),
         ("Locks and watches", typeof(CoordinationOptions),
