@@ -39,8 +39,7 @@ internal static class CopyChoice
         var agreeing = default(SlotSet).With(peer);
         foreach (var (slot, other) in others)
         {
-            // A head has the checksums of the whole value.
-            if (other.Accepted == row.Accepted && HeadOf(other).SequenceEqual(HeadOf(row)))
+            if (Agree(row, other))
             {
                 agreeing = agreeing.With(slot);
             }
@@ -49,6 +48,10 @@ internal static class CopyChoice
         // A row without a quorum may still be chosen later, and the peer's journal would not name it again.
         return configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Rewrite;
     }
+
+    /// <summary>Heads are enough, because a head has the checksums of the whole value.</summary>
+    public static bool Agree(CopiedRow row, CopiedRow other) =>
+        other.Accepted == row.Accepted && HeadOf(other).SequenceEqual(HeadOf(row));
 
     private static ReadOnlySpan<byte> HeadOf(CopiedRow row) =>
         row.Value.Span[..Math.Min(row.Value.Length, RecordHead.BytesMax)];
