@@ -119,6 +119,7 @@ internal static partial class CommandLineProgram
                 value => new Change.Append(value)),
             ListCommand.Create(),
             SqlCommand.Create(),
+            MirrorCommand.Create(),
             WatchCommand.Create(),
             LogCommand.Create(),
             LockCommand.Lock(),

@@ -203,6 +203,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos bench --operation put --concurrency 64 --seconds 30
               caspaxos bench --operation incr --registers 1     all workers change one register
             """,
+        ["mirror-adonet"] = "  caspaxos mirror-adonet --to \"Host=pg;Database=orleans\" --service-id shop",
         ["import-adonet"] =
             """
               caspaxos import-adonet --dry-run --from "$OLD" --state cart=basket:string --state state=order:guid

@@ -1,0 +1,162 @@
+using System.CommandLine;
+using CasPaxos.Following;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Mirroring;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Postgres;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Following;
+using Npgsql;
+
+namespace CasPaxos.Client;
+
+/// <summary>Keeps Orleans' own tables current, so that an application can go back to ADO.NET.</summary>
+internal static class MirrorCommand
+{
+    private const string Variable = "CASPAXOS_MIRROR_TO";
+
+    private static readonly Option<string?> To = new("--to")
+    {
+        Description = $"The connection string of the database with Orleans' tables. Default: {Variable}.",
+        HelpName = "CONNECTION",
+    };
+
+    private static readonly Option<string[]> KeyPrefix = new("--key-prefix")
+    {
+        Description = "The KeyPrefix of the grain storage. Repeat it for several. Default: grains.",
+        HelpName = "TEXT",
+    };
+
+    private static readonly Option<bool> AnySerializer = new("--any-serializer")
+    {
+        Description = "Copies binary states too. The application must then read both forms.",
+    };
+
+    private static readonly Option<bool> Final = new("--final")
+    {
+        Description = "After all silos have stopped: copies the rest, checks it, and closes the mirror for good.",
+    };
+
+    public static Command Create() => CommandLineProgram.Of(
+        "mirror-adonet",
+        "Copies the states and reminders of --service-id into Orleans' own tables in PostgreSQL, and keeps them " +
+        "current until it is interrupted. With --final, exit code 9 if other data remains. Needs --direct.",
+        RunAsync,
+        To,
+        KeyPrefix,
+        AnySerializer,
+        Final);
+
+    private static async Task<int> RunAsync(CommandContext context)
+    {
+        var settings = ReadSettings(context);
+        await using var database = OpenDatabase(context);
+        await using var service = await context.ConnectDirectAsync();
+        using var members = service.Client.Configurations.Follow();
+        await using var mirror = new Mirror(service.Admin, database, settings, takesOver: context.Get(Final));
+        var report = new MirrorReport(context, mirror);
+        try
+        {
+            await WaitForDataAsync(context, mirror, report);
+            await mirror.CheckAsync(context.Token);
+            return context.Get(Final)
+                ? await CloseAsync(context, mirror, report)
+                : await FollowAsync(context, mirror, report);
+        }
+        catch (TargetRefusedException refusal)
+        {
+            throw new CommandFailedException(ExitCodes.Refused, $"Refused. {refusal.Message}");
+        }
+        catch (Exception failure) when (context.Interruption.Happened || IsOutage(failure))
+        {
+            throw Job.Stopped(context, failure, option: null);
+        }
+    }
+
+    private static async Task WaitForDataAsync(CommandContext context, Mirror mirror, MirrorReport report)
+    {
+        while (await mirror.FindWaitAsync(context.Token) is { } reason)
+        {
+            report.ShowWait(context.Get(Final) ? throw AdminException.Refuse(reason) : reason);
+            await Task.Delay(TimeSpan.FromSeconds(1), context.Token);
+        }
+    }
+
+    private static async Task<int> FollowAsync(CommandContext context, Mirror mirror, MirrorReport report)
+    {
+        report.ShowRemains(await mirror.CountRemainsAsync(context.Token));
+        while (true)
+        {
+            try
+            {
+                report.ShowPass(await mirror.RunOnceAsync(context.Token));
+                await report.ShowFailuresAsync();
+            }
+            catch (TargetRefusedException refusal) when (refusal.Reason == TargetRefusal.Closed)
+            {
+                return context.Finish(ExitCodes.Applied, new { closed = true }, ["The mirror was closed by --final."]);
+            }
+            catch (Exception failure) when (IsOutage(failure) && !context.Interruption.Happened)
+            {
+                report.ShowWait(failure is NpgsqlException
+                    ? $"The database has failed: {PostgresFailures.Causes(failure)}."
+                    : CommandRunner.Sentence(failure));
+            }
+        }
+    }
+
+    private static async Task<int> CloseAsync(CommandContext context, Mirror mirror, MirrorReport report)
+    {
+        var remains = await mirror.CountRemainsAsync(context.Token);
+        report.ShowRemains(remains);
+        await mirror.CatchUpAsync(report.ShowCopying, context.Token);
+        await report.ShowFailuresAsync();
+        var (rows, versioned) = await mirror.CloseAsync(context.Printer.Note, context.Token);
+        if (versioned > 0)
+        {
+            context.Printer.Note(
+                $"Warning: States with a version above 1: {versioned:N0}. Orleans runs no upgrades. Check with " +
+                "'caspaxos state-versions' that all states of a class have its latest version.");
+        }
+
+        return context.Finish(
+            remains.Count == 0 ? ExitCodes.Applied : ExitCodes.Problems,
+            new { closed = true, rows, versioned, remains },
+            [$"The mirror is closed, with {rows:N0} states and reminders. Start the application on ADO.NET."]);
+    }
+
+    private static bool IsOutage(Exception failure) =>
+        failure is NpgsqlException or RegisterException or AcceptorUnavailableException or TimeoutException;
+
+    private static MirrorSettings ReadSettings(CommandContext context)
+    {
+        string[] prefixes = context.Get(KeyPrefix) is [_, ..] given ? given : [ReservedKeys.Grains];
+        prefixes = Array.ConvertAll(prefixes, static prefix => prefix.Trim().TrimEnd('/'));
+        if (Array.Find(prefixes, one => GrainKeys.StorageOf($"{one}/") != one || one == "reminders") is { } wrong)
+        {
+            throw CommandFailedException.Usage($"--key-prefix is '{wrong}', which no grain storage can have.");
+        }
+
+        var service = GlobalOptions.FindServiceId(context)
+            ?? throw CommandFailedException.Usage("Name the ServiceId of your application with --service-id.");
+        return new(service, prefixes, context.Get(AnySerializer));
+    }
+
+    private static NpgsqlDataSource OpenDatabase(CommandContext context)
+    {
+        var text = context.Get(To) ?? Environment.GetEnvironmentVariable(Variable);
+        try
+        {
+            return string.IsNullOrWhiteSpace(text)
+                ? throw CommandFailedException.Usage($"The database is missing: add --to, or set {Variable}.")
+                : NpgsqlDataSource.Create(text.Trim());
+        }
+        catch (Exception failure) when (failure is ArgumentException or FormatException)
+        {
+            // Leave out Npgsql's message, because it may quote a password.
+            throw CommandFailedException.Usage(
+                "The connection string of --to cannot be read. Write it as Host=pg;Database=orleans;Username=me.");
+        }
+    }
+}

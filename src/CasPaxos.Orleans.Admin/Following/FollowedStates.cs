@@ -1,0 +1,46 @@
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Roots;
+
+namespace CasPaxos.Orleans.Following;
+
+/// <summary>What all targets need to know about the states of grains.</summary>
+internal static class FollowedStates
+{
+    /// <summary>
+    /// Says why the registers do not have all data under some prefixes yet (rule Q7); null if they do.
+    /// </summary>
+    public static async Task<string?> FindWaitAsync(
+        RegisterClient registers, IReadOnlyList<string> prefixes, CancellationToken stop)
+    {
+        if (RestoreState.MayBePending(registers.Configuration) && RestoreState.FindPending(
+            await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(stop)) is { } restore)
+        {
+            return restore;
+        }
+
+        return (await MoveRecord.ListAsync(registers, serviceId: null, stop)).Select(static one => one.Record)
+            .Where(move => move.Stage < MoveStage.Done
+                && prefixes.Any(prefix => prefix.StartsWith(move.Subject.DataPrefix, StringComparison.Ordinal)))
+            .Select(static move => $"The move of {move.Subject} has not reached the phase Done.").FirstOrDefault();
+    }
+
+    /// <summary>Returns the whole state in a register; null if there is none. It renews no expiry (rule Q11).</summary>
+    /// <exception cref="InvalidDataException">The value is damaged, or is no state.</exception>
+    public static async Task<(GrainStateName Name, GrainStateRecord Record)?> OpenAsync(
+        IRegisterClient registers, RegisterKey key, Snapshot stored, CancellationToken stop)
+    {
+        var whole = await LargeValues.ReadAsync(registers, key, stored, stop);
+        if (!whole.Exists || GrainStateRecord.Parse(key, whole.Payload) is not { Cleared: false } record)
+        {
+            return null;
+        }
+
+        return GrainStateKey.TryParse(record.FullName ?? key.Text, out var name)
+            ? (name, record)
+            : throw new InvalidDataException($"Register '{key}' does not have the name of a grain's state.");
+    }
+}

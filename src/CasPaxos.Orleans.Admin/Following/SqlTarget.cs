@@ -1,0 +1,182 @@
+using System.Data.Common;
+using CasPaxos.Following;
+using CasPaxos.Logs;
+using CasPaxos.Orleans.Admin;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Following;
+
+namespace CasPaxos.Orleans.Following;
+
+/// <summary>A key cannot be applied. The message is safe for the ledger, because it quotes no value.</summary>
+internal sealed class KeyFailedException(string reason) : Exception(reason);
+
+/// <summary>
+/// A target in SQLite or PostgreSQL. It owns the connection and the transactions, and keeps a failing key from stopping
+/// the others (rule Q8). A derived class writes the rows.
+/// </summary>
+internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
+{
+    private const string Savepoint = "caspaxos";
+
+    /// <summary>
+    /// A paused follower must not keep the head locked, and a constraint must fail while its key is known. A table that
+    /// was just empty has statistics with which each batch would read all of it.
+    /// </summary>
+    private const string PostgresSettings = """
+        SET LOCAL idle_in_transaction_session_timeout = '2min'; SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL jit = off;
+        SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off
+        """;
+
+    private SqlLedger? _ledger;
+
+    public abstract IReadOnlyList<string> Prefixes { get; }
+
+    /// <summary>Gets each key that has failed.</summary>
+    public Action<RegisterKey, Exception>? OnFailure { get; init; }
+
+    protected SqlSession Sql => _ledger!.Sql;
+
+    public abstract bool Covers(RegisterKey key);
+
+    public Task<TargetHead?> ReadHeadAsync(CancellationToken stop) => UseAsync(one => one.ReadHeadAsync(stop), stop);
+
+    public Task<IReadOnlyDictionary<RegisterKey, LedgerEntry>> ReadLedgerAsync(
+        IReadOnlyList<RegisterKey> keys, CancellationToken stop) => UseAsync(one => one.ReadAsync(keys, stop), stop);
+
+    public Task<IReadOnlyList<RegisterKey>> ListLedgerAsync(
+        RegisterKey? after, int limit, bool onlyFailed, CancellationToken stop) =>
+        UseAsync(ledger => ledger.ListAsync(after, limit, onlyFailed, stop), stop);
+
+    public Task<long?> TryCommitAsync(
+        long? stamp, TargetHead head, IReadOnlyList<KeyChange> changes, CancellationToken stop) =>
+        UseAsync(ledger => CommitAsync(ledger, stamp, head, [.. changes], stop), stop);
+
+    /// <summary>Connects if necessary. After any failure, the next call gets a new connection.</summary>
+    public async Task<T> UseAsync<T>(Func<SqlLedger, Task<T>> use, CancellationToken stop)
+    {
+        try
+        {
+            return await use(_ledger ??= await ConnectAsync(stop));
+        }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Closes the connection, which rolls an open transaction back.</summary>
+    public ValueTask DisposeAsync()
+    {
+        _ledger = null;
+        return DisconnectAsync();
+    }
+
+    protected abstract Task<SqlLedger> ConnectAsync(CancellationToken stop);
+
+    protected abstract ValueTask DisconnectAsync();
+
+    /// <summary>Writes the rows of readable registers. Returns the entry of each; null for an absent one.</summary>
+    protected abstract Task<List<LedgerEntry?>> WriteAsync(KeyChange[] changes, long build, CancellationToken stop);
+
+    /// <summary>Called after the write of one key was rolled back. Returns the entry for what rows it leaves.</summary>
+    protected virtual Task<LedgerEntry?> CleanUpAsync(KeyChange change, long build, CancellationToken stop) =>
+        Task.FromResult(change.Before);
+
+    /// <summary>
+    /// True if the database has refused a row: for its data, a constraint, its size, or in a trigger.
+    /// </summary>
+    protected virtual bool IsAboutRow(DbException failure) => failure.SqlState?[..2] is "22" or "23" or "54" or "P0";
+
+    /// <summary>Undoes a step that fails because of a key, and returns why. Any other failure ends the pass.</summary>
+    protected async Task<Exception?> TryAsync(Func<Task> step, CancellationToken stop)
+    {
+        Exception? found = null;
+        await Sql.Transaction!.SaveAsync(Savepoint, stop);
+        try
+        {
+            await step();
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested && !EndsPass(failure))
+        {
+            found = failure;
+            await Sql.Transaction.RollbackAsync(Savepoint, stop);
+        }
+
+        await Sql.Transaction.ReleaseAsync(Savepoint, stop);
+        return found;
+    }
+
+    private static string Describe(Exception failure) => failure switch
+    {
+        KeyFailedException => failure.Message,
+        _ when failure.GetBaseException() is DbException { SqlState: { } state } => $"SQLSTATE {state}",
+        _ => failure.GetBaseException().GetType().Name,
+    };
+
+    private bool EndsPass(Exception? failure) => failure switch
+    {
+        null => false,
+        DbException database => !IsAboutRow(database),
+        RegisterException or RegisterGrainException or AcceptorUnavailableException or LogUnavailableException
+            or LogConflictException or AdminException => true,
+        _ => EndsPass(failure.InnerException),
+    };
+
+    private async Task<long?> CommitAsync(
+        SqlLedger ledger, long? stamp, TargetHead head, KeyChange[] changes, CancellationToken stop)
+    {
+        await using var transaction = Sql.Transaction = await Sql.Connection.BeginTransactionAsync(stop);
+        if (Sql.IsPostgres)
+        {
+            await Sql.ExecuteAsync(PostgresSettings, [], stop);
+        }
+
+        var failed = await ledger.TrySwapHeadAsync(stamp, head, stop);
+        if (failed is not null && changes.Length > 0)
+        {
+            failed += await ledger.WriteAsync(changes, await ApplyAsync(changes, head.Build, stop), stop);
+        }
+
+        await transaction.CommitAsync(stop);
+        Sql.Transaction = null;
+        return failed;
+    }
+
+    /// <summary>
+    /// Writes all at once. If that fails, it halves the changes until it has the keys that are to blame.
+    /// </summary>
+    private async Task<List<LedgerEntry?>> ApplyAsync(KeyChange[] changes, long build, CancellationToken stop)
+    {
+        List<LedgerEntry?> entries = [];
+        var failure = Array.Exists(changes, static change => change.Current is null)
+            ? new KeyFailedException("The register cannot be read. Run 'caspaxos verify'.")
+            : await TryAsync(async () => entries = await WriteAsync(changes, build, stop), stop);
+        if (failure is null)
+        {
+            foreach (var (change, entry) in changes.Zip(entries).Where(static one => one.Second?.Failure is not null))
+            {
+                OnFailure?.Invoke(change.Key, new KeyFailedException(entry!.Failure!));
+            }
+
+            return entries;
+        }
+
+        if (changes is not [var only])
+        {
+            var half = changes.Length / 2;
+            var first = await ApplyAsync(changes[..half], build, stop);
+            return [.. first, .. await ApplyAsync(changes[half..], build, stop)];
+        }
+
+        var left = only.Before;
+        if (only.Current is not null)
+        {
+            await TryAsync(async () => left = await CleanUpAsync(only, build, stop), stop);
+        }
+
+        OnFailure?.Invoke(only.Key, failure);
+        return [(left ?? new(ETag.Absent, build)) with { Failure = Describe(failure) }];
+    }
+}

@@ -1,0 +1,65 @@
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+
+namespace CasPaxos.Orleans.Mirroring;
+
+/// <summary>Registers of one kind for which Orleans' tables have no place.</summary>
+/// <param name="Kind">What they are.</param>
+/// <param name="Count">Their number.</param>
+/// <param name="First">The first of their keys.</param>
+internal sealed record MirrorRemains(string Kind, long Count, string First)
+{
+    /// <summary>Lists all keys of the cluster, except the mirrored ones and those of running processes.</summary>
+    public static async Task<List<MirrorRemains>> CountAsync(
+        IRegisterClient registers, string service, IReadOnlyList<string> mirrored, CancellationToken stop)
+    {
+        string[] skipped = [.. mirrored, .. ReservedKeys.OfProcesses, MoveSubject.Prefix];
+        var found = new Dictionary<string, MirrorRemains>();
+        var query = new ListQuery("");
+        do
+        {
+            var page = await registers.ListAsync(query, stop);
+            foreach (var key in page.Registers.Select(one => one.Key).Concat(page.Unreadable.Select(one => one.Key)))
+            {
+                if (FindSkipped(key) is null && KindOf(key.Text, service) is { } kind)
+                {
+                    var known = found.GetValueOrDefault(kind) ?? new(kind, 0, key.Text);
+                    found[kind] = known with { Count = known.Count + 1 };
+                }
+            }
+
+            RegisterKey? end =
+                page.Next is { } next && FindSkipped(next) is { } prefix ? new($"{prefix}\U0010FFFF") : null;
+            query = query with { After = end > page.Next ? end : page.Next };
+        }
+        while (query.After is not null);
+
+        return [.. found.Values];
+
+        string? FindSkipped(RegisterKey key) =>
+            Array.Find(skipped, prefix => key.Text.StartsWith(prefix, StringComparison.Ordinal));
+    }
+
+    /// <summary>Returns null for what belongs to another service.</summary>
+    private static string? KindOf(string key, string service) => key.Split('/') switch
+    {
+        ["caspaxos", "logs", "orleans", "events", _, _, ..] =>
+            IsLog(key, GrainLogNames.EventsPrefixOf(service)) ? "event logs of journaled grains" : null,
+        ["caspaxos", "logs", "orleans", "journals", ..] =>
+            !IsLog(key, GrainLogNames.JournalsPrefixOf(service)) ? null
+            : key.Contains(GrainKeys.JobShards, StringComparison.Ordinal) ? "shards of durable jobs"
+            : "journals of durable collections",
+        ["caspaxos", "logs", "orleans", "streams", _, var owner, ..] =>
+            owner == Uri.EscapeDataString(service) ? "stream queues and dead letters" : null,
+        ["caspaxos", "logs", ..] => "logs",
+        ["reminders", ..] => null,
+        [_, var owner, ..] when owner == GrainStateKey.Escape(service)
+            && (GrainStateKey.IsHashed(key) || GrainStateKey.TryParse(key, out _)) => "states with another key prefix",
+        ["grains", ..] => null,
+        _ => "registers",
+    };
+
+    private static bool IsLog(string key, string prefix) =>
+        key.StartsWith(ReservedKeys.Logs + prefix, StringComparison.Ordinal);
+}
