@@ -55,6 +55,7 @@ internal static class StatusCommand
         else
         {
             Print(context.Printer, status, warnings, exitCode == ExitCodes.Unavailable);
+            JobTable.QueryLines(status.Silos).ToList().ForEach(context.Printer.Line);
             if (context.Get(Jobs))
             {
                 JobTable.Lines(status.Silos).Prepend("").ToList().ForEach(context.Printer.Line);

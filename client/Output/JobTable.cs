@@ -8,8 +8,8 @@ internal static class JobTable
     public static IEnumerable<string> FindWarnings(IEnumerable<SiloStatusInfo> silos) =>
         from silo in silos
         from job in silo.Jobs ?? []
-        where job.IsFailing
-        select job.LastError is null
+        where job.NeedsAttention
+        select job.LastError is null || !job.IsFailing
             ? job.Warning
             : $"The background job '{job.Name}' keeps failing on silo {silo.Name}. {ErrorOf(job)}";
 
@@ -30,6 +30,20 @@ internal static class JobTable
 
         return table.Lines().Concat(silos.Where(static silo => silo.Jobs is null).Select(static silo =>
             $"The jobs of {silo.Name ?? "one silo"} are not known. It has not answered, or a silo is older than 0.5."));
+    }
+
+    /// <summary>Shows the views and projections after an empty line; nothing if there are none.</summary>
+    public static IEnumerable<string> QueryLines(IReadOnlyList<SiloStatusInfo> silos)
+    {
+        var table = new TextTable("VIEW OR PROJECTION", "SILO", "LAG", "FAILED KEYS");
+        var rows = silos.SelectMany(static silo => silo.Jobs ?? [], static (silo, job) => (Silo: silo, Job: job))
+            .Where(static row => row.Job.Lag is not null).ToList();
+        foreach (var (silo, job) in rows.OrderBy(static row => row.Job.Name, StringComparer.Ordinal))
+        {
+            table.Add(job.Name, NameOf(silo), $"{job.Lag?.TotalSeconds:N1} s", $"{job.FailedKeys:N0}");
+        }
+
+        return rows is [] ? [] : table.Lines().Prepend("");
     }
 
     /// <summary>A caller without the right Admin can tell silos apart only by their slots.</summary>

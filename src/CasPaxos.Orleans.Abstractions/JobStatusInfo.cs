@@ -27,6 +27,18 @@ public sealed record JobStatusInfo([property: Id(0)] string Name, [property: Id(
     [Id(5)]
     public bool IsFailing { get; init; }
 
-    /// <summary>The text for a job that keeps failing. It names no places.</summary>
-    internal string Warning => $"The background job '{Name}' keeps failing. Log event 2841 says why.";
+    /// <summary>For a view or a projection that this silo writes: it has all writes that are older.</summary>
+    [Id(6)]
+    public TimeSpan? Lag { get; init; }
+
+    /// <summary>How many keys such a job cannot map. With any, the silo's health is degraded.</summary>
+    [Id(7)]
+    public long FailedKeys { get; init; }
+
+    internal bool NeedsAttention => IsFailing || FailedKeys > 0;
+
+    /// <summary>The text for a job that needs attention. It names no places.</summary>
+    internal string Warning => IsFailing
+        ? $"The background job '{Name}' keeps failing. Log event 2841 says why."
+        : $"Keys that the {Name} cannot map: {FailedKeys:N0}. Log event 5200 says why.";
 }

@@ -29,6 +29,9 @@ internal enum DatabaseReferenceKind
 /// <summary>Finds the slots on nodes. It is a service only on silos that use a cluster of nodes.</summary>
 internal interface INodeSlots
 {
+    /// <summary>The folder of this silo's store; null if it has none.</summary>
+    string? DataDirectory { get; }
+
     /// <summary>Returns what is wrong with a node's address, and what to do; null if the address is valid.</summary>
     string? FindProblem(string address);
 

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Following;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -69,6 +70,9 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
             : " Slots in grain storage cannot list registers, so all others are needed.";
         return await GrainOutcomes.ListAsync(Client, query, hint, cancellationToken);
     }
+
+    /// <summary>Returns the stores as one follower sees them. The host must be open.</summary>
+    public FollowedCluster Follow() => new(Client, Host.Use);
 
     public Exception ToException(RegisterKey key, Outcome outcome) => GrainOutcomes.ToException(key, outcome);
 

@@ -70,6 +70,8 @@ internal sealed partial class SiloNode
     /// <summary>The TLS of the connections to nodes; null for none.</summary>
     public NodeTls? Tls => _cluster.Tls;
 
+    public string? DataDirectory => _cluster.DataDirectory;
+
     /// <summary>The settings of the connections to nodes.</summary>
     public PeerOptions Peers => _peers.Value;
 

@@ -137,8 +137,15 @@ internal sealed record SiloView(string Name, string Health, string? Version, IRe
     /// <summary>Its settings; null if the silo has not said, and for a caller who is no admin.</summary>
     public SiloSetup? Setup { get; init; }
 
+    /// <summary>The views and projections that it writes; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<QueryView>? Queries { get; init; }
+
     public Way? FindWay(int slot) => Ways?.FirstOrDefault(way => way.Slot == slot);
 }
+
+/// <summary>The figures of a view or a projection.</summary>
+internal sealed record QueryView(string Name, double LagSeconds, long FailedKeys, bool IsFailing);
 
 /// <summary>How a silo reaches a slot.</summary>
 /// <param name="Slot">The slot.</param>

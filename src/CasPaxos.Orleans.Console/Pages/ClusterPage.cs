@@ -31,7 +31,7 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             <div>{Progress(visit, cluster)}</div>
             <div class="cards">{Pictures.Topology(cluster)}{Charts(cluster.Samples)}</div>
             <div>{Teams(cluster)}</div>{Slots(cluster)}{Nodes(cluster)}{Silos(cluster, Destination.Of(cluster))}
-            <div>{Evictions(cluster)}</div>{History(cluster)}
+            <div>{Queries(cluster)}</div><div>{Evictions(cluster)}</div>{History(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
                 static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
@@ -133,6 +133,17 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         ["Time", "Silo", "Decision", "By", "Why"],
         notes.Select(static object?[] (one) =>
             [$"{one.At:u}", one.Silo, one.IsRefused ? "refused" : "evicted", one.By, one.Reason]));
+
+    private static Html? Queries(Overview cluster) => cluster.Silos.All(silo => silo.Queries is null) ? null : Table(
+        "Views and projections",
+        ["Name", "Silo", "Lag", "Failed keys"],
+        cluster.Silos.SelectMany(static silo => silo.Queries ?? [], static object?[] (silo, one) =>
+        [
+            one.Name,
+            silo.Name,
+            Badge($"{one.LagSeconds:N1} s", !one.IsFailing),
+            Badge($"{one.FailedKeys:N0}", one.FailedKeys == 0, works: true),
+        ]));
 
     private static Html History(Overview cluster) => H($"""
         <div>{(cluster.History is not [_, ..] events ? (Html?)null : Table(

@@ -25,6 +25,9 @@ internal sealed record BackgroundJob(string Name, TimeSpan Interval, Func<Cancel
 
     /// <summary>True to log a missing quorum at once. Otherwise that is left to the health check.</summary>
     public bool LogsOutages { get; init; }
+
+    /// <summary>Adds what only the job knows to its status. Any thread may call it.</summary>
+    public Func<JobStatusInfo, JobStatusInfo> AddFigures { get; init; } = static status => status;
 }
 
 /// <summary>

@@ -25,6 +25,10 @@ internal sealed partial class JobLoop(
     public bool IsFailing => !_end.IsCancellationRequested
         && _failures is { IsLasting: true } failures && time.GetElapsedTime(failures.Last) < 3 * Retry;
 
+    public bool NeedsAttention => !_end.IsCancellationRequested && Status.NeedsAttention;
+
+    private JobStatusInfo Status => job.AddFigures(_results with { IsFailing = IsFailing });
+
     /// <summary>Has no effect on a job that is turned off, has started, or was stopped.</summary>
     public void Start()
     {
@@ -60,7 +64,7 @@ internal sealed partial class JobLoop(
     public JobStatusInfo? Describe() =>
         _running is null || _end.IsCancellationRequested || !MayBeHere()
             ? null
-            : _results with { IsFailing = IsFailing };
+            : Status;
 
 #pragma warning disable CA1031 // Whatever has failed, the job must run again.
     private bool MayBeHere()

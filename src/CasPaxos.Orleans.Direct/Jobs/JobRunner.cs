@@ -54,7 +54,7 @@ internal sealed class JobRunner(TimeProvider time, TaskScheduler scheduler, ILog
     /// <summary>It always reports a quorum, because a failing job must not take the silo out of service.</summary>
     public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
     {
-        var warnings = Describe().Where(static job => job.IsFailing).Select(static job => job.Warning).ToList();
+        var warnings = Describe().Where(static job => job.NeedsAttention).Select(static job => job.Warning).ToList();
         return Task.FromResult(
             new RegisterHealth(HasQuorum: true, []) { Jobs = warnings is [] ? null : string.Join(' ', warnings) });
     }
@@ -75,12 +75,12 @@ internal sealed class JobRunner(TimeProvider time, TaskScheduler scheduler, ILog
             FindHealth = services.GetService<HealthSources>,
         };
 
-    /// <summary>The health check has an entry for jobs only while one of them keeps failing.</summary>
+    /// <summary>The health check has an entry for jobs only while one of them needs attention.</summary>
     private void UpdateHealth()
     {
         lock (_gate)
         {
-            var isFailing = _loops.Any(static loop => loop.IsFailing);
+            var isFailing = _loops.Any(static loop => loop.NeedsAttention);
             if (isFailing)
             {
                 FindHealth()?.Add(this);

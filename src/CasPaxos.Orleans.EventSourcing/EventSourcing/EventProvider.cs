@@ -36,6 +36,14 @@ internal sealed class EventProvider(
 
     public HeldJournals Held => _reports.Held;
 
+    public string ServiceId => serviceId;
+
+    public IRegisterClient Registers => registers;
+
+    public LogClient Logs => _logs.Client;
+
+    public EventRecords Records => new(options.GrainStorageSerializer);
+
     ILogViewAdaptor<TView, TEvent> ILogViewAdaptorFactory.MakeLogViewAdaptor<TView, TEvent>(
         ILogViewAdaptorHost<TView, TEvent> hostGrain,
         TView initialState,

@@ -15,7 +15,11 @@ namespace CasPaxos.Orleans.Service;
 
 /// <summary>What one silo sees. Silos send it to each other as JSON.</summary>
 internal sealed record SiloReport(
-    SlotCheck[] Slots, OperationCounts Counts, SiloSetup? Setup = null, EvictionNote[]? Evictions = null);
+    SlotCheck[] Slots,
+    OperationCounts Counts,
+    SiloSetup? Setup = null,
+    EvictionNote[]? Evictions = null,
+    QueryView[]? Queries = null);
 
 /// <summary>How a silo has found a slot. The store is null if it did not answer.</summary>
 internal sealed record SlotCheck(Way Way, string? Problem, AcceptorDescription? Store);
@@ -34,6 +38,7 @@ internal sealed class ClusterMonitor(
     ContinuousWatch continuous,
     ClockWatch clocks,
     SetupReporter setup,
+    Direct.JobRunner jobs,
     IClusterMembershipService membership,
     ILocalSiloDetails self,
     Direct.EvictionHistory? evictions = null)
@@ -89,7 +94,9 @@ internal sealed class ClusterMonitor(
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
         var checks = await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot)));
-        return new(checks, counts, setup.Describe(), evictions?.Latest);
+        var queries = jobs.Describe().Where(static job => job.Lag is not null)
+            .Select(static job => new QueryView(job.Name, job.Lag!.Value.TotalSeconds, job.FailedKeys, job.IsFailing));
+        return new(checks, counts, setup.Describe(), evictions?.Latest, [.. queries]);
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
@@ -170,6 +177,7 @@ internal sealed class ClusterMonitor(
     {
         Role = FindRole(report, healing),
         Setup = report?.Setup,
+        Queries = report?.Queries is [_, ..] queries ? queries : null,
     };
 
     /// <summary>Says what the store of a silo is used for; null if that is not known.</summary>

@@ -31,6 +31,12 @@ public sealed class CommandTests(ITestOutputHelper output)
               --tls-ca /etc/tls/ca.crt --tls-certificate /etc/tls/ops.pem --tls-host silo.example
             """
         ] = "passes only on separate machines; ProductionCommandTests runs it on one",
+        [
+            """
+            export CASPAXOS_DIRECT=http://db0:7070 CASPAXOS_SECRET=…
+            caspaxos mirror-adonet --to "Host=pg;Database=orleans" --service-id shop
+            """
+        ] = "never ends by itself; RoundTripTests runs it with all steps of its page",
         ["dotnet run -c Release --project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
 

@@ -40,6 +40,12 @@ public sealed class ReferenceTests
             ["CasPaxos.Orleans", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
         ["CasPaxos.Orleans.EventSourcing"] =
             ["CasPaxos.Orleans", "Microsoft.Orleans.EventSourcing", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.Queries"] =
+        [
+            "CasPaxos.Orleans.EventSourcing",
+            "Microsoft.EntityFrameworkCore.Sqlite.Core",
+            "SQLitePCLRaw.bundle_e_sqlite3",
+        ],
         ["CasPaxos.Orleans.Journaling"] =
         [
             "CasPaxos.Orleans",

@@ -1,0 +1,90 @@
+using CasPaxos.Orleans.Following;
+using CasPaxos.Registers.Acceptors;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace CasPaxos.Orleans.Queries;
+
+/// <summary>Deletes and adds the rows of registers, in the open transaction of a session.</summary>
+internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<Type> rowTypes)
+{
+    public const string KeyColumn = "caspaxos_key";
+
+    private const int RowsMax = 2000;
+
+    private readonly List<string> _deletions =
+    [
+        .. rowTypes.Select(type => context.Model.FindEntityType(type)!.GetRootType()).Distinct()
+            .Select(one => context.GetService<ISqlGenerationHelper>()
+                .DelimitIdentifier(one.GetTableName()!, one.GetSchema()))
+            .Select(static table => $"DELETE FROM {table} WHERE {KeyColumn}"),
+    ];
+
+    private (int Rows, long Bytes) _unsaved;
+
+    /// <summary>Says why a model cannot hold the rows; null if it can.</summary>
+    public static string? FindProblem(DbContext context, IEnumerable<Type> rowTypes) => rowTypes
+        .Select(type => context.Model.FindEntityType(type)?.GetRootType() is var entity
+            && entity?.FindProperty(KeyColumn) is null
+                ? $"Call modelBuilder.AddCasPaxos(typeof({(entity?.ClrType ?? type).Name})) in OnModelCreating of " +
+                  $"{context.GetType().Name}."
+            : entity.FindPrimaryKey() is null || entity.GetTableName() is null || entity.GetMappingStrategy() == "TPC"
+                ? $"{type.Name} needs a primary key, and one table for all its rows."
+            : null)
+        .FirstOrDefault(static problem => problem is not null);
+
+    /// <summary>Forgets the rows of a step that was rolled back.</summary>
+    public void Reset()
+    {
+        context.ChangeTracker.Clear();
+        _unsaved = default;
+    }
+
+    public async Task DeleteAsync(IEnumerable<RegisterKey> keys, CancellationToken stop)
+    {
+        await SaveAsync(stop);
+        string[] texts = [.. keys.Select(static key => key.Text)];
+        foreach (var deletion in _deletions)
+        {
+            await sql.ForKeysAsync(deletion, [], texts, static _ => 0, stop);
+        }
+    }
+
+    /// <param name="key">The register that the rows were made from.</param>
+    /// <param name="rows">The rows.</param>
+    /// <param name="bytes">The size of their source. It limits how much waits in memory.</param>
+    /// <param name="stop">Stops waiting.</param>
+    public Task AddAsync(RegisterKey key, IEnumerable<object> rows, int bytes, CancellationToken stop)
+    {
+        foreach (var row in rows)
+        {
+            context.Add(row).Property(KeyColumn).CurrentValue = key.Text;
+            _unsaved.Rows++;
+        }
+
+        _unsaved.Bytes += bytes;
+        var hasRoom = _unsaved is { Rows: < RowsMax, Bytes: < ScanRequest.ValueBytesMax };
+        return hasRoom ? Task.CompletedTask : SaveAsync(stop);
+    }
+
+    public async Task SaveAsync(CancellationToken stop)
+    {
+        if (_unsaved.Rows > 0)
+        {
+            await using var borrowed = await context.Database.UseTransactionAsync(sql.Transaction, stop);
+            await new SingleAttempt(context).ExecuteAsync(
+                token => context.SaveChangesAsync(acceptAllChangesOnSuccess: false, token), stop);
+        }
+
+        Reset();
+    }
+
+    /// <summary>
+    /// Suspends <c>EnableRetryOnFailure</c>, which would refuse our transaction. The pass is repeated.
+    /// </summary>
+    private sealed class SingleAttempt(DbContext context) : ExecutionStrategy(context, maxRetryCount: 0, TimeSpan.Zero)
+    {
+        protected override bool ShouldRetryOn(Exception exception) => false;
+    }
+}
