@@ -13,6 +13,8 @@ builder.Host.UseOrleans(silo =>
 
     silo.AddCasPaxosLogConsistencyProviderAsDefault();
     silo.AddCasPaxosStreams(StatementGrain.Bookings, options => options.Queues = 2);
+    silo.AddCasPaxosView<BankDb>("bank", version: 1, map => map.Events<IAccountGrain, Booking, BookingRow>(
+        (account, number, booking) => [new(account.Key.ToString(), number, booking.Amount)]));
 
     if (databases.Length == 0)
     {
@@ -28,6 +30,8 @@ builder.Host.UseOrleans(silo =>
 });
 
 var app = builder.Build();
+
+app.MapGet("/", SearchPage.ShowAsync);
 
 app.MapGet("/accounts/{owner}", (IGrainFactory grains, string owner) =>
     grains.GetGrain<IAccountGrain>(owner).BalanceAsync());
