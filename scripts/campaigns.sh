@@ -32,6 +32,7 @@ declare -A campaigns=(
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"
     [deployments]="tests/tools/CasPaxos.Deployments"
+    [queries]="tests/tools/CasPaxos.Shop queries"
     [transactions]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
     [backups]="tests/tools/CasPaxos.Orleans.Transactions backups --backups 50"
     [store-kills]="tests/integration/CasPaxos.Sqlite.Tests kills 1000"
