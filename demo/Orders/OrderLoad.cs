@@ -60,9 +60,12 @@ internal sealed class OrderLoad : IAsyncDisposable
         async Task<TimeSpan> MeasureAsync()
         {
             await Task.WhenAll(_carts.SelectMany(
-                cart => new Task[] { InsistAsync(Cart(cart).CountAsync), InsistAsync(Packer(cart).CountAsync) }));
+                cart => new Task[] { AskAsync(Cart(cart).CountAsync), AskAsync(Packer(cart).CountAsync) }));
             return clock.Elapsed;
         }
+
+        // A call that was lost with the silo would measure this client's timeout.
+        Task AskAsync<T>(Func<Task<T>> call) => InsistAsync(() => call().WaitAsync(2 * Pause));
     }
 
     /// <summary>Prints what became of the orders.</summary>
