@@ -39,7 +39,9 @@ internal sealed class NodeSurvey(RegisterHost host, AcceptorMap map, IClusterMem
             var others = SlotSet.Of(
                 from slot in survey.Slots where slot.Serves && slot.Silo != suspect?.ToParsableString()
                 select slot.Slot);
-            if (isOver || (suspect is not null && survey.Views.All(team => team.IsReadQuorum(others))))
+            var own = survey.Slots.FirstOrDefault(slot => slot.Silo == suspect?.ToParsableString());
+            var teams = survey.Views.Where(team => own is null || team.All.Contains(own.Slot));
+            if (isOver || (suspect is not null && teams.All(team => team.IsReadQuorum(others))))
             {
                 return survey;
             }
@@ -68,7 +70,8 @@ internal sealed class NodeSurvey(RegisterHost host, AcceptorMap map, IClusterMem
 
     private SlotSurvey Describe(SlotView view, Dictionary<int, Task<SlotStatus>> calls)
     {
-        // Nodes of earlier releases name no silo, but their silos have labels.
+        // Nodes of earlier releases name no silo, but their silos have labels. A label shows no life, because
+        // a successor may be the one that answers.
         var labelled = membership.CurrentSnapshot.Members.Keys.ToLookup(map.FindSlot);
         lock (_gate)
         {
@@ -81,7 +84,7 @@ internal sealed class NodeSurvey(RegisterHost host, AcceptorMap map, IClusterMem
             var (isNode, answers) = (view.Nodes.Contains(slot), status is { Serves: true } or { Store: not null });
             var named = answers ? status!.Store?.Silo : _owners.GetValueOrDefault(view.Slots[slot]!.Incarnation).Silo;
             var silo = isNode ? named ?? labelled[slot].Max()?.ToParsableString() : null;
-            return new(slot, isNode, silo, answers, status is { Serves: true });
+            return new(slot, isNode, silo, answers && named is not null, status is { Serves: true });
         }
     }
 

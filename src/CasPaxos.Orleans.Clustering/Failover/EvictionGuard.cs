@@ -21,6 +21,7 @@ internal sealed class EvictionGuard(
     SuspectWatch suspects,
     EvictionReports reports,
     ProbeSettings settings,
+    ServiceMembership service,
     ILocalSiloDetails self,
     INodeSurvey? nodes = null)
 {
@@ -69,7 +70,8 @@ internal sealed class EvictionGuard(
             _ => row.StartTime,
         };
         var last = row.Status == SiloStatus.Dead ? row.Suspicions?.LastOrDefault() : null;
-        return new(row.Silo, joinedAt, row.Status.IsTerminating(), last?.By == row.Silo ? null : last?.At);
+        var described = new SiloRow(row.Silo, joinedAt, row.Status.IsTerminating());
+        return last?.By == row.Silo ? described with { LeftAt = last.At } : described with { EvictedAt = last?.At };
     }
 
     private async Task<EvictionCase> GatherAsync(
@@ -89,16 +91,19 @@ internal sealed class EvictionGuard(
         var ping = cause == EvictionCause.Votes && row.Status == SiloStatus.Active && witnesses.HasGuard(silo) == true
             ? witnesses.PingAsync(silo, cancellationToken)
             : Task.FromResult(Finding.Unsure);
+
+        // A joining silo never gets the manifests of dead ones.
+        var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
         var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
         return facts with
         {
             Survey = nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken),
             AnswersCalls = await ping == Finding.Answers,
             PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall,
-            HasOlderSilos = !settings.IsExplicit && witnesses.HasOlderSilos,
-            IsLeftOver = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining
-                && now - eviction.Entry.IAmAliveTime > staleAfter,
+            HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
+            IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter,
             Observed = suspects.WatchTimeOf(silo),
+            HeartbeatPeriod = service.HeartbeatPeriod,
             Patience = settings.Patience,
         };
     }

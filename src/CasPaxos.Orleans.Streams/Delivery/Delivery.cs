@@ -17,7 +17,7 @@ internal sealed class Delivery(StreamCursor cursor)
     /// <summary>The timestamp of the first call.</summary>
     public long? SentAt { get; set; }
 
-    /// <summary>True if an unreachable silo may have caused the last failure.</summary>
+    /// <summary>True if an unreachable silo may have caused one of its failures.</summary>
     public bool IsExcused { get; set; }
 
     /// <summary>Returns the batches that the agent means when it reports a failure.</summary>

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using Orleans.Runtime.Messaging;
 using Orleans.Runtime.Providers;
+using Orleans.Streams;
 
 namespace CasPaxos.Orleans.Streaming;
 
@@ -39,11 +41,11 @@ internal sealed class SiloOutages(IServiceProvider services)
     /// Waits for a call, but after an eviction only briefly. Orleans does not fail a call that another silo has
     /// forwarded to the dead one.
     /// </summary>
-    public async Task WatchAsync(Task call, TimeSpan grace)
+    public async Task WatchAsync(Task call, TimeSpan grace, GrainId? consumer = null)
     {
         await call.WaitAsync(_evicted.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await call.WaitAsync(grace).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!call.IsCompleted)
+        if (!call.IsCompleted && !MayOverlap(consumer))
         {
             call.Ignore();
             throw new SiloUnavailableException("The call may have gone to a silo that was evicted.");
@@ -51,6 +53,10 @@ internal sealed class SiloOutages(IServiceProvider services)
 
         await call;
     }
+
+    /// <summary>True if the application ends a subscription after a failure, so that nothing is sent again.</summary>
+    public bool EndsSubscriptions(string provider) =>
+        services.GetKeyedService<IStreamFailureHandler>(provider)?.ShouldFaultSubsriptionOnError == true;
 
     /// <summary>True for a rejection or a timeout, if a silo has been unreachable since a timestamp.</summary>
     public async Task<bool> ExcusesAsync(Exception failure, long since)
@@ -89,6 +95,20 @@ internal sealed class SiloOutages(IServiceProvider services)
     }
 
     public void Dispose() => _stop.Cancel();
+
+    /// <summary>True if a slow consumer on a healthy silo would handle a repeated event beside the first.</summary>
+    private bool MayOverlap(GrainId? consumer)
+    {
+        if (consumer is not { } grain || grain.IsClient())
+        {
+            return false;
+        }
+
+        return !services.GetRequiredService<GrainPropertiesResolver>().TryGetGrainProperties(grain.Type, out var found)
+            || found.Properties.ContainsKey(WellKnownGrainTypeProperties.Reentrant)
+            || found.Properties.ContainsKey(WellKnownGrainTypeProperties.MayInterleavePredicate)
+            || found.Properties.ContainsKey(WellKnownGrainTypeProperties.Unordered);
+    }
 
     private bool HadOutage(long since) => Stopwatch.GetElapsedTime(Volatile.Read(ref _outageAt), since) <= Spread;
 
@@ -145,7 +165,8 @@ internal sealed class SiloOutages(IServiceProvider services)
         }
     }
 
-    private async Task InterruptAsync()
+    /// <summary>Starts the grace of the calls that are waiting.</summary>
+    internal async Task InterruptAsync()
     {
         await Interlocked.Exchange(ref _evicted, new()).CancelAsync();
         await Task.Delay(Spread, _stop.Token);

@@ -101,12 +101,12 @@ internal sealed partial class ConsumerFilter(AgentCaches caches, SiloOutages out
         delivery?.SentAt = since;
         try
         {
-            await outages.WatchAsync(context.Invoke(), Grace);
+            await outages.WatchAsync(context.Invoke(), Grace, delivery is null ? null : context.TargetId);
         }
         catch (Exception failure)
         {
             var isExcused = await outages.ExcusesAsync(failure, since);
-            delivery?.IsExcused = isExcused;
+            delivery?.IsExcused |= isExcused && !outages.EndsSubscriptions(delivery.Cursor.Cache.Name.Provider.Name);
             throw;
         }
     }

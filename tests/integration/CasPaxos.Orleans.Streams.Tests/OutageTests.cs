@@ -1,5 +1,8 @@
 using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Streams;
 using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
 
@@ -44,14 +47,46 @@ public sealed class OutageTests : IAsyncLifetime
         Assert.Equal([2], inbox.Items);
     }
 
-    private Task<int> HasDeadLettersAsync(int count) => Eventually.ReachedAsync(
-        async () => await _cluster.AdminOf(Strict).ListDeadLettersAsync().CountAsync(), found => found == count);
+    [Fact]
+    public async Task An_eviction_ends_a_hanging_delivery_unless_its_consumer_is_reentrant()
+    {
+        var (outages, call) = (_cluster.Silo.GetRequiredService<SiloOutages>(), new TaskCompletionSource());
+        var reader = _cluster.Cluster.Client.GetGrain<INumberReaderGrain>("one").GetGrainId();
+        var plain = outages.WatchAsync(call.Task, TimeSpan.Zero, reader);
+        var reentrant = outages.WatchAsync(call.Task, TimeSpan.Zero, GrainId.Create(StoreProbeGrain.Name, "one"));
+
+        await outages.InterruptAsync();
+
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => plain);
+        Assert.False(reentrant.IsCompleted);
+    }
+
+    [Fact]
+    public async Task An_event_becomes_a_dead_letter_if_its_failure_ends_the_subscription()
+    {
+        var stream = _cluster.Get<int>(Brief, NewStream());
+        await stream.SubscribeAsync(new Inbox<int> { Handle = static _ => throw new TimeoutException() });
+        _cluster.IsSilent = true;
+
+        await stream.OnNextAsync(1);
+
+        await HasDeadLettersAsync(1, Brief);
+    }
+
+    private Task<int> HasDeadLettersAsync(int count, string provider = Strict) => Eventually.ReachedAsync(
+        async () => await _cluster.AdminOf(provider).ListDeadLettersAsync().CountAsync(), found => found == count);
 
     private sealed class Unreachable : StreamCluster
     {
         public bool IsSilent { get; set; }
 
-        protected override void Configure(ISiloBuilder silo) => base.Configure(silo.AddIncomingGrainCallFilter(call =>
-            IsSilent && call.Grain is IStoreProbeGrain ? throw new SiloUnavailableException() : call.Invoke()));
+        protected override void Configure(ISiloBuilder silo)
+        {
+            base.Configure(silo);
+            silo.AddIncomingGrainCallFilter(call =>
+                IsSilent && call.Grain is IStoreProbeGrain ? throw new SiloUnavailableException() : call.Invoke());
+            silo.Services.AddKeyedSingleton<IStreamFailureHandler>(Brief, new NoOpStreamDeliveryFailureHandler(true))
+                .Configure<StreamPullingAgentOptions>(Brief, static one => one.MaxEventDeliveryTime /= 60);
+        }
     }
 }

@@ -37,13 +37,15 @@ internal enum EvictionObstacle
 /// <param name="JoinedAt">When it has joined; the present while it is joining.</param>
 /// <param name="IsGone">True if it is leaving or dead.</param>
 /// <param name="EvictedAt">When another silo has declared it dead; null if none has.</param>
-internal sealed record SiloRow(string Name, DateTime JoinedAt, bool IsGone, DateTime? EvictedAt = null);
+/// <param name="LeftAt">When it has declared itself dead; null if it has not.</param>
+internal sealed record SiloRow(
+    string Name, DateTime JoinedAt, bool IsGone, DateTime? EvictedAt = null, DateTime? LeftAt = null);
 
 /// <summary>What a slot has just answered.</summary>
 /// <param name="Slot">Its number.</param>
 /// <param name="IsNode">False for a database, which does not end with a silo.</param>
 /// <param name="Silo">The silo of the node, as last known; null if it is not known.</param>
-/// <param name="Answers">True if the node has answered.</param>
+/// <param name="Answers">True if the node has answered under this name.</param>
 /// <param name="Serves">True if its acceptor takes part in quorums.</param>
 internal sealed record SlotReport(int Slot, bool IsNode, string? Silo, bool Answers, bool Serves);
 
@@ -74,6 +76,9 @@ internal sealed record EvictionCase(
 
     /// <summary>True if it keeps the deciding silo from joining, and has missed several of its heartbeats.</summary>
     public bool IsLeftOver { get; init; }
+
+    /// <summary>How often a living silo writes a heartbeat while the roll is called.</summary>
+    public TimeSpan HeartbeatPeriod { get; init; }
 
     public WatchTime Observed { get; init; }
 

@@ -32,7 +32,8 @@ internal static class EvictionRules
         }
 
         var needed = facts.PortRefuses ? RollCallTime : facts.Patience;
-        var mayLive = nodeAnswers || facts.Observed.Silence < needed;
+        var mayLive = nodeAnswers || facts.Observed.Silence < needed
+            || facts.Observed.Silence < 1.25 * facts.HeartbeatPeriod;
         if (mayLive && FindProtection(facts) is { } protection)
         {
             return protection;
@@ -60,21 +61,32 @@ internal static class EvictionRules
 
         // The node of an evicted silo serves until that learns of its eviction.
         var gone = facts.Rows.Where(static row => row.IsGone).Select(static row => row.Name).ToHashSet();
-        var serving = slots.Where(slot => slot.Serves && !gone.Contains(slot.Silo ?? ""))
+
+        // A node of an earlier release names no silo, so it may belong to any that is ending.
+        var isAnyEnding = facts.Rows.Any(row => row.IsGone && slots.All(slot => slot.Silo != row.Name)
+            && facts.Now - (row.EvictedAt ?? row.LeftAt ?? facts.Now) < PatienceDefault);
+        var serving = slots.Where(static slot => slot.Serves)
+            .Where(slot => slot.Silo is { } silo ? !gone.Contains(silo) : !(slot.IsNode && isAnyEnding))
             .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Slot));
         return own.Exists(slot => facts.Survey.Views.Any(view =>
             view.All.Contains(slot.Slot) && !view.IsReadQuorum(serving.Except(default(SlotSet).With(slot.Slot)))));
     }
 
-    /// <summary>Each silo that joins replaces one that was evicted before.</summary>
+    /// <summary>Each silo that joins replaces one that was evicted before, or one that has left since.</summary>
     private static bool IsMassEviction(EvictionCase facts)
     {
-        var evictions = facts.Rows.Select(static row => row.EvictedAt).OfType<DateTime>()
-            .Where(time => (facts.Now - time).Duration() <= MassWindow);
-        var missing = evictions.Select(static time => (Time: time, Change: 1))
-            .Concat(facts.Rows.Select(static row => (Time: row.JoinedAt, Change: -1)))
-            .OrderBy(static step => step.Time)
-            .Aggregate(0, static (count, step) => Math.Max(0, count + step.Change));
+        var steps =
+            from row in facts.Rows
+            from step in new (DateTime? Time, Func<int, int> Count)[]
+            {
+                (row.JoinedAt, static count => Math.Max(0, count - 1)),
+                (row.EvictedAt, static count => count + 1),
+                (row.LeftAt, static count => count == 0 ? 0 : count + 1),
+            }
+            where (facts.Now - step.Time)?.Duration() <= MassWindow
+            orderby step.Time
+            select step.Count;
+        var missing = steps.Aggregate(0, static (count, step) => step(count));
         var all = missing + facts.Rows.Count(static row => !row.IsGone);
         return missing >= MassCount || 3 * missing >= all;
     }

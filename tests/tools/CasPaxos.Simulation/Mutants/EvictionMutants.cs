@@ -56,7 +56,7 @@ internal static class EvictionMutants
         new(
             "eviction-ignores-replacements",
             "A silo that has been replaced still counts as missing.",
-            new Patch(Rules, "Change: -1", "Change: 0")),
+            new Patch(Rules, "count - 1", "count")),
         new(
             "eviction-ignores-life",
             "A heartbeat does not end the silence.",

@@ -1,0 +1,70 @@
+using CasPaxos.Orleans.Failover;
+
+namespace CasPaxos.Orleans.Nodes.Tests.Failover;
+
+/// <summary>The cases of rules F5 to F7 that the simulation lacks.</summary>
+public sealed class EvictionRulesTests
+{
+    private static readonly DateTime Now = DateTime.UnixEpoch.AddDays(1);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_older_node_without_a_name_does_not_count_while_a_silo_leaves(bool leaves)
+    {
+        var survey = new SlotSurvey(
+            [Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()])],
+            [
+                new(0, IsNode: true, "0", Answers: false, Serves: false),
+                new(1, IsNode: true, "1", Answers: true, Serves: true),
+                new(2, IsNode: true, Silo: null, Answers: false, Serves: true),
+            ]);
+        var facts = Case(living: 2, evicted: 0, new SiloRow("old", default, leaves)) with { Survey = survey };
+
+        Assert.Equal(leaves ? EvictionObstacle.Quorum : null, EvictionRules.FindObstacle(facts));
+    }
+
+    [Theory]
+    [InlineData(30, true)]
+    [InlineData(38, false)]
+    public void The_time_between_two_heartbeats_is_no_sign_of_death(int silence, bool stays)
+    {
+        var facts = Case(living: 2, evicted: 1) with
+        {
+            PortRefuses = true,
+            HeartbeatPeriod = TimeSpan.FromSeconds(30),
+            Observed = new() { Silence = TimeSpan.FromSeconds(silence) },
+        };
+
+        Assert.Equal(stays ? EvictionObstacle.MassEviction : null, EvictionRules.FindObstacle(facts));
+    }
+
+    [Fact]
+    public void The_restart_of_another_silo_replaces_no_evicted_one()
+    {
+        var left = new SiloRow("left", default, IsGone: true, LeftAt: Now.AddSeconds(-20));
+        var joined = new SiloRow("joined", Now.AddSeconds(-10), IsGone: false);
+
+        Assert.Equal(EvictionObstacle.MassEviction, EvictionRules.FindObstacle(Case(3, evicted: 2, left, joined)));
+        Assert.Null(EvictionRules.FindObstacle(Case(4, evicted: 2, joined)));
+    }
+
+    [Fact]
+    public void Twenty_evictions_protect_a_cluster_of_any_size()
+    {
+        Assert.Null(EvictionRules.FindObstacle(Case(living: 300, evicted: 19)));
+        Assert.Equal(EvictionObstacle.MassEviction, EvictionRules.FindObstacle(Case(living: 300, evicted: 20)));
+    }
+
+    private static EvictionCase Case(int living, int evicted, params SiloRow[] more) => new(
+        "0",
+        EvictionCause.Votes,
+        [
+            .. Enumerable.Range(0, living).Select(static one => new SiloRow($"{one}", default, IsGone: false)),
+            .. Enumerable.Range(living, evicted)
+                .Select(static one => new SiloRow($"{one}", default, IsGone: true, Now.AddMinutes(-1))),
+            .. more,
+        ],
+        SlotSurvey.Empty,
+        Now);
+}
