@@ -60,8 +60,17 @@ internal static class MirrorCommand
         {
             await WaitForDataAsync(context, mirror, report);
             await mirror.CheckAsync(context.Token);
+            var remains = await mirror.CountRemainsAsync(context.Token);
+            report.ShowRemains(remains);
+            if (context.Get(KeyPrefix) is not [_, ..] && remains.Exists(one => one.Kind == MirrorRemains.OtherStates))
+            {
+                throw AdminException.Refuse(
+                    "The service has states with another key prefix. Repeat --key-prefix for each one that must " +
+                    "return, including grains.");
+            }
+
             return context.Get(Final)
-                ? await CloseAsync(context, mirror, report)
+                ? await CloseAsync(context, mirror, report, remains)
                 : await FollowAsync(context, mirror, report);
         }
         catch (TargetRefusedException refusal)
@@ -85,7 +94,6 @@ internal static class MirrorCommand
 
     private static async Task<int> FollowAsync(CommandContext context, Mirror mirror, MirrorReport report)
     {
-        report.ShowRemains(await mirror.CountRemainsAsync(context.Token));
         while (true)
         {
             try
@@ -106,10 +114,9 @@ internal static class MirrorCommand
         }
     }
 
-    private static async Task<int> CloseAsync(CommandContext context, Mirror mirror, MirrorReport report)
+    private static async Task<int> CloseAsync(
+        CommandContext context, Mirror mirror, MirrorReport report, List<MirrorRemains> remains)
     {
-        var remains = await mirror.CountRemainsAsync(context.Token);
-        report.ShowRemains(remains);
         await mirror.CatchUpAsync(report.ShowCopying, context.Token);
         await report.ShowFailuresAsync();
         var (rows, versioned) = await mirror.CloseAsync(context.Printer.Note, context.Token);

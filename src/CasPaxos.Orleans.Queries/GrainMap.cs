@@ -14,6 +14,8 @@ public sealed class GrainMap
 
     internal List<Func<SourceFinder, IEnumerable<GrainSource>>> Sources { get; } = [];
 
+    internal HashSet<Type> RowTypes { get; } = [];
+
     /// <summary>Makes rows from a state. Each change of the state replaces all its rows.</summary>
     /// <typeparam name="TGrain">The class of the grain, or an interface for all classes that implement it.</typeparam>
     /// <typeparam name="TState">The class of the state. Older versions are upgraded first.</typeparam>
@@ -27,6 +29,7 @@ public sealed class GrainMap
         ArgumentException.ThrowIfNullOrEmpty(stateName);
         ArgumentNullException.ThrowIfNull(map);
         Sources.Add(finder => finder.FindStates(typeof(TGrain), stateName, map));
+        RowTypes.Add(typeof(TRow));
         return this;
     }
 
@@ -41,6 +44,7 @@ public sealed class GrainMap
     {
         ArgumentNullException.ThrowIfNull(map);
         Sources.Add(finder => finder.FindEvents(typeof(TGrain), map));
+        RowTypes.Add(typeof(TRow));
         return this;
     }
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Logs;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -28,12 +29,29 @@ internal static class FollowedStates
             .Select(static move => $"The move of {move.Subject} has not reached the phase Done.").FirstOrDefault();
     }
 
+    /// <summary>Awaits a read of parts. If it fails while their root can be read, only this key fails.</summary>
+    public static async Task<T> ReadPartsAsync<T>(
+        IRegisterClient registers, RegisterKey root, Task<T> read, CancellationToken stop)
+    {
+        try
+        {
+            return await read;
+        }
+        catch (Exception failure) when (failure is RegisterException or RegisterGrainException
+            or LogUnavailableException or LogDamagedException or InvalidDataException)
+        {
+            throw await registers.GetAsync(root, stop) is not Outcome.Applied and var outage
+                ? registers.ToException(root, outage)
+                : new KeyFailedException("A part of it cannot be read. Run 'caspaxos verify'.", failure);
+        }
+    }
+
     /// <summary>Returns the whole state in a register; null if there is none. It renews no expiry (rule Q11).</summary>
     /// <exception cref="InvalidDataException">The value is damaged, or is no state.</exception>
     public static async Task<(GrainStateName Name, GrainStateRecord Record)?> OpenAsync(
         IRegisterClient registers, RegisterKey key, Snapshot stored, CancellationToken stop)
     {
-        var whole = await LargeValues.ReadAsync(registers, key, stored, stop);
+        var whole = await ReadPartsAsync(registers, key, LargeValues.ReadAsync(registers, key, stored, stop), stop);
         if (!whole.Exists || GrainStateRecord.Parse(key, whole.Payload) is not { Cleared: false } record)
         {
             return null;

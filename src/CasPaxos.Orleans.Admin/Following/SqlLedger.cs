@@ -36,6 +36,8 @@ internal sealed class SqlLedger(SqlSession sql, string name, string schema = "")
 
     public SqlSession Sql => sql;
 
+    public string Schema => schema;
+
     public async Task<TargetHead?> ReadHeadAsync(CancellationToken stop) => (await sql.QueryAsync(
         $"SELECT {HeadColumns}, failed FROM {schema}{Heads} WHERE name = @p0", [name], ToHead, stop)).SingleOrDefault();
 

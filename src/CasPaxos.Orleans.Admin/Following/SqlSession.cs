@@ -66,7 +66,7 @@ internal sealed class SqlSession(DbConnection connection)
         return command;
     }
 
-    private DbCommand CreateCommand(string sql)
+    public DbCommand CreateCommand(string sql)
     {
         var command = connection.CreateCommand();
         (command.CommandText, command.Transaction) = (sql, Transaction);

@@ -9,7 +9,11 @@ using CasPaxos.Registers.Following;
 namespace CasPaxos.Orleans.Following;
 
 /// <summary>A key cannot be applied. The message is safe for the ledger, because it quotes no value.</summary>
-internal sealed class KeyFailedException(string reason) : Exception(reason);
+internal sealed class KeyFailedException(string reason, Exception? cause = null) : Exception(reason)
+{
+    /// <summary>Set if the key's parts cannot be read. Nothing then shows that its rows are wrong.</summary>
+    public Exception? Unreadable => cause;
+}
 
 /// <summary>
 /// A target in SQLite or PostgreSQL. It owns the connection and the transactions, and keeps a failing key from stopping
@@ -77,6 +81,9 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
 
     protected abstract ValueTask DisconnectAsync();
 
+    /// <summary>Runs in the transaction with which a new definition takes the target.</summary>
+    protected virtual Task BeginBuildAsync(SqlLedger ledger, CancellationToken stop) => Task.CompletedTask;
+
     /// <summary>Writes the rows of readable registers. Returns the entry of each; null for an absent one.</summary>
     protected abstract Task<List<LedgerEntry?>> WriteAsync(KeyChange[] changes, long build, CancellationToken stop);
 
@@ -124,9 +131,31 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         _ => EndsPass(failure.InnerException),
     };
 
+    /// <summary>Without a head, only the ledger shows whose rows these are. A comparison would delete them.</summary>
+    private async Task RequireOwnLedgerAsync(SqlLedger ledger, CancellationToken stop)
+    {
+        RegisterKey? after = null;
+        while (await ledger.ListAsync(after, ListQuery.LimitDefault, onlyFailed: false, stop) is [.., var last] keys)
+        {
+            if (keys.Where(key => !Covers(key)).ToList() is [var other, ..])
+            {
+                throw AdminException.Refuse(
+                    $"The tables have rows of '{other}', which would be deleted. Use the service id, key prefixes " +
+                    "and mappings that have filled them, or name another database.");
+            }
+
+            after = last;
+        }
+    }
+
     private async Task<long?> CommitAsync(
         SqlLedger ledger, long? stamp, TargetHead head, KeyChange[] changes, CancellationToken stop)
     {
+        if (stamp is null)
+        {
+            await RequireOwnLedgerAsync(ledger, stop);
+        }
+
         await using var transaction = Sql.Transaction = await Sql.Connection.BeginTransactionAsync(stop);
         if (Sql.IsPostgres)
         {
@@ -134,6 +163,11 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         }
 
         var failed = await ledger.TrySwapHeadAsync(stamp, head, stop);
+        if (failed is not null && head.BeginsBuild)
+        {
+            await BeginBuildAsync(ledger, stop);
+        }
+
         if (failed is not null && changes.Length > 0)
         {
             failed += await ledger.WriteAsync(changes, await ApplyAsync(changes, head.Build, stop), stop);
@@ -171,12 +205,12 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         }
 
         var left = only.Before;
-        if (only.Current is not null)
+        if (only.Current is not null && failure is not KeyFailedException { Unreadable: not null })
         {
             await TryAsync(async () => left = await CleanUpAsync(only, build, stop), stop);
         }
 
-        OnFailure?.Invoke(only.Key, failure);
+        OnFailure?.Invoke(only.Key, (failure as KeyFailedException)?.Unreadable ?? failure);
         return [(left ?? new(ETag.Absent, build)) with { Failure = Describe(failure) }];
     }
 }

@@ -92,12 +92,12 @@ internal sealed class Mirror : IAsyncDisposable
     public async Task<(long Rows, long Versioned)> CloseAsync(Action<string> note, CancellationToken stop)
     {
         RequireNoFailure();
-        var (service, before) = (_settings.Service, Changes);
+        var (service, before, claims) = (_settings.Service, Changes, _lease.Claims);
         var membership = await HeartbeatWatch.RequireSilenceAsync(_registers, service, note, RequireRestAsync, stop);
         var counts = await _target.AuditAsync(stop);
         await RequireRestAsync();
         await HeartbeatWatch.RequireUnchangedAsync(_registers, service, membership, stop);
-        return await _lease.TryEndAsync(TargetState.Closed, stop)
+        return _lease.Claims == claims && await _lease.TrySetStateAsync(TargetState.Closed, stop)
             ? counts
             : throw StaysOpen("Another mirror has taken over. Stop it, and repeat the command.");
 
@@ -143,16 +143,18 @@ internal sealed class Mirror : IAsyncDisposable
         foreach (var storage in _settings.KeyPrefixes)
         {
             var prefix = GrainStateKey.PrefixOf(storage, _settings.Service);
-            var isKnown = await HasKeysAsync(prefix) || ($"{storage}/" == ReservedKeys.Grains
-                && (await HasKeysAsync(HeartbeatWatch.PrefixOf(_settings.Service))
-                    || await HasKeysAsync(_target.Prefixes[^1])));
-            if (!isKnown)
+            if (!await HasKeysAsync(prefix) && ($"{storage}/" != ReservedKeys.Grains || !await IsKnownAsync()))
             {
                 throw new AdminException(
                     AdminFailure.NotFound,
                     $"The cluster has no states under '{prefix}'. Correct --service-id or --key-prefix.");
             }
         }
+
+        // A service may have only reminders, or be new. Silos that only serve the nodes of another are neither.
+        async Task<bool> IsKnownAsync() => await HasKeysAsync(_target.Prefixes[^1])
+            || (await HasKeysAsync(HeartbeatWatch.PrefixOf(_settings.Service))
+                && !await HasKeysAsync(ReservedKeys.Grains));
 
         ValueTask<bool> HasKeysAsync(string prefix) =>
             _registers.ListAllAsync(new ListQuery(prefix), stop).AnyAsync(stop);

@@ -10,6 +10,8 @@ namespace CasPaxos.Orleans.Mirroring;
 /// <param name="First">The first of their keys.</param>
 internal sealed record MirrorRemains(string Kind, long Count, string First)
 {
+    public const string OtherStates = "states with another key prefix";
+
     /// <summary>Lists all keys of the cluster, except the mirrored ones and those of running processes.</summary>
     public static async Task<List<MirrorRemains>> CountAsync(
         IRegisterClient registers, string service, IReadOnlyList<string> mirrored, CancellationToken stop)
@@ -55,7 +57,7 @@ internal sealed record MirrorRemains(string Kind, long Count, string First)
         ["caspaxos", "logs", ..] => "logs",
         ["reminders", ..] => null,
         [_, var owner, ..] when owner == GrainStateKey.Escape(service)
-            && (GrainStateKey.IsHashed(key) || GrainStateKey.TryParse(key, out _)) => "states with another key prefix",
+            && (GrainStateKey.IsHashed(key) || GrainStateKey.TryParse(key, out _)) => OtherStates,
         ["grains", ..] => null,
         _ => "registers",
     };

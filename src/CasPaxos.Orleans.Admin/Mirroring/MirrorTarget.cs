@@ -140,7 +140,8 @@ internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient re
             if (!await table.Key.TryInsertAsync(Sql, settings.Service, [.. table], stop))
             {
                 throw new KeyFailedException(
-                    "Its row is taken. Orleans' table ignores the grain type, and confuses keys such as ada and ADA.");
+                    "Another state or another writer has its row. Orleans' table ignores the grain type, and " +
+                    "confuses keys such as ada and ADA.");
             }
         }
     }

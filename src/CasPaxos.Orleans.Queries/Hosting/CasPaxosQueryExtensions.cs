@@ -50,10 +50,22 @@ public static class CasPaxosQueryExtensions
         where TContext : DbContext
     {
         var definition = Define(builder, QueryDefinition.Projection, name, version, map);
+        if (ListAdded(builder).FirstOrDefault(other => other.Kind == definition.Kind && other.Name != name
+            && other.Map.RowTypes.Overlaps(definition.Map.RowTypes)) is { } rival)
+        {
+            throw new ArgumentException(
+                $"The projections '{rival.Name}' and '{name}' share a row type, so each could delete rows of the " +
+                "other. Put these mappings into one projection.",
+                nameof(map));
+        }
+
         builder.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => new Projection<TContext>(definition, provider));
         return builder;
     }
+
+    private static IEnumerable<QueryDefinition> ListAdded(ISiloBuilder builder) =>
+        builder.Services.Select(static service => service.ImplementationInstance).OfType<QueryDefinition>();
 
     private static QueryDefinition Define(
         ISiloBuilder builder, string kind, string name, int version, Action<GrainMap> map)
@@ -72,9 +84,7 @@ public static class CasPaxosQueryExtensions
         }
 
         var definition = new QueryDefinition(kind, name, version, new GrainMap());
-        if (builder.Services.Any(service =>
-            service is { IsKeyedService: false, ImplementationInstance: QueryDefinition other }
-            && other.Title.Equals(definition.Title, StringComparison.OrdinalIgnoreCase)))
+        if (ListAdded(builder).Any(other => other.Title.Equals(definition.Title, StringComparison.OrdinalIgnoreCase)))
         {
             throw new ArgumentException($"The {kind} '{name}' was added twice. Give each its own name.", nameof(name));
         }

@@ -21,10 +21,13 @@ internal enum EventStep
 /// <param name="Reached">The entry of the ledger for the rows so far.</param>
 internal readonly record struct EventCursor(LedgerEntry Reached)
 {
+    /// <summary>The position of rows that no entry follows.</summary>
+    private const long Lost = -1;
+
     /// <summary>True if the rows of the grain must go before the first step.</summary>
     public bool DeletesFirst { get; private init; }
 
-    /// <summary>Rows of a former mapping stay if the log is trimmed, because nothing could make them again.</summary>
+    /// <summary>The rows of a trimmed log stay until a clear, because nothing could make them again.</summary>
     public static EventCursor Begin(LedgerEntry? before, LogRoot root, ETag etag, long build)
     {
         var start = new LedgerEntry(etag, build) { Place = $"{root.Id} {root.ChunkId}" };
@@ -32,7 +35,12 @@ internal readonly record struct EventCursor(LedgerEntry Reached)
             new LogRoot(Guid.Parse(id), root.Name) { ChunkId = Guid.Parse(era), Next = before.Position },
             root,
             before.Position);
-        return continues && (before!.Build == build || root.First > 0)
+        if (!continues || before!.Position == Lost)
+        {
+            return root.First == 0 ? new(start) { DeletesFirst = true } : new(start with { Position = Lost });
+        }
+
+        return before.Build == build || root.First > 0
             ? new(start with { Build = before.Build, Position = before.Position, Number = before.Number })
             : new(start) { DeletesFirst = true };
     }
@@ -56,7 +64,7 @@ internal readonly record struct EventCursor(LedgerEntry Reached)
 
     /// <summary>Says what the rows lack after the last step; null if they are right.</summary>
     public string? FindGap(LogRoot root, long build) =>
-        Reached.Position != root.Next ? "Events were trimmed before they were mapped."
+        Reached.Position != root.Next ? "Events were trimmed before they were mapped, or before an undo or a restore."
         : Reached.Build != build ? "Events are trimmed, so their rows are still those of an earlier version."
         : null;
 }

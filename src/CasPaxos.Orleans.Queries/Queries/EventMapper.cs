@@ -36,8 +36,11 @@ internal sealed class EventMapper
         RowWriter rows, Func<Func<Task>, Task<bool>> tryAsync, CancellationToken stop)
     {
         var log = _sources[0].Provider.Logs.GetLog(_root.Name);
-        await foreach (var entry in log.ReadAsync(new LogState(_root), _cursor.FindStart(_root, _build), stop))
+        await using var entries = log.ReadAsync(new LogState(_root), _cursor.FindStart(_root, _build), stop)
+            .GetAsyncEnumerator(stop);
+        while (await FollowedStates.ReadPartsAsync(_sources[0].Registers, _key, entries.MoveNextAsync().AsTask(), stop))
         {
+            var entry = entries.Current;
             var (step, next) = _cursor.Take(entry, _build);
             if (step == EventStep.Clear)
             {

@@ -93,8 +93,9 @@ internal sealed partial class GrainView<TContext>(QueryDefinition definition, IS
             _file = null;
         }
 
-        Folder.RequireRoom();
-        if (TimeProvider.System.GetElapsedTime(_truncatedAt) >= TruncationInterval)
+        // A full disk may be the doing of this log, or of a former file, which the first connection deletes.
+        var shortage = Folder.FindShortage();
+        if (shortage is not null || TimeProvider.System.GetElapsedTime(_truncatedAt) >= TruncationInterval)
         {
             // The log still has the rows that were deleted (rule Q11). A long query puts this off.
             var isBusy = await Target.UseAsync(
@@ -104,6 +105,11 @@ internal sealed partial class GrainView<TContext>(QueryDefinition definition, IS
             {
                 _truncatedAt = TimeProvider.System.GetTimestamp();
             }
+        }
+
+        if (shortage is not null)
+        {
+            throw new IOException(shortage);
         }
     }
 

@@ -39,6 +39,9 @@ internal sealed class MappedTarget(string name, List<GrainSource> sources, Func<
     protected override ValueTask DisconnectAsync() =>
         Interlocked.Exchange(ref _context, null)?.DisposeAsync() ?? default;
 
+    protected override Task BeginBuildAsync(SqlLedger ledger, CancellationToken stop) =>
+        Sql.IsPostgres ? _rows.DeleteOrphansAsync(ledger.Schema, stop) : Task.CompletedTask;
+
     protected override bool IsAboutRow(DbException failure) => failure is SqliteException sqlite
         ? sqlite.SqliteErrorCode is raw.SQLITE_CONSTRAINT or raw.SQLITE_TOOBIG or raw.SQLITE_MISMATCH
         : base.IsAboutRow(failure);

@@ -24,15 +24,26 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
     private (int Rows, long Bytes) _unsaved;
 
     /// <summary>Says why a model cannot hold the rows; null if it can.</summary>
-    public static string? FindProblem(DbContext context, IEnumerable<Type> rowTypes) => rowTypes
-        .Select(type => context.Model.FindEntityType(type)?.GetRootType() is var entity
-            && entity?.FindProperty(KeyColumn) is null
-                ? $"Call modelBuilder.AddCasPaxos(typeof({(entity?.ClrType ?? type).Name})) in OnModelCreating of " +
-                  $"{context.GetType().Name}."
-            : entity.FindPrimaryKey() is null || entity.GetTableName() is null || entity.GetMappingStrategy() == "TPC"
-                ? $"{type.Name} needs a primary key, and one table for all its rows."
-            : null)
-        .FirstOrDefault(static problem => problem is not null);
+    public static string? FindProblem(DbContext context, IEnumerable<Type> rowTypes) =>
+        rowTypes.Select(type => FindProblem(context, type)).FirstOrDefault(static problem => problem is not null);
+
+    /// <summary>
+    /// Deletes the rows of registers that no ledger has. A table has such rows if grains were deleted while a version
+    /// did not map it. Only for PostgreSQL.
+    /// </summary>
+    public async Task DeleteOrphansAsync(string schema, CancellationToken stop)
+    {
+        foreach (var deletion in _deletions)
+        {
+            await using var command = sql.CreateCommand($"""
+                {deletion} IS NOT NULL AND NOT EXISTS (SELECT FROM {schema}{SqlLedger.Keys} k
+                WHERE k.follower = ANY (ARRAY(SELECT h.name FROM {schema}{SqlLedger.Heads} h))
+                  AND k.key = convert_to({KeyColumn}, 'UTF8') OFFSET 0)
+                """);
+            command.CommandTimeout = 0; // It reads the whole table.
+            await command.ExecuteNonQueryAsync(stop);
+        }
+    }
 
     /// <summary>Forgets the rows of a step that was rolled back.</summary>
     public void Reset()
@@ -78,6 +89,29 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
         }
 
         Reset();
+    }
+
+    private static string? FindProblem(DbContext context, Type type)
+    {
+        var entity = context.Model.FindEntityType(type)?.GetRootType();
+        if (entity?.FindProperty(KeyColumn) is null)
+        {
+            return $"Call modelBuilder.AddCasPaxos(typeof({(entity?.ClrType ?? type).Name})) in OnModelCreating of " +
+                $"{context.GetType().Name}.";
+        }
+
+        if (entity.FindPrimaryKey() is null || entity.GetTableName() is null || entity.GetMappingStrategy() == "TPC")
+        {
+            return $"{type.Name} needs a primary key, and one table for all its rows.";
+        }
+
+        // A deletion would cascade into other rows. An entity behind a navigation would be added, and never deleted.
+        var link = entity.GetDerivedTypesInclusive()
+            .SelectMany(one => one.GetReferencingForeignKeys().Concat(one.GetNavigations().Select(to => to.ForeignKey)))
+            .FirstOrDefault(static key => !key.IsOwnership && !key.IsBaseLinking());
+        return link is null ? null
+            : $"{link.DeclaringEntityType.ShortName()} has a foreign key to {link.PrincipalEntityType.ShortName()}, " +
+              $"but each change deletes a {type.Name} and adds it again. Join them in your queries, or use OwnsMany.";
     }
 
     /// <summary>

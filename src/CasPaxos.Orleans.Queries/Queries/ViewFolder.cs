@@ -43,15 +43,10 @@ internal sealed partial class ViewFolder(IServiceProvider services) : IDisposabl
 
     public void Delete(QueryDefinition view) => DeleteFiles(Open(), name => name == view.Name);
 
-    /// <exception cref="IOException">The disk is nearly full.</exception>
-    public void RequireRoom()
-    {
-        if (new DriveInfo(Open()).AvailableFreeSpace >> 20 is < FreeMebibytesMin and var free)
-        {
-            throw new IOException(
-                $"The view pauses, because the disk of {_path} has {free} MiB free. Free {FreeMebibytesMin} MiB.");
-        }
-    }
+    /// <summary>Returns null unless the disk is nearly full.</summary>
+    public string? FindShortage() => new DriveInfo(Open()).AvailableFreeSpace >> 20 is < FreeMebibytesMin and var free
+        ? $"The view pauses, because the disk of {_path} has {free} MiB free. It needs {FreeMebibytesMin} MiB."
+        : null;
 
     public void Dispose()
     {

@@ -55,6 +55,9 @@ internal sealed class Follower(IFollowedCluster cluster, IFollowerTarget target,
         }
     }
 
+    /// <summary>Keeps the lease between two passes. False if it is lost.</summary>
+    public Task<bool> RenewAsync(CancellationToken stop) => lease.TrySetStateAsync(TargetState.Followed, stop);
+
     private async Task<PassResult> RunAsync(FollowerPass pass, PassStart start, CancellationToken stop)
     {
         var (configuration, named) = (pass.Configuration, new NamedKeys(pass.Configuration, target));

@@ -23,6 +23,9 @@ internal sealed class FollowerLoop(TimeProvider time)
     private TimeSpan _rest;
     private bool _mayHurry;
 
+    /// <summary>The time of the successful passes since the last complete one. An outage is no work.</summary>
+    private TimeSpan _worked;
+
     /// <summary>The target has all writes that are older than this. At first, it counts from the start.</summary>
     public TimeSpan Lag => time.GetElapsedTime(Volatile.Read(ref _complete).At);
 
@@ -53,14 +56,20 @@ internal sealed class FollowerLoop(TimeProvider time)
     /// <exception cref="AcceptorUnavailableException">Too few stores have answered.</exception>
     public async Task<PassResult?> RunOnceAsync(Follower follower, IFollowedCluster cluster, CancellationToken stop)
     {
-        await RestAsync(stop);
+        var (rest, mayHurry) = (_rest, _mayHurry);
+        (_rest, _mayHurry) = (RestMax, false); // After a failure, and while another follower writes.
+        while (await RestAsync(rest < TargetLease.Renewal ? rest : TargetLease.Renewal, mayHurry, stop)
+            && rest > TargetLease.Renewal && await follower.RenewAsync(stop))
+        {
+            rest -= TargetLease.Renewal;
+        }
+
         PassStart start;
         lock (_gate)
         {
             start = new(++_passes, time.GetTimestamp());
         }
 
-        (_rest, _mayHurry) = (RestMax, false);
         var epoch = cluster.Configuration.Epoch;
         var result = await follower.PassAsync(start, stop);
         if (result is { Complete: null, HasMore: false })
@@ -75,6 +84,7 @@ internal sealed class FollowerLoop(TimeProvider time)
 
         if (result is not null)
         {
+            _worked += time.GetElapsedTime(start.At);
             (_rest, _mayHurry) = (ChooseRest(result), true);
             Publish(result.Complete);
         }
@@ -86,31 +96,34 @@ internal sealed class FollowerLoop(TimeProvider time)
 
     private TimeSpan ChooseRest(PassResult result)
     {
-        if (result.Complete is not { } start)
+        if (result.Complete is null)
         {
             return TimeSpan.Zero;
         }
 
-        var rest = RestFactor * time.GetElapsedTime(start.At);
+        var rest = RestFactor * _worked;
+        _worked = TimeSpan.Zero;
         var longest = result.IsByComparison ? TimeSpan.FromDays(1) : RestMax;
         return TimeSpan.FromTicks(Math.Clamp(rest.Ticks, result.HasMore ? 0 : Interval.Ticks, longest.Ticks));
     }
 
-    private async Task RestAsync(CancellationToken stop)
+    /// <returns>False if a caller waits.</returns>
+    private async Task<bool> RestAsync(TimeSpan rest, bool mayHurry, CancellationToken stop)
     {
         var end = NewSignal();
         lock (_gate)
         {
-            if (_mayHurry && _wanted > _complete.Number)
+            if (mayHurry && _wanted > _complete.Number)
             {
-                return;
+                return false;
             }
 
-            _called = _mayHurry ? end : null;
+            _called = mayHurry ? end : null;
         }
 
-        using var timer = time.CreateTimer(_ => end.TrySetResult(), state: null, _rest, Timeout.InfiniteTimeSpan);
+        using var timer = time.CreateTimer(_ => end.TrySetResult(), state: null, rest, Timeout.InfiniteTimeSpan);
         await end.Task.WaitAsync(stop);
+        return true;
     }
 
     private void Publish(PassStart? complete)

@@ -14,10 +14,9 @@ internal sealed class TargetLease(
     IFollowedCluster cluster, IFollowerTarget target, TargetDefinition definition, TimeSpan patience)
 {
     public static readonly TimeSpan UsualPatience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Renewal = TimeSpan.FromSeconds(2);
 
     private const int DoublingsMax = 5;
-
-    private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(2);
 
     private long _seenAt;
     private long? _held;
@@ -31,6 +30,9 @@ internal sealed class TargetLease(
 
     /// <summary>For how long this follower has seen the same stamp.</summary>
     public TimeSpan Unchanged => cluster.Time.GetElapsedTime(_seenAt);
+
+    /// <summary>How often this follower has tried to take the target.</summary>
+    public int Claims { get; private set; }
 
     public bool IsRenewalDue => Unchanged >= Renewal;
 
@@ -59,6 +61,7 @@ internal sealed class TargetLease(
             return false;
         }
 
+        Claims++;
         return await TrySwapAsync(TargetHead.Claim(Head, definition, cluster.NextRandom()), [], stop);
     }
 
@@ -73,8 +76,8 @@ internal sealed class TargetLease(
         }
     }
 
-    /// <summary>Releases or closes the target. False if this follower does not hold it.</summary>
-    public async Task<bool> TryEndAsync(TargetState state, CancellationToken stop) =>
+    /// <summary>Renews, releases or closes the target. False if this follower does not hold it.</summary>
+    public async Task<bool> TrySetStateAsync(TargetState state, CancellationToken stop) =>
         Head is { State: TargetState.Followed } && Head.Stamp == _held
         && await TrySwapAsync(Head with { Stamp = cluster.NextRandom(), State = state }, [], stop);
 
@@ -82,7 +85,7 @@ internal sealed class TargetLease(
     public async Task ReleaseAsync()
     {
         using var limit = new CancellationTokenSource(Renewal, cluster.Time);
-        await ((Task)TryEndAsync(TargetState.Released, limit.Token))
+        await ((Task)TrySetStateAsync(TargetState.Released, limit.Token))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -108,7 +111,8 @@ internal sealed class TargetRefusedException(TargetRefusal reason, TargetDefinit
         TargetRefusal.OtherSource =>
             $"The tables were filled from the service '{found.Service}' of cluster {found.Cluster}, and this is " +
             $"'{own.Service}' of cluster {own.Cluster}. If this cluster has replaced that one, as after a restore, " +
-            "delete their row in caspaxos_followers. Otherwise name another database.",
+            "stop all other clusters that use these tables, and delete their row in caspaxos_followers. Otherwise " +
+            "name another database.",
         TargetRefusal.NewerVersion =>
             $"The tables have version {found.Version} of the mapping, so version {own.Version} does not write them. " +
             $"To roll a mapping back, deploy it with a version above {found.Version}.",

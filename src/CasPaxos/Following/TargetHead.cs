@@ -42,6 +42,9 @@ internal sealed record TargetHead(TargetDefinition Definition, long Stamp, long 
     /// <summary>The number of failures in the ledger. The target counts them.</summary>
     public long FailedKeys { get; init; }
 
+    /// <summary>True for the first head of a definition.</summary>
+    public bool BeginsBuild => Stamp == Build;
+
     /// <summary>Returns the head with which a follower takes a target that does not refuse it.</summary>
     public static TargetHead Claim(TargetHead? found, TargetDefinition own, long random) => found?.Definition == own
         ? found with { Stamp = random, State = TargetState.Followed }

@@ -17,6 +17,7 @@ public sealed class EventSimulationTests
     [InlineData("rows-continue-by-index", "            root,\n", "root with { Id = new(id), ChunkId = new(era) },")]
     [InlineData("rows-skip-a-gap", "entry.Index == Reached.Position", "entry.Index >= Reached.Position")]
     [InlineData("new-mapping-drops-trimmed-rows", " || root.First > 0", "")]
+    [InlineData("undo-drops-trimmed-rows", "root.First == 0", "root.First >= 0")]
     public void A_mutant_is_caught(string name, string text, string broken)
     {
         var mutant = new Mutant(name, "The cursor of events is broken.", new Patch("EventCursor.cs", text, broken));

@@ -77,6 +77,25 @@ public sealed class LifecycleTests(ShopFixture fixture) : IAsyncLifetime
         await ShopFixture.RequireAsync(staging, database, one => one.Orders, new OrderRow("2", "Rome", 3, 3));
     }
 
+    [SkippableFact]
+    public async Task A_table_that_is_mapped_again_loses_the_grains_that_were_deleted_meanwhile()
+    {
+        var database = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "orphans");
+        await fixture.Postgres.ExecuteAsync(
+            """
+            INSERT INTO "Shop"."Orders" ("Id", "City", "Total", "Mapping", caspaxos_key)
+            VALUES ('deleted', '', 0, 0, 'grains/shop/order/deleted/order'), ('not ours', '', 0, 0, NULL)
+            """,
+            "orphans");
+        Shop.Build = ShopCluster.WithQueries(database);
+
+        await Shop.CreateAsync();
+
+        await using var db = ShopCluster.Connect(database);
+        var left = await Eventually.ReachedAsync(() => db.Orders.ToListAsync(), static rows => rows.Count < 2);
+        Assert.Equal("not ours", Assert.Single(left).Id);
+    }
+
     [Fact]
     public async Task A_silo_with_a_misspelt_state_or_a_row_outside_the_model_does_not_start()
     {

@@ -1,6 +1,10 @@
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Following;
+using CasPaxos.Registers;
+using CasPaxos.Roots;
 using CasPaxos.Testing;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
@@ -107,6 +111,24 @@ public sealed class MappingTests(ShopFixture fixture)
 
         await RequireDepositsAsync("bad");
         Assert.Equal(0, await Shop.View.CatchUpAsync(ShopFixture.Limit));
+    }
+
+    [Fact]
+    public async Task A_state_whose_parts_cannot_be_read_keeps_its_row()
+    {
+        var (registers, key) = (Shop.Get<RegisterHost>().Registers, new RegisterKey("grains/shop/order/torn/order"));
+        await Shop.Order("torn").SetAsync("Bern", 1);
+        await RequireOrdersAsync("Bern", "torn");
+        var refused = Task.FromException<int>(registers.ToException(key, new Outcome.Unavailable("Damaged.")));
+
+        await registers.PutAsync(key, LargeValue.Encode(Manifest.Of(Guid.NewGuid(), 0, "lost"u8)));
+
+        Assert.Equal(1, await Shop.View.CatchUpAsync(ShopFixture.Limit));
+        await RequireOrdersAsync("Bern", "torn");
+        await Assert.ThrowsAsync<KeyFailedException>(
+            () => FollowedStates.ReadPartsAsync(registers, key, refused, ShopFixture.Limit));
+        await registers.DeleteAsync(key);
+        await RequireOrdersAsync("Bern");
     }
 
     [Fact]

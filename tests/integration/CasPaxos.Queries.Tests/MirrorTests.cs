@@ -98,6 +98,33 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
     }
 
     [SkippableFact]
+    public async Task Without_its_head_a_mirror_refuses_prefixes_that_would_delete_rows()
+    {
+        await using var mirror = await StartAsync("x");
+        await ExecuteAsync($"DELETE FROM caspaxos_followers WHERE service = '{_service}'");
+        await using var other = new Mirror(Cluster, Database, new(_service, ["archive"], false), takesOver: true);
+
+        await RequireRefusalAsync("would be deleted", () => other.CatchUpAsync(static () => { }, Limit));
+
+        Assert.Equal("first", await ReadAsync());
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task States_of_another_storage_are_left_behind_only_on_purpose()
+    {
+        await PutAsync("x", "first");
+        await Cluster.Client.PutAsync(new($"archive/{_service}/order/y/state"), GrainStateRecord.EncodeCleared(null));
+        string[] final =
+            ["mirror-adonet", "--final", "--to", fixture.Postgres.ConnectionString("shared"), "--service-id", _service];
+
+        var refused = await ShopFixture.RunCommandAsync(fixture.Shop, 2, final);
+
+        Assert.Contains("another key prefix: 1, such as archive/", refused.Text, StringComparison.Ordinal);
+        await ShopFixture.RunCommandAsync(fixture.Shop, 0, [.. final, "--key-prefix=grains", "--key-prefix=archive"]);
+    }
+
+    [SkippableFact]
     public async Task A_commit_with_an_old_stamp_changes_nothing()
     {
         await using var mirror = await StartAsync("x");

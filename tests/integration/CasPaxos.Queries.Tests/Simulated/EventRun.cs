@@ -83,7 +83,8 @@ internal sealed class EventRun(long seed)
         var expected = _entries.Skip(start + 1).Select((raised, index) => (index + 1, raised, _build));
         return isWhole && !_rows.SequenceEqual(expected) ? $"events: the rows are {string.Join(' ', _rows)}"
             : !isWhole && failing < 0 && root.First <= Math.Max(0, start) ? "events: a gap has no cause"
-            : mustKeep && _rows.Count < before ? "events: rows were deleted that cannot be made again"
+            : (mustKeep || root.First > Math.Max(0, start)) && _rows.Count < before
+                ? "events: rows were deleted that cannot be made again"
             : null;
     }
 }
