@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using CasPaxos.Shop;
+using CasPaxos.Testing;
+using Microsoft.EntityFrameworkCore;
+using Orleans.Storage;
+
+namespace CasPaxos.Bench;
+
+/// <summary>Begins with all targets, and ends with none. So warmer code never favours the targets.</summary>
+internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
+{
+    private static readonly string Note = RandomNumberGenerator.GetHexString(900);
+
+    private readonly ShopCluster _shop = new(members: 3);
+
+    public async Task RunAsync()
+    {
+        await using var postgres = await PostgresServer.StartAsync();
+        var database = await ShopCluster.CreateDatabaseAsync(postgres, "ours");
+        await _shop.CreateAsync();
+        await Parallel.ForAsync(0, states, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (index, stop) =>
+            await WriteAsync($"{index}", new(new() { City = $"city-{index}", Note = Note })));
+
+        await DeployAsync(0, ShopCluster.WithQueries(database: null));
+        var clock = Stopwatch.StartNew();
+        await _shop.View.CatchUpAsync();
+        Console.WriteLine($"A view of {states:N0} states is built {clock.Elapsed.TotalSeconds:N1} s after the start.");
+        await MeasureViewAsync();
+
+        await DeployAsync(1, ShopCluster.WithQueries(database));
+        await load.MeasureLagAsync("lag of the projection", key => _shop.Account(key).DepositAsync(1), async key =>
+        {
+            await using var db = ShopCluster.Connect(database);
+            return await db.Deposits.AnyAsync(row => row.Account == key);
+        });
+        await MartenBench.RunAsync(await postgres.CreateDatabaseAsync("marten"), states, load);
+
+        await DeployAsync(1, ShopCluster.WithQueries(database: null));
+        await DeployAsync(2, ShopCluster.WithQueries(database: null));
+        await MeasureWritesAsync("3 views");
+        await DeployAsync(1, static _ => { });
+        await DeployAsync(2, static _ => { });
+        await MeasureWritesAsync("1 view");
+        await DeployAsync(0, static _ => { });
+        await MeasureWritesAsync("no view");
+    }
+
+    public ValueTask DisposeAsync() => _shop.DisposeAsync();
+
+    private Task DeployAsync(int node, Action<ISiloBuilder> build)
+    {
+        _shop.Build = build;
+        return _shop.RestartAsync(node);
+    }
+
+    private Task WriteAsync(string key, GrainState<Order> state) =>
+        _shop.Get<IGrainStorage>().WriteStateAsync("order", GrainId.Create("order", key), state);
+
+    private async Task MeasureViewAsync()
+    {
+        var view = _shop.View;
+        await load.MeasureLagAsync("lag of the view", SetAsync, IsSeenAsync);
+        await load.MeasureLagAsync("barrier and read", SetAsync, async key =>
+            await view.CatchUpAsync() == 0 && await IsSeenAsync(key) ? true : throw new InvalidDataException(key));
+        await load.SaturateAsync("lookup in the view", callers: 1, async _ =>
+        {
+            var city = $"city-{Random.Shared.Next(states)}";
+            await using var db = await view.OpenAsync();
+            await db.Orders.Where(row => row.City == city).SingleAsync();
+        });
+
+        Task SetAsync(string key) => _shop.Order(key).SetAsync("Oslo", 1, Note);
+
+        async Task<bool> IsSeenAsync(string key)
+        {
+            await using var db = await view.OpenAsync();
+            return await db.Orders.AnyAsync(row => row.Id == key);
+        }
+    }
+
+    private async Task MeasureWritesAsync(string name)
+    {
+        await Task.WhenAll(_shop.Running.Select(silo => silo.Services.GetService(typeof(Orleans.IGrainView<ShopDb>)))
+            .OfType<Orleans.IGrainView<ShopDb>>().Select(static view => view.CatchUpAsync()));
+        foreach (var keys in (int[])[Math.Min(states, 10_000) / Load.Writers * Load.Writers, Load.Writers])
+        {
+            var orders = new GrainState<Order>[keys];
+            await Parallel.ForAsync(0, keys, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (key, stop) =>
+                await _shop.Get<IGrainStorage>().ReadStateAsync(
+                    "order", GrainId.Create("order", $"{key}"), orders[key] = new(new()), stop));
+            await load.SaturateAsync($"writes of {keys:N0} keys, {name}", Load.Writers, writer =>
+            {
+                var key = writer + (Load.Writers * Random.Shared.Next(keys / Load.Writers));
+                return WriteAsync($"{key}", orders[key]);
+            });
+        }
+    }
+}
