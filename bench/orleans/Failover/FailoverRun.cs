@@ -174,7 +174,9 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
         };
         if (system is FailoverSystem.AdoNet or FailoverSystem.Tuned)
         {
-            _postgres = await PostgresServer.StartAsync();
+            // Each silo has three pools, and a frozen one keeps its connections.
+            _postgres = await PostgresServer.StartAsync(
+                new() { Settings = new Dictionary<string, string> { ["max_connections"] = "300" } });
             shared["Database"] = await GrainSilo.CreateTablesAsync(_postgres.ConnectionString());
             shared["Alarms"] = await GrainSilo.CreateTablesAsync(_postgres.ConnectionString(), "reminders");
             shared["Clustering"] = await GrainSilo.CreateTablesAsync(_postgres.ConnectionString(), "clustering");
