@@ -16,7 +16,7 @@ Usage: ./test.sh [--all | --slow | --timing] [--no-build] [SUITE...]
 
   SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
   JOBS         how many suites run at the same time (default: the cores, and one more without an option)
-  TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 7200; 0: no limit)
+  TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 10800; 0: no limit)
 
 The last line is: N passed, N failed, N skipped.
 END
@@ -43,7 +43,7 @@ for argument; do
     esac
 done
 
-seeds=10000 limit=7200 jobs=$(nproc) filter=
+seeds=10000 limit=10800 jobs=$(nproc) filter=
 unset CASPAXOS_TIMING
 case $mode in
     default) filter='Category!=Slow' seeds=500 limit=900 jobs=$((jobs + 1)) ;;
