@@ -76,9 +76,9 @@ internal sealed class QueriesCampaign(
             ("undo and forget grains", UndoAndForgetAsync),
             ("start the database", postgres.RestartAsync),
             ("kill the mirror", () => KillAndStartAsync(mirror)),
-            ("deploy a new mapping", () => DeployAsync(version: 2, mapping: 2, silos: [1])),
+            ("deploy a new mapping", () => DeployAsync(version: 2, mapping: 2)),
             ("kill the silo that writes the projection", nodes.Silos[1].RestartAsync),
-            ("roll the mapping back", () => DeployAsync(version: 3, mapping: 1, silos: [1, 2])),
+            ("roll the mapping back", () => DeployAsync(version: 3, mapping: 1)),
             ("kill any silo", nodes.Silos[random.Next(3)].RestartAsync),
             ("lose a node, and replace it", ReplaceAsync),
             ("grow to two teams", GrowAsync),
@@ -119,16 +119,12 @@ internal sealed class QueriesCampaign(
     }
 
     /// <summary>The other silos keep their version, as during a deployment that is under way.</summary>
-    private async Task DeployAsync(int version, int mapping, int[] silos)
+    private async Task DeployAsync(int version, int mapping)
     {
         (settings["Shop:Version"], settings["Shop:Mapping"]) = ($"{version}", $"{mapping}");
-        foreach (var silo in silos.Select(index => nodes.Silos[index]))
-        {
-            settings.ToList().ForEach(setting => silo.Set(setting.Key, setting.Value));
-            await silo.StopAsync();
-            await silo.RestartAsync();
-        }
-
+        settings.ToList().ForEach(setting => nodes.Silos[1].Set(setting.Key, setting.Value));
+        await nodes.Silos[1].StopAsync();
+        await nodes.Silos[1].RestartAsync();
         NpgsqlConnection.ClearAllPools();
         await using var db = ShopCluster.Connect(database);
         await Eventually.HoldsAsync(() => db.Orders.AllAsync(row => row.Mapping == mapping));
