@@ -66,6 +66,13 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
 
         var ended = TimedCall.Now;
         var calls = Logs.SelectMany(TimedCall.ReadAll).ToLookup(static call => call.Kind);
+        if (what == FailoverEvent.Freeze)
+        {
+            // A client of ADO.NET may still use the frozen gateway.
+            await _silos[^1].KillAsync();
+            await Task.Delay(Aftermath / 5);
+        }
+
         var counts = await Task.WhenAll(Enumerable.Range(0, FailoverLoad.Tallies)
             .Select(async key => await cluster.GetGrain<ITallyGrain>(key).AddAsync() - 1));
         return new(calls, counts, began, ended);
@@ -170,6 +177,7 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
         var shared = new Dictionary<string, string>
         {
             ["CasPaxos:Cluster:ClientSecrets:0"] = SiloProcessCluster.ClientSecret,
+            ["CasPaxos:Cluster:PauseLimit"] = "15s",
             ["CasPaxos:Cluster:GrainDirectory"] = system == FailoverSystem.Registers ? "Registers" : "Orleans",
         };
         if (system is FailoverSystem.AdoNet or FailoverSystem.Tuned)

@@ -21,10 +21,10 @@ internal sealed partial class StartWarnings(
     private Task WarnAsync(CancellationToken cancellationToken)
     {
         var limit = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit;
-        if (limit != ProbeSettings.PauseLimitDefault
-            && services.GetRequiredService<ProbeSettings>() is { IsExplicit: true } or { Applies: false })
+        if (limit is { } set && set != ProbeSettings.PauseLimitDefault
+            && services.GetRequiredService<ProbeSettings>() is { IsDerived: false })
         {
-            LogOverridden(limit.TotalSeconds);
+            LogOverridden(set.TotalSeconds);
         }
 
         var longest = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.MaxRequestProcessingTime;
@@ -39,8 +39,8 @@ internal sealed partial class StartWarnings(
     }
 
     [LoggerMessage(3033, LogLevel.Warning,
-        "PauseLimit = {Seconds} s does not decide when a silo is evicted, because the application sets Orleans' " +
-        "probes in ClusterMembershipOptions, or has another membership. Remove one of the settings.")]
+        "PauseLimit = {Seconds} s does not decide when a silent silo is evicted, because the application sets " +
+        "Orleans' probes in ClusterMembershipOptions, or has another membership. Remove one of the settings.")]
     private partial void LogOverridden(double seconds);
 
     [LoggerMessage(3034, LogLevel.Warning,

@@ -166,8 +166,12 @@ public static class CasPaxosClusterExtensions
         // First, so that the application's own duration wins wherever it sets it.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<CasPaxosOptions>>(static provider =>
             new ConfigureOptions<CasPaxosOptions>(registers =>
-                registers.Coordination.SessionDuration = ProbeSettings.SessionDurationFor(
-                    provider.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit))));
+            {
+                if (provider.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit is { } limit)
+                {
+                    registers.Coordination.SessionDuration = ProbeSettings.SessionDurationFor(limit);
+                }
+            })));
     }
 
     private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)
