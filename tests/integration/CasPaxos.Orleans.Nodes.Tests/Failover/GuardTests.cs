@@ -8,9 +8,11 @@ using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 
-public sealed class GuardTests
+public sealed class GuardTests : IDisposable
 {
     private readonly RecordingLogger _log = new();
+
+    public void Dispose() => _log.Dispose();
 
     [Fact]
     public async Task The_only_node_is_not_evicted_and_the_refusal_is_reported()
