@@ -29,6 +29,16 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         await MeasureViewAsync();
 
         await DeployAsync(1, ShopCluster.WithQueries(database));
+        await using (var built = ShopCluster.Connect(database))
+        {
+            // The first build would slow both the projection and Marten.
+            while (await built.Orders.CountAsync(row => row.City != "Oslo") < states)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1));
+            }
+        }
+
+        await DeployAsync(0, static _ => { });
         await load.MeasureLagAsync("lag of the projection", key => _shop.Account(key).DepositAsync(1), async key =>
         {
             await using var db = ShopCluster.Connect(database);
@@ -36,6 +46,7 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         });
         await MartenBench.RunAsync(await postgres.CreateDatabaseAsync("marten"), states, load);
 
+        await DeployAsync(0, ShopCluster.WithQueries(database: null));
         await DeployAsync(1, ShopCluster.WithQueries(database: null));
         await DeployAsync(2, ShopCluster.WithQueries(database: null));
         await MeasureWritesAsync("3 views");
