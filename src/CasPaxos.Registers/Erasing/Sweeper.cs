@@ -24,7 +24,7 @@ internal sealed class Sweeper(RegisterClient client)
     /// <summary>The teams share the memory, but each has room for an hour of ordinary deletions.</summary>
     private long TombstonesMax => Math.Max(
         1_000_000,
-        client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / client.Configuration.Teams.Count());
+        client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / client.Configuration.Teams.Length);
 
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
