@@ -21,7 +21,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         [
             """
             ./demo.sh    # kills silos and deletes a file under load, and checks every answer
-            ./test.sh    # about 15 minutes: builds everything and tests every feature
+            ./test.sh    # about 25 minutes: builds everything and tests every feature
             """
         ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
         [
