@@ -105,8 +105,8 @@ internal static class MutantLoader
         var framework = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
         var libraries = MutantCompiler.Libraries.Where(path => Path.GetDirectoryName(path) == framework);
         var compilation = MutantCompiler.Prepare(libraries.Append(typeof(Checker.History).Assembly.Location), prefixes);
-        return prefixes.Contains("core/")
-            ? compilation.AddSyntaxTrees(MutantCompiler.Parse("core/GeneratedJson.cs", GeneratedJson))
+        return compilation.SyntaxTrees.FirstOrDefault(one => one.FilePath == "core/GeneratedJson.cs") is { } json
+            ? compilation.ReplaceSyntaxTree(json, MutantCompiler.Parse(json.FilePath, GeneratedJson))
             : compilation;
     }
 }
