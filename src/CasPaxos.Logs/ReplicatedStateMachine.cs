@@ -79,6 +79,9 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
         {
             // A log that was restored, or created again, may be at the same index with other commands.
             var (fits, next) = _replica.Log is null && !isFresh ? default : TryApply(command, isFresh);
+
+            // A snapshot that ends during the append may be missing in its result, and would be made again.
+            var maySnapshot = _snapshot.IsCompleted;
             var result = fits
                 ? await _log.Appender.AppendAsync(command, new(_replica.Next, Seen: _replica.Log), cancellationToken)
                 : new AppendResult(Applied: false, 0, await _log.GetStateAsync(cancellationToken));
@@ -87,7 +90,11 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
             if (result.Applied && result.Index == _replica.Next && IsContinuedBy(result.State))
             {
                 _replica = (result.State!.Root, result.Index + 1, next);
-                SnapshotIfDue(result.State);
+                if (maySnapshot)
+                {
+                    SnapshotIfDue(result.State);
+                }
+
                 return next;
             }
 
@@ -161,7 +168,7 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
     /// <summary>The command is applied, so it must not fail with its snapshot. A later command tries again.</summary>
     private void SnapshotIfDue(LogState state)
     {
-        if (state.Next - (state.SnapshotIndex ?? 0) >= _options.SnapshotEvery && _snapshot.IsCompleted
+        if (state.Next - (state.SnapshotIndex ?? 0) >= _options.SnapshotEvery
             && (!_snapshot.IsFaulted || --_commandsUntilRetry <= 0))
         {
             _commandsUntilRetry = _options.SnapshotEvery;
