@@ -5,6 +5,7 @@ using CasPaxos.Orleans.Admin;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Following;
+using Npgsql;
 
 namespace CasPaxos.Orleans.Following;
 
@@ -92,9 +93,11 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         Task.FromResult(change.Before);
 
     /// <summary>
-    /// True if the database has refused a row: for its data, a constraint, its size, or in a trigger.
+    /// True if the database has refused a row: for its data, a constraint, its size, in a trigger, or by a policy. A
+    /// missing grant has the same code as a policy, but concerns all rows.
     /// </summary>
-    protected virtual bool IsAboutRow(DbException failure) => failure.SqlState?[..2] is "22" or "23" or "54" or "P0";
+    protected virtual bool IsAboutRow(DbException failure) => failure.SqlState?[..2] is "22" or "23" or "54" or "P0"
+        || failure is PostgresException { Routine: "ExecWithCheckOptions" };
 
     /// <summary>Undoes a step that fails because of a key, and returns why. Any other failure ends the pass.</summary>
     protected async Task<Exception?> TryAsync(Func<Task> step, CancellationToken stop)

@@ -42,8 +42,10 @@ internal sealed class MappedTarget(string name, List<GrainSource> sources, Func<
     protected override Task BeginBuildAsync(SqlLedger ledger, CancellationToken stop) =>
         Sql.IsPostgres ? _rows.DeleteOrphansAsync(ledger.Schema, stop) : Task.CompletedTask;
 
+    /// <summary>A function that refuses its argument, as in a computed column, gives SQLite's general error.</summary>
     protected override bool IsAboutRow(DbException failure) => failure is SqliteException sqlite
         ? sqlite.SqliteErrorCode is raw.SQLITE_CONSTRAINT or raw.SQLITE_TOOBIG or raw.SQLITE_MISMATCH
+            or raw.SQLITE_ERROR
         : base.IsAboutRow(failure);
 
     protected override async Task<List<LedgerEntry?>> WriteAsync(

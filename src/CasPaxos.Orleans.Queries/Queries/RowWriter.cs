@@ -13,12 +13,12 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
 
     private const int RowsMax = 2000;
 
-    private readonly List<string> _deletions =
+    private readonly List<(string Statement, CascadeGuard Guard)> _deletions =
     [
-        .. rowTypes.Select(type => context.Model.FindEntityType(type)!.GetRootType()).Distinct()
-            .Select(one => context.GetService<ISqlGenerationHelper>()
-                .DelimitIdentifier(one.GetTableName()!, one.GetSchema()))
-            .Select(static table => $"DELETE FROM {table} WHERE {KeyColumn}"),
+        .. from root in rowTypes.Select(type => context.Model.FindEntityType(type)!.GetRootType()).Distinct()
+           let table = context.GetService<ISqlGenerationHelper>()
+               .DelimitIdentifier(root.GetTableName()!, root.GetSchema())
+           select ($"DELETE FROM {table} WHERE {KeyColumn}", new CascadeGuard(context, root)),
     ];
 
     private (int Rows, long Bytes) _unsaved;
@@ -33,7 +33,7 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
     /// </summary>
     public async Task DeleteOrphansAsync(string schema, CancellationToken stop)
     {
-        foreach (var deletion in _deletions)
+        foreach (var (deletion, guard) in _deletions)
         {
             await using var command = sql.CreateCommand($"""
                 {deletion} IS NOT NULL AND NOT EXISTS (SELECT FROM {schema}{SqlLedger.Keys} k
@@ -42,6 +42,7 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
                 """);
             command.CommandTimeout = 0; // It reads the whole table.
             await command.ExecuteNonQueryAsync(stop);
+            await guard.CheckAsync(sql, stop);
         }
     }
 
@@ -56,9 +57,10 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
     {
         await SaveAsync(stop);
         string[] texts = [.. keys.Select(static key => key.Text)];
-        foreach (var deletion in _deletions)
+        foreach (var (deletion, guard) in _deletions)
         {
             await sql.ForKeysAsync(deletion, [], texts, static _ => 0, stop);
+            await guard.CheckAsync(sql, stop);
         }
     }
 
