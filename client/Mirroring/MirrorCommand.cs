@@ -98,6 +98,7 @@ internal static class MirrorCommand
         {
             try
             {
+                await WaitForDataAsync(context, mirror, report); // A move can begin while the mirror runs.
                 report.ShowPass(await mirror.RunOnceAsync(context.Token));
                 await report.ShowFailuresAsync();
             }

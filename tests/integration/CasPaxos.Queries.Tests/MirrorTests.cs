@@ -89,6 +89,25 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task A_running_mirror_waits_for_a_move_that_begins_later()
+    {
+        await PutAsync("x", "first");
+        var to = fixture.Postgres.ConnectionString("shared");
+        using var mirror =
+            ShopFixture.StartCommand(fixture.Shop, "mirror-adonet", "--to", to, "--service-id", _service);
+        await mirror.SaidAsync("Current").WaitAsync(Limit);
+        var move = MoveRecord.Begin(new(_service, "Default", "grains"), DateTimeOffset.UtcNow);
+
+        await Cluster.Client.PutAsync(move.Subject.Key, move.Encode());
+
+        var failure = await Record.ExceptionAsync(() => mirror.SaidAsync("the phase Done").WaitAsync(Limit));
+        await mirror.InterruptAsync();
+        await mirror.EndAsync();
+        Assert.Null(failure);
+    }
+
+    [SkippableFact]
     public async Task A_write_after_the_first_barrier_keeps_the_mirror_open()
     {
         await using var mirror = await StartAsync("x");
