@@ -225,3 +225,43 @@ tests:
             exp_annotations:
               summary: The hand-over to team 1 has copied nothing for ten minutes or more. Look for log event 2052.
       - {alertname: CasPaxosHandOverStalled, eval_time: 49m}
+
+  - name: The first eviction raises an alarm, which ends after 15 minutes.
+    interval: 1m
+    input_series:
+      - series: caspaxos_silo_evictions_total{job="caspaxos", instance="a", outcome="evicted"}
+        values: _x5 1x30
+    alert_rule_test:
+      - alertname: CasPaxosEviction
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, instance: a, outcome: evicted}
+            exp_annotations:
+              summary: a has evicted a silo, or has refused to. Look for the log events 3030 and 3031.
+              runbook: docs/failover.md
+      - {alertname: CasPaxosEviction, eval_time: 21m}
+
+  - name: The first build of a view and a key that its retry mends raise no alarm, but lasting faults do.
+    interval: 1m
+    input_series:
+      - series: caspaxos_query_lag_seconds{job="caspaxos", kind="view", name="shop"}
+        values: 0+60x5 0+60x20
+      - series: caspaxos_query_failed_keys{job="caspaxos", kind="view", name="shop"}
+        values: 0 1 1 0 2x20
+    alert_rule_test:
+      - {alertname: CasPaxosQueryLags, eval_time: 5m}
+      - {alertname: CasPaxosQueryLacksRows, eval_time: 2m}
+      - alertname: CasPaxosQueryLags
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, kind: view, name: shop}
+            exp_annotations:
+              summary: The view shop is more than a minute behind. Run caspaxos status --jobs.
+              runbook: docs/queries.md
+      - alertname: CasPaxosQueryLacksRows
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, kind: view, name: shop}
+            exp_annotations:
+              summary: The view shop cannot map some grains. Look for log event 5200.
+              runbook: docs/queries.md

@@ -191,3 +191,24 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from that of another silo."
           runbook: docs/runbooks/clocks.md
+      - alert: CasPaxosEviction
+        expr: caspaxos_silo_evictions_total > 0 unless caspaxos_silo_evictions_total == caspaxos_silo_evictions_total offset 15m
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has evicted a silo, or has refused to. Look for the log events 3030 and 3031."
+          runbook: docs/failover.md
+      - alert: CasPaxosQueryLags
+        expr: caspaxos_query_lag_seconds > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} is more than a minute behind. Run caspaxos status --jobs."
+          runbook: docs/queries.md
+      - alert: CasPaxosQueryLacksRows
+        expr: caspaxos_query_failed_keys > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} cannot map some grains. Look for log event 5200."
+          runbook: docs/queries.md

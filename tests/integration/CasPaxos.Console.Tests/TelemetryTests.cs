@@ -89,10 +89,10 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         [
             typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
             typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin), typeof(Orleans.Direct.DirectRegisterOptions),
-            typeof(Orleans.CasPaxosClusterOptions),
+            typeof(Orleans.CasPaxosClusterOptions), typeof(Orleans.GrainMap),
         ];
         parts.SelectMany(type => type.Assembly.GetTypes())
-            .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal))
+            .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal) || type.Name == "EvictionHistory")
             .ToList().ForEach(type => RuntimeHelpers.RunClassConstructor(type.TypeHandle));
         var all = new List<Instrument>();
         using var listener = new MeterListener { InstrumentPublished = (instrument, _) => all.Add(instrument) };
