@@ -78,10 +78,11 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
     {
         var log = NewLog();
         using var process = Start(log, $"{text}\nexport -p >'{Exported}'");
+        _background.Add(process.Id); // Before the wait, so that commands which take too long are ended too.
         await process.WaitForExitAsync().WaitAsync(timeout ?? TimeSpan.FromMinutes(3));
-        if (Processes.IsGroupAlive(process.Id))
+        if (!Processes.IsGroupAlive(process.Id))
         {
-            _background.Add(process.Id);
+            _background.Remove(process.Id);
         }
 
         return (process.ExitCode, await File.ReadAllTextAsync(log));
