@@ -28,6 +28,7 @@ declare -A campaigns=(
     [events]="$chaos events"
     [events-teams]="$chaos events --teams 2"
     [expiry]="$chaos events --workloads baskets --clock-hours 8760 --pairs kill+undo clock+kill undo+clock"
+    [soak]="$chaos soak"
     [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"

@@ -23,6 +23,8 @@ public static class Features
     public const string Collections = "collections";
     public const string Jobs = "jobs";
     public const string Baskets = "baskets";
+    public const string Visits = "visits";
+    public const string Gauges = "gauges";
 
     public static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);
 
@@ -38,6 +40,10 @@ public static class Features
         Streams => new Streaming(),
         Jobs => new Scheduling(),
         Baskets => new Baskets(),
+#if SOAK
+        Visits => new Visits(),
+        Gauges => new Gauges(),
+#endif
         _ => throw new ArgumentException($"There is no workload '{name}'.", nameof(name)),
     };
 }

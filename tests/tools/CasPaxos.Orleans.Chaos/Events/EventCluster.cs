@@ -52,6 +52,9 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
     public SiloNetwork? Network => network;
 
+    /// <summary>How many processes have been started so far.</summary>
+    public int Starts => _processes.Count;
+
     /// <summary>Starts empty nodes, which wait for their initialisation.</summary>
     /// <param name="programs">The folder with the application. An earlier release begins with one team.</param>
     public async Task StartAsync(string programs, int teams, bool hasDisks, bool hasClock)

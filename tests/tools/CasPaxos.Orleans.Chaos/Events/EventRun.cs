@@ -3,10 +3,6 @@ using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -17,7 +13,6 @@ internal sealed class EventRun : IAsyncDisposable
         new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(8) };
 
     private readonly Timeline _timeline = new();
-    private readonly string _witnessUrl;
     private readonly WebApplication _witness;
     private readonly EventOperator _commands;
     private readonly List<Workload> _workloads;
@@ -25,14 +20,14 @@ internal sealed class EventRun : IAsyncDisposable
 
     public EventRun(SiloNetwork? network, string[] workloads, TimeSpan patience)
     {
-        _witnessUrl = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
-        Cluster = new(network, new() { ["Witness"] = _witnessUrl, ["Workloads"] = string.Join(' ', workloads) })
+        var url = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
+        Cluster = new(network, new() { ["Witness"] = url, ["Workloads"] = string.Join(' ', workloads) })
         {
             Patience = patience,
         };
         _commands = new(Cluster, _timeline);
         _workloads = [.. workloads.Select(name => Workload.Create(new Silos(Cluster, _http, name), _timeline))];
-        _witness = CreateWitness();
+        _witness = WitnessServer.Create(url, (name, text) => _workloads.Single(one => one.Name == name).Observe(text));
     }
 
     public EventCluster Cluster { get; }
@@ -139,27 +134,4 @@ internal sealed class EventRun : IAsyncDisposable
 
     private Task WaitForProgressAsync(int each) =>
         Task.WhenAll(_workloads.Select(workload => workload.WaitForProgressAsync(each)));
-
-    private WebApplication CreateWitness()
-    {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.Services.AddSingleton<IHostLifetime, NoSignals>();
-        var app = builder.Build();
-        app.Urls.Add(_witnessUrl);
-        app.MapPost("/{name}", async (string name, HttpRequest request) =>
-        {
-            using var body = new StreamReader(request.Body);
-            return _workloads.Single(workload => workload.Name == name).Observe(await body.ReadToEndAsync());
-        });
-        return app;
-    }
-
-    /// <summary>The usual lifetime would take Ctrl+C and SIGTERM for itself, and the campaign would go on.</summary>
-    private sealed class NoSignals : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }
