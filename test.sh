@@ -91,6 +91,7 @@ declare -A commands=(
     [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
     [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
     [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
+    [evictions]="$simulator --evictions --seeds $((SEEDS / 5 + 1))"
     [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
     [teams]="$simulator --teams --seeds $((SEEDS / 20 + 1))"
     [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
@@ -101,7 +102,7 @@ declare -A commands=(
     [model]="$simulator --model"
 )
 every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
-every_simulation+=(weights weighted-cuts weighted-teams)
+every_simulation+=(evictions weights weighted-cuts weighted-teams)
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination weights) && commands[mutants]+=" --sample" ;;
     all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
