@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Measures a restore, a backup, a verification and the replacement of a node, without limits on their rates. In the same
-# run, the tools of PostgreSQL do the same work on one server. Needs a Release build.
+# Measures a restore, a backup, a query, a verification and the replacement of a node, without limits on their rates. In
+# the same run, the tools of PostgreSQL do the same work on one server. Needs a Release build.
 #
 #   REGISTERS=3000000 bench/bulk.sh
 set -euo pipefail
@@ -41,6 +41,8 @@ for slot in 0 1 2; do answers $slot may-stop; done
 
 took=$(seconds caspaxos backup "$work/backup.jsonl" --rate 10000000)
 report backup "$took" "$dumped"
+took=$(seconds caspaxos sql 'select sum(length(value)) from registers')
+report sql "$took"
 took=$(seconds caspaxos verify)
 report verify "$took"
 

@@ -7,6 +7,7 @@ namespace CasPaxos.Bench;
 internal sealed class Load(TimeSpan duration, int rate)
 {
     public const int Writers = 64;
+    public const int Rounds = 3;
 
     private const int Probes = 4;
 
@@ -20,8 +21,24 @@ internal sealed class Load(TimeSpan duration, int rate)
         Print(name, times, $"{times.Count / clock.Elapsed.TotalSeconds:N0}/s, {each.TotalMicroseconds:N0} µs CPU");
     }
 
+    public async Task MeasureLookupAsync(string name, Func<Task> lookUpAsync)
+    {
+        for (var round = 0; round < Rounds; round++)
+        {
+            await SaturateAsync(name, callers: 1, _ => lookUpAsync());
+        }
+    }
+
     /// <summary>Measures from the end of a write until a reader sees it, while others write at the rate.</summary>
     public async Task MeasureLagAsync(string name, Func<string, Task> writeAsync, Func<string, Task<bool>> isSeenAsync)
+    {
+        for (var round = 0; round < Rounds; round++)
+        {
+            await ProbeLagAsync(name, writeAsync, isSeenAsync);
+        }
+    }
+
+    private async Task ProbeLagAsync(string name, Func<string, Task> writeAsync, Func<string, Task<bool>> isSeenAsync)
     {
         await ProbeAsync(0);
         var (clock, written) = (Stopwatch.StartNew(), 0);

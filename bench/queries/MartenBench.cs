@@ -24,7 +24,7 @@ internal static class MartenBench
         await store.Storage.ApplyAllConfiguredChangesToDatabaseAsync();
         await store.BulkInsertAsync(
             Enumerable.Range(0, states).Select(index => new OrderRow($"{index}", $"city-{index}", 0, 1)).ToList());
-        await load.SaturateAsync("lookup in Marten", callers: 1, async _ =>
+        await load.MeasureLookupAsync("lookup in Marten", async () =>
         {
             var city = $"city-{Random.Shared.Next(states)}";
             await using var session = store.QuerySession();

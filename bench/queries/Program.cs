@@ -8,15 +8,21 @@ var rate = new Option<int>("--rate")
     Description = "Writes a second while the lag is measured.",
     DefaultValueFactory = _ => 1000,
 };
+var parts = new Option<Part[]>("--parts")
+{
+    Description = "What is measured. Marten runs with the projection.",
+    DefaultValueFactory = _ => Enum.GetValues<Part>(),
+    AllowMultipleArgumentsPerToken = true,
+};
 var root = new RootCommand("Measures views and projections on three nodes in this process, and Marten on PostgreSQL.")
 {
-    states, seconds, rate,
+    states, seconds, rate, parts,
 };
 root.SetAction(async parsed =>
 {
     var load = new Load(
         TimeSpan.FromSeconds(Math.Max(1, parsed.GetValue(seconds))), Math.Max(1, parsed.GetValue(rate)));
     await using var bench = new QueriesBench(Math.Max(Load.Writers, parsed.GetValue(states)), load);
-    await bench.RunAsync();
+    await bench.RunAsync([.. parsed.GetValue(parts)!.Distinct()]);
 });
 return await root.Parse(args).InvokeAsync();

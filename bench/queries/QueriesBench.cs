@@ -7,27 +7,59 @@ using Orleans.Storage;
 
 namespace CasPaxos.Bench;
 
-/// <summary>Begins with all targets, and ends with none. So warmer code never favours the targets.</summary>
+internal enum Part
+{
+    Follower,
+    View,
+    Projection,
+    Writes,
+}
+
+/// <summary>Each part begins with its targets, and ends with none. So warmer code never favours the targets.</summary>
 internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
 {
     private static readonly string Note = RandomNumberGenerator.GetHexString(900);
 
     private readonly ShopCluster _shop = new(members: 3);
 
-    public async Task RunAsync()
+    public async Task RunAsync(Part[] parts)
     {
-        await using var postgres = await PostgresServer.StartAsync();
-        var database = await ShopCluster.CreateDatabaseAsync(postgres, "ours");
         await _shop.CreateAsync();
         await Parallel.ForAsync(0, states, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (index, stop) =>
             await WriteAsync($"{index}", new(new() { City = $"city-{index}", Note = Note })));
 
-        await DeployAsync(0, ShopCluster.WithQueries(database: null));
-        var clock = Stopwatch.StartNew();
-        await _shop.View.CatchUpAsync();
-        Console.WriteLine($"A view of {states:N0} states is built {clock.Elapsed.TotalSeconds:N1} s after the start.");
-        await MeasureViewAsync();
+        foreach (var part in parts)
+        {
+            await (part switch
+            {
+                Part.Follower => MeasureFollowersAsync(),
+                Part.View => MeasureViewAsync(),
+                Part.Projection => MeasureProjectionAsync(),
+                _ => MeasureCostOfViewsAsync(),
+            });
+        }
+    }
 
+    public ValueTask DisposeAsync() => _shop.DisposeAsync();
+
+    private async Task MeasureFollowersAsync()
+    {
+        foreach (var count in Enumerable.Repeat<int[]>([3, 1, 0], Load.Rounds).SelectMany(static counts => counts))
+        {
+            var end = new TaskCompletionSource();
+            var followers = Enumerable.Range(0, count).Select(static _ => new EmptyFollower()).ToList();
+            var running = Task.WhenAll(followers.Zip(_shop.Running, (one, at) => one.RunAsync(at.Services, end.Task)));
+            await await Task.WhenAny(running, Task.WhenAll(followers.Select(one => one.Loop.CatchUpAsync(default))));
+            await MeasureWritesAsync($"{count} followers");
+            end.SetResult();
+            await running;
+        }
+    }
+
+    private async Task MeasureProjectionAsync()
+    {
+        await using var postgres = await PostgresServer.StartAsync();
+        var database = await ShopCluster.CreateDatabaseAsync(postgres, "ours");
         await DeployAsync(1, ShopCluster.WithQueries(database));
         await using (var built = ShopCluster.Connect(database))
         {
@@ -38,14 +70,17 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
             }
         }
 
-        await DeployAsync(0, static _ => { });
         await load.MeasureLagAsync("lag of the projection", key => _shop.Account(key).DepositAsync(1), async key =>
         {
             await using var db = ShopCluster.Connect(database);
             return await db.Deposits.AnyAsync(row => row.Account == key);
         });
+        await DeployAsync(1, static _ => { });
         await MartenBench.RunAsync(await postgres.CreateDatabaseAsync("marten"), states, load);
+    }
 
+    private async Task MeasureCostOfViewsAsync()
+    {
         await DeployAsync(0, ShopCluster.WithQueries(database: null));
         await DeployAsync(1, ShopCluster.WithQueries(database: null));
         await DeployAsync(2, ShopCluster.WithQueries(database: null));
@@ -56,8 +91,6 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         await DeployAsync(0, static _ => { });
         await MeasureWritesAsync("no view");
     }
-
-    public ValueTask DisposeAsync() => _shop.DisposeAsync();
 
     private Task DeployAsync(int node, Action<ISiloBuilder> build)
     {
@@ -70,16 +103,22 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
 
     private async Task MeasureViewAsync()
     {
-        var view = _shop.View;
+        await DeployAsync(0, ShopCluster.WithQueries(database: null));
+        var (view, clock, before) = (_shop.View, Stopwatch.StartNew(), GC.GetTotalMemory(forceFullCollection: true));
+        await view.CatchUpAsync();
+        Console.WriteLine(
+            $"A view of {states:N0} states is built {clock.Elapsed.TotalSeconds:N1} s after the start. The heap went " +
+            $"from {before >> 20} to {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB meanwhile.");
         await load.MeasureLagAsync("lag of the view", SetAsync, IsSeenAsync);
         await load.MeasureLagAsync("barrier and read", SetAsync, async key =>
             await view.CatchUpAsync() == 0 && await IsSeenAsync(key) ? true : throw new InvalidDataException(key));
-        await load.SaturateAsync("lookup in the view", callers: 1, async _ =>
+        await load.MeasureLookupAsync("lookup in the view", async () =>
         {
             var city = $"city-{Random.Shared.Next(states)}";
             await using var db = await view.OpenAsync();
             await db.Orders.Where(row => row.City == city).SingleAsync();
         });
+        await DeployAsync(0, static _ => { });
 
         Task SetAsync(string key) => _shop.Order(key).SetAsync("Oslo", 1, Note);
 

@@ -12,7 +12,7 @@ internal sealed class FollowerLoop(TimeProvider time)
     private const int RestFactor = 9;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(400);
 
     private readonly Lock _gate = new();
     private TaskCompletionSource? _called;
