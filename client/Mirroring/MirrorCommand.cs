@@ -98,8 +98,11 @@ internal static class MirrorCommand
         {
             try
             {
-                await WaitForDataAsync(context, mirror, report); // A move can begin while the mirror runs.
-                report.ShowPass(await mirror.RunOnceAsync(context.Token));
+                var pass = await mirror.RunOnceAsync(context.Token);
+
+                // A move can begin at any time. The search needs all teams, so it must not hold the pass back.
+                await WaitForDataAsync(context, mirror, report);
+                report.ShowPass(pass);
                 await report.ShowFailuresAsync();
             }
             catch (TargetRefusedException refusal) when (refusal.Reason == TargetRefusal.Closed)
