@@ -64,7 +64,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.CheckAsync("change");
         await admin.PressAsync("Abort the change", "Slots");
 
-        await Expect(admin.Row("member").Filter(new() { HasNotText = "member changes" })).ToHaveCountAsync(3);
+        await Expect(admin.Page.Locator("table:has-text('member')").First.Locator(admin.Row("member")))
+            .ToHaveCountAsync(3);
         Assert.Contains("ada requested a change of the members, 'abort'", cluster.Silos.Silos[0].ReadLog());
     }
 
