@@ -20,7 +20,7 @@ internal static class FollowerMutants
         ("barrier", new("comparison-forgives-silence", "A store that has missed a page counts.", new Patch(
             "Comparison.cs", "{ Stores = stores, ", "{ "))),
         ("barrier", new("position-outlasts-hand-over", "Positions hold in every layout.", new Patch(
-            "JournalPositions.cs", "configuration.Map?.Layout ?? 0", "0L")) { From = 2000 }),
+            "JournalPositions.cs", "configuration.Map?.Layout ?? 0", "0L"))),
         ("barrier", new("position-before-rows", "Positions are stored first.", new Patch(
             "Follower.cs", "await pass.ApplyAsync(", "await pass.CommitAsync(proven, stop); await pass.ApplyAsync("))),
         ("barrier", new("position-before-comparison", "A compared store's position is stored at once.", new Patch(

@@ -75,6 +75,8 @@ internal sealed class FollowerRun
         Down = Random.Next(3);
         await WaitAsync(seconds: 3);
         Down = null;
+        isLive = isLive && await WaitForBarriersAsync();
+        ChangeBetweenPasses();
         return !isLive || !await WaitForBarriersAsync() ? "stuck: a barrier without faults has not ended"
             : Target.Head!.FailedKeys > 0 ? "failed: a key was not tried again"
             : null;
@@ -97,6 +99,19 @@ internal sealed class FollowerRun
             Random.Pick(acts)();
             await WaitAsync(pause * Random.NextDouble());
         }
+    }
+
+    /// <summary>Single steps seldom fit a deletion, its erasing and a hand-over between two passes.</summary>
+    private void ChangeBetweenPasses()
+    {
+        for (var write = 0; write < ModelCluster.Keys.Length; write++)
+        {
+            Cluster.Write();
+        }
+
+        Cluster.Collect();
+        Cluster.Reconfigure();
+        Cluster.Reconfigure();
     }
 
     private async Task<bool> WaitForBarriersAsync()
