@@ -11,6 +11,9 @@ namespace CasPaxos.Orleans.Streaming;
 internal sealed class QueueSender(
     IQueueGrain queue, int number, Func<int, QueueSender> senderOf, TimeSpan timeout, TimeProvider time)
 {
+    /// <summary>The pauses grow slowly, so that they are still short when a crashed silo's queue is back.</summary>
+    private const int AttemptsPerPause = 4;
+
     /// <summary>A message to a silo that dies may get no answer. The queue recognises a repeated request.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
@@ -169,7 +172,7 @@ internal sealed class QueueSender(
                     request = request with { Records = [.. batch.Select(static one => one.Record)] };
                 }
 
-                await Task.Delay(Detached.Pause(++attempts), time);
+                await Task.Delay(Detached.Pause(++attempts / AttemptsPerPause), time);
             }
         }
     }
