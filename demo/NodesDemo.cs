@@ -16,11 +16,8 @@ internal static class NodesDemo
     {
         DemoRun.Say("Initialising a cluster of three silos. Each silo is a process with its own file ...");
         var clock = Stopwatch.StartNew();
-        await using var cluster = await SiloProcessCluster.StartNodesAsync(new SiloProcessClusterOptions
-        {
-            Program = typeof(NodesDemo).Assembly.Location,
-            Settings = new Dictionary<string, string> { ["CasPaxos:Cluster:PauseLimit"] = "15s" },
-        });
+        await using var cluster = await SiloProcessCluster.StartNodesAsync(
+            new SiloProcessClusterOptions { Program = typeof(NodesDemo).Assembly.Location });
         DemoRun.Say($"  ready after {clock.Elapsed.TotalSeconds:N1} s");
         for (var slot = 0; slot < cluster.Nodes.Count; slot++)
         {

@@ -16,11 +16,10 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
     public TimeSpan? GatewayRefreshPeriod { get; set; }
 
     /// <summary>
-    /// For how long a silo may be silent before it is evicted, such as 15 s. If set, a crashed one is evicted at once.
-    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default null: Orleans' probes decide,
-    /// after about 60 s of silence, or 6 s after a crash. 9 s to 1 min.
+    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
+    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
     /// </summary>
-    public TimeSpan? PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
+    public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
     /// <summary>Reports every invalid setting, so that an operator sees all of them at once.</summary>
     internal sealed class Validator(IOptions<ClusterOptions> cluster, IServiceProvider services)
@@ -33,11 +32,8 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
         {
             var errors = new ValidateOptionsResultBuilder();
             options.Check(errors, services, needed: services.GetService<INodeSlots>() is null);
-            if (options.PauseLimit is { } limit)
-            {
-                errors.Within(limit, ProbeSettings.PauseLimitMin, ProbeSettings.PauseLimitMax, nameof(PauseLimit));
-            }
-
+            errors.Within(
+                options.PauseLimit, ProbeSettings.PauseLimitMin, ProbeSettings.PauseLimitMax, nameof(PauseLimit));
             if (options.GatewayRefreshPeriod is { } period)
             {
                 errors.Within(

@@ -122,11 +122,10 @@ public sealed class CasPaxosClusterOptions
     public GrainDirectoryKind? GrainDirectory { get; set; }
 
     /// <summary>
-    /// For how long a silo may be silent before it is evicted, such as 15 s. If set, a crashed one is evicted at once.
-    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default null: Orleans' probes decide,
-    /// after about 60 s of silence, or 6 s after a crash. 9 s to 1 min.
+    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
+    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
     /// </summary>
-    public TimeSpan? PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
+    public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
     /// <summary>The store of this node.</summary>
     internal SqliteAcceptorOptions Store => new()

@@ -177,7 +177,6 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
         var shared = new Dictionary<string, string>
         {
             ["CasPaxos:Cluster:ClientSecrets:0"] = SiloProcessCluster.ClientSecret,
-            ["CasPaxos:Cluster:PauseLimit"] = "15s",
             ["CasPaxos:Cluster:GrainDirectory"] = system == FailoverSystem.Registers ? "Registers" : "Orleans",
         };
         if (system is FailoverSystem.AdoNet or FailoverSystem.Tuned)

@@ -100,7 +100,7 @@ internal sealed class EvictionGuard(
             Survey = nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken),
             AnswersCalls = await ping == Finding.Answers,
             PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall,
-            HasOlderSilos = settings.IsDerived && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
+            HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
             IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter,
             Observed = suspects.WatchTimeOf(silo),
             HeartbeatPeriod = service.HeartbeatPeriod,

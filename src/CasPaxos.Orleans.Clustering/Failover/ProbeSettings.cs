@@ -14,18 +14,13 @@ internal sealed class ProbeSettings(
     IEnumerable<IPostConfigureOptions<ClusterMembershipOptions>> laterSetups,
     IEnumerable<IValidateOptions<ClusterMembershipOptions>> validations) : IOptionsFactory<ClusterMembershipOptions>
 {
+    public static readonly TimeSpan PauseLimitDefault = TimeSpan.FromSeconds(15);
     public static readonly TimeSpan PauseLimitMin = TimeSpan.FromSeconds(9);
     public static readonly TimeSpan PauseLimitMax = TimeSpan.FromSeconds(60);
 
     private static readonly ClusterMembershipOptions Stock = new();
 
     private bool? _isExplicit;
-
-    /// <summary>None, so that the shorter times are an option. CONTRIBUTING.md says what a default needs.</summary>
-    public static TimeSpan? PauseLimitDefault => null;
-
-    /// <summary>True if the probes come from the pause limit.</summary>
-    public bool IsDerived => applies && clustering.Value.PauseLimit is not null && !IsExplicit;
 
     /// <summary>False if the application has replaced the membership table, and with it the guard.</summary>
     public bool Applies => applies;
@@ -37,7 +32,7 @@ internal sealed class ProbeSettings(
         ProbesOf(new MarkedFactory(setups, laterSetups).Create(Options.DefaultName)) != ProbesOf(Mark());
 
     /// <summary>Longer probes say that this network refuses connections to living silos.</summary>
-    public bool EvictsOnRefusal => applies && clustering.Value.PauseLimit is not null && Orleans.LivenessEnabled
+    public bool EvictsOnRefusal => applies && Orleans.LivenessEnabled
         && Orleans.ProbeTimeout <= Stock.ProbeTimeout && Orleans.MinProbeTimeout <= Stock.MinProbeTimeout
         && Orleans.MaxProbeTimeout <= Stock.MaxProbeTimeout
         && Orleans.NumMissedProbesLimit <= Stock.NumMissedProbesLimit;
@@ -55,11 +50,11 @@ internal sealed class ProbeSettings(
     public ClusterMembershipOptions Create(string name)
     {
         var options = new OptionsFactory<ClusterMembershipOptions>(setups, laterSetups, validations).Create(name);
-        if (name == Options.DefaultName && IsDerived)
+        if (applies && name == Options.DefaultName && !IsExplicit)
         {
             // Orleans does not vote while a connection has received anything within this many longest probes. An
             // invalid limit is reported with the other settings.
-            var limit = Clamp(clustering.Value.PauseLimit!.Value, PauseLimitMin, PauseLimitMax);
+            var limit = Clamp(clustering.Value.PauseLimit, PauseLimitMin, PauseLimitMax);
             options.MaxProbeTimeout = limit / options.NumMissedProbesLimit;
             options.ProbeTimeout = Clamp(options.MaxProbeTimeout, TimeSpan.Zero, Stock.ProbeTimeout);
             options.MinProbeTimeout = options.ProbeTimeout / 2;

@@ -21,10 +21,10 @@ internal sealed partial class StartWarnings(
     private Task WarnAsync(CancellationToken cancellationToken)
     {
         var limit = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit;
-        if (limit is { } set && set != ProbeSettings.PauseLimitDefault
-            && services.GetRequiredService<ProbeSettings>() is { IsDerived: false })
+        if (limit != ProbeSettings.PauseLimitDefault
+            && services.GetRequiredService<ProbeSettings>() is { IsExplicit: true } or { Applies: false })
         {
-            LogOverridden(set.TotalSeconds);
+            LogOverridden(limit.TotalSeconds);
         }
 
         var longest = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.MaxRequestProcessingTime;

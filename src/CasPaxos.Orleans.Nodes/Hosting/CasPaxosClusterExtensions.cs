@@ -166,12 +166,8 @@ public static class CasPaxosClusterExtensions
         // First, so that the application's own duration wins wherever it sets it.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<CasPaxosOptions>>(static provider =>
             new ConfigureOptions<CasPaxosOptions>(registers =>
-            {
-                if (provider.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit is { } limit)
-                {
-                    registers.Coordination.SessionDuration = ProbeSettings.SessionDurationFor(limit);
-                }
-            })));
+                registers.Coordination.SessionDuration = ProbeSettings.SessionDurationFor(
+                    provider.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit))));
     }
 
     private static void WarnOfDatabases(CasPaxosClusteringOptions clustering)

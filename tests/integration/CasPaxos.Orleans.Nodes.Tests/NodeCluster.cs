@@ -181,7 +181,6 @@ internal sealed class NodeCluster : IAsyncDisposable
             ["GatewayPort"] = _gateways[number].ToString(CultureInfo.InvariantCulture),
             [$"{section}ClusterSecrets__0"] = ClusterSecret,
             [$"{section}ClientSecrets__0"] = ClientSecret,
-            [$"{section}PauseLimit"] = "15s",
             [$"{section}AllowAnyFileSystem"] = "true",
             [$"{section}AllowSharedServer"] = "true",
         };

@@ -122,7 +122,7 @@ public sealed class OptionsTests
         Assert.Equal("/data/registers.db", cluster.Store.Path);
 
         // These decide when a silo is stale, and so how many votes evict it.
-        Assert.Equivalent(new ClusterMembershipOptions(), membership);
+        Assert.Equivalent(new ClusterMembershipOptions { MaxProbeTimeout = TimeSpan.FromSeconds(5) }, membership);
     }
 
     private static IHost Silo(Action<CasPaxosClusterOptions> configure, Action<ISiloBuilder>? more = null)

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 
-/// <summary>Processes with a pause limit of 15 s are killed, paused and put behind firewalls.</summary>
+/// <summary>Processes with default settings are killed, paused and put behind firewalls.</summary>
 [Trait("Category", "Slow")]
 public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
 {

@@ -50,7 +50,7 @@ public sealed class ProbeSettingsTests
 
         Assert.All(orders, order =>
         {
-            using var host = SettingsHost.Silo([.. Cluster, $"{Limit}=15s"], order);
+            using var host = SettingsHost.Silo(Cluster, order);
             Assert.Equivalent(expected, host.Get<ClusterMembershipOptions>());
             Assert.Equal(evictsOnRefusal, host.Services.GetRequiredService<ProbeSettings>().EvictsOnRefusal);
         });
@@ -63,18 +63,9 @@ public sealed class ProbeSettingsTests
     }
 
     [Fact]
-    public void Without_a_pause_limit_the_probes_of_Orleans_decide()
-    {
-        using var host = SettingsHost.Silo(Cluster);
-
-        Assert.Equivalent(new ClusterMembershipOptions(), host.Get<ClusterMembershipOptions>());
-        Assert.False(host.Services.GetRequiredService<ProbeSettings>().EvictsOnRefusal);
-    }
-
-    [Fact]
     public void Other_settings_of_the_membership_leave_the_pause_limit_in_force()
     {
-        using var host = SettingsHost.Silo([.. Cluster, $"{Limit}=15s"], static silo =>
+        using var host = SettingsHost.Silo(Cluster, static silo =>
             Use(silo).Configure<ClusterMembershipOptions>(SettingsHost.Parse(["LivenessEnabled=false"])));
 
         Assert.Equal(5, host.Get<ClusterMembershipOptions>().MaxProbeTimeout.TotalSeconds);
@@ -84,8 +75,7 @@ public sealed class ProbeSettingsTests
     [Fact]
     public void Another_membership_keeps_the_probes_of_Orleans()
     {
-        using var host = SettingsHost.Silo([.. Cluster, $"{Limit}=15s"], static silo =>
-            Use(silo).UseLocalhostClustering());
+        using var host = SettingsHost.Silo(Cluster, static silo => Use(silo).UseLocalhostClustering());
 
         Assert.Equivalent(new ClusterMembershipOptions(), host.Get<ClusterMembershipOptions>());
     }

@@ -67,7 +67,6 @@ internal static class SoakRun
         ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}",
         ["Workloads"] = string.Join(' ', SoakLoad.Workloads),
         ["Silo:KeepsTimeouts"] = "true",
-        ["CasPaxos:Cluster:PauseLimit"] = "15s",
         ["Service:TombstoneAge"] = $"{duration / 20}",
         ["Service:EraseInterval"] = $"{duration / 120}",
         ["Service:BackupInterval"] = $"{duration / 12}",
