@@ -96,22 +96,24 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     /// <summary>From 0.3 on, a release has an application that has stored a sample with it: see release.sh.</summary>
-    public static TheoryData<string> ReleasesWithApplication =>
+    public static TheoryData<string> EarlierReleases =>
     [
         .. Directory.GetFiles(Samples, "application.tar.gz", SearchOption.AllDirectories)
-            .Select(static file => Path.GetFileName(Path.GetDirectoryName(file))!),
+            .Select(static file => Path.GetFileName(Path.GetDirectoryName(file))!).Except([LatestRelease]),
     ];
+
+    private static string LatestRelease =>
+        File.ReadAllText(Checkout.PathOf("Directory.Build.targets")).Split("/released/")[1].Split('/')[0];
 
     private static string Samples => Checkout.PathOf("tests", "integration", "CasPaxos.Migration.Tests", "Samples");
 
     [SkippableFact]
     public Task The_application_of_the_latest_release_finds_what_it_has_stored() =>
-        The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(
-            File.ReadAllText(Checkout.PathOf("Directory.Build.targets")).Split("/released/")[1].Split('/')[0]);
+        The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(LatestRelease);
 
     [SkippableTheory]
     [Trait("Category", "Slow")]
-    [MemberData(nameof(ReleasesWithApplication))]
+    [MemberData(nameof(EarlierReleases))]
     public async Task The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(string release)
     {
         Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
