@@ -1,12 +1,14 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Roots;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Direct;
 
 /// <summary>
 /// Collects the parts that writers have left, and then erases deleted registers. After any failure both stay, and the
-/// next sweep finds them.
+/// next sweep finds them. The cluster's caretaker collects, and each team's caretaker erases.
 /// </summary>
 internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
 {
@@ -18,16 +20,22 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     public static BackgroundJob Of(RegisterHost host) =>
         new($"erasing ({host.Options.Name})", host.Options.EraseInterval, new ErasingJob(host, host.Logger).RunAsync)
         {
-            Place = host.Caretaker,
+            Place = JobPlace.Caretaker(() => host.Caretaker.IsHere()
+                || (host.IsOpen && host.View.Configuration.Teams.Any(team => IsOwn(host, team)))),
             IsDue = () => host.IsOpen && host.View.CanList, // Slots in grain storage cannot list deleted registers.
             LogFailure = static _ => { }, // Each of the two sweeps logs its own event.
         };
+
+    private static bool IsOwn(RegisterHost host, Configuration team) =>
+        host.View.Configuration.Teams.Length > 1 && host.Options.FindTeamCaretaker?.Invoke(team.All) is { } silo
+            ? silo.Equals(host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress)
+            : host.Caretaker.IsHere();
 
     private async Task RunAsync(CancellationToken stop)
     {
         try
         {
-            await CollectAsync(stop);
+            await (host.Caretaker.IsHere() ? CollectAsync(stop) : Task.CompletedTask);
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)
         {
@@ -60,7 +68,11 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
         try
         {
             var counts = await host.Registers.Client.Sweeper.EraseDeletedAsync(
-                host.Options.ErasePrefix, host.Options.TombstoneAge, SweepRests.For(host.Options.EraseInterval), stop);
+                host.Options.ErasePrefix,
+                host.Options.TombstoneAge,
+                SweepRests.For(host.Options.EraseInterval),
+                team => IsOwn(host, team),
+                stop);
             LogErased(counts.Erased, counts.TooYoung, counts.Incomplete, counts.Promises, counts.Repaired);
             if (counts.Denied is { } reason && !_wasDenied)
             {

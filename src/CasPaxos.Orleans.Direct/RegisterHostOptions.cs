@@ -58,6 +58,9 @@ internal sealed record RegisterHostOptions(string Name, Func<IServiceProvider, I
     /// </summary>
     public Func<SiloAddress?>? FindCaretaker { get; init; }
 
+    /// <summary>Returns the silo that sweeps one of several teams. Without one, the cluster's caretaker does.</summary>
+    public Func<SlotSet, SiloAddress?>? FindTeamCaretaker { get; init; }
+
     /// <inheritdoc cref="ClusterSlots.OpenAsync" path="/*[self::summary or self::exception]"/>
     public Task<OpenedCluster> OpenAsync(IServiceProvider services, CancellationToken cancellationToken) =>
         ClusterSlots.OpenAsync(

@@ -206,7 +206,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
     /// <exception cref="AcceptorUnavailableException">No quorum of acceptors answered.</exception>
     public Task<ErasureCounts> EraseDeletedAsync(
         string prefix, TimeSpan tombstoneAge, CancellationToken cancellationToken = default) =>
-        Sweeper.EraseDeletedAsync(prefix, tombstoneAge, yieldFor: TimeSpan.Zero, cancellationToken);
+        Sweeper.EraseDeletedAsync(prefix, tombstoneAge, yieldFor: TimeSpan.Zero, isOwn: null, cancellationToken);
 
     /// <summary>
     /// Erases deleted registers repeatedly, until it is cancelled. After a failure, the next sweep tries again.

@@ -68,6 +68,10 @@ internal static class ServiceHost
             TombstoneAge = options.TombstoneAge,
             EraseInterval = options.EraseInterval,
             FindCaretaker = () => services.GetRequiredService<AcceptorMap>().FindCaretaker(),
+            FindTeamCaretaker = team => AcceptorMap.FindTeamCaretaker(
+                team,
+                services.GetRequiredService<AcceptorMap>().Silos(),
+                services.GetRequiredService<SiloVersions>().SweepsItsTeam),
         };
     }
 }

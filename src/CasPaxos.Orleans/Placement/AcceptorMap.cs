@@ -66,6 +66,14 @@ internal sealed class AcceptorMap(
     public SiloAddress? FindCaretaker() =>
         Place(new AcceptorAddress(0, 0), All, AcceptorPlacementPolicy.Preferred, Silos());
 
+    /// <summary>Returns the able silo with the team's first slot; null if the team has none.</summary>
+    public static SiloAddress? FindTeamCaretaker(
+        SlotSet team, IEnumerable<LabelledSilo> silos, Predicate<SiloAddress> isAble) => (
+        from silo in silos
+        where silo.Slot is { } slot && team.Contains(slot) && isAble(silo.Address)
+        orderby silo.Slot, silo.Address
+        select silo.Address).FirstOrDefault();
+
     /// <summary>Returns the active silos that can host acceptors, with their labels.</summary>
     public IReadOnlyList<LabelledSilo> Silos()
     {

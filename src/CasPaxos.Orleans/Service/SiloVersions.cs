@@ -53,6 +53,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.JobsAsync"/>, as those of release 0.4 do.</summary>
     public bool TellsJobs(SiloAddress silo) => HasService(silo) && ProtocolOf(silo) >= ProtocolWithJobs;
 
+    /// <summary>False if a silo sweeps only as the caretaker of the cluster, as those of release 0.4 do.</summary>
+    public bool SweepsItsTeam(SiloAddress silo) => TellsJobs(silo);
+
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.
         : FindProperties(silo) is not { } grain ? Versions.Protocol // It has no register service.

@@ -15,16 +15,16 @@ namespace CasPaxos.Registers.Erasing;
 internal sealed class Sweeper(RegisterClient client)
 {
     private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.
+    private int _sweptTeams;
 
     /// <summary>What the last sweeps of the present teams have found.</summary>
     public ErasingBacklog Backlog => client.Configuration.Teams
         .Select(team => _last.GetValueOrDefault(team.Holder.Team)?.Backlog ?? default)
         .Aggregate(static (sum, one) => new(sum.Tombstones + one.Tombstones, sum.Overdue + one.Overdue));
 
-    /// <summary>The teams share the memory, but each has room for an hour of ordinary deletions.</summary>
+    /// <summary>The swept teams share the memory, but each has room for an hour of ordinary deletions.</summary>
     private long TombstonesMax => Math.Max(
-        1_000_000,
-        client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / client.Configuration.Teams.Length);
+        1_000_000, client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / Math.Max(1, _sweptTeams));
 
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
@@ -42,14 +42,16 @@ internal sealed class Sweeper(RegisterClient client)
     }
 
     /// <summary>Does one sweep, which lets users go first for a period; see <see cref="SweepRests"/>.</summary>
+    /// <remarks>It sweeps the teams for which <paramref name="isOwn"/> holds; for null, all.</remarks>
     public async Task<ErasureCounts> EraseDeletedAsync(
-        string prefix, TimeSpan tombstoneAge, TimeSpan yieldFor, CancellationToken cancellationToken)
+        string prefix, TimeSpan tombstoneAge, TimeSpan yieldFor, Predicate<Configuration>? isOwn,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         var (counts, failure) = (default(ErasureCounts), default(ExceptionDispatchInfo));
         var rests = new SweepRests(client.Time, yieldFor);
-        foreach (var team in client.Configuration.Teams)
+        foreach (var team in ChooseTeams(isOwn))
         {
             try
             {
@@ -63,6 +65,19 @@ internal sealed class Sweeper(RegisterClient client)
 
         failure?.Throw();
         return counts;
+    }
+
+    /// <summary>Forgets the other teams, so that they take no memory, and count in no backlog here.</summary>
+    private List<Configuration> ChooseTeams(Predicate<Configuration>? isOwn)
+    {
+        var teams = client.Configuration.Teams.Where(team => isOwn?.Invoke(team) != false).ToList();
+        foreach (var other in _last.Keys.Except(teams.Select(static team => team.Holder.Team)))
+        {
+            _last.TryRemove(other, out _);
+        }
+
+        _sweptTeams = teams.Count;
+        return teams;
     }
 
     private async Task<ErasureCounts> SweepAsync(
@@ -204,7 +219,8 @@ internal sealed class Sweeper(RegisterClient client)
         {
             try
             {
-                var counts = await EraseDeletedAsync("", tombstoneAge, SweepRests.For(interval), cancellationToken);
+                var counts = await EraseDeletedAsync(
+                    "", tombstoneAge, SweepRests.For(interval), isOwn: null, cancellationToken);
                 swept?.Invoke(counts);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)

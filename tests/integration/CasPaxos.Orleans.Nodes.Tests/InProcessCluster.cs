@@ -27,6 +27,9 @@ internal sealed class InProcessCluster(int nodes, int spares = 0) : IAsyncDispos
     /// <summary>Adds to the silos that start from now on.</summary>
     public Action<ISiloBuilder>? Configure { get; set; }
 
+    /// <summary>Replaces the usual init, which makes one team.</summary>
+    public Func<Task<Configuration>>? InitializeAsync { get; set; }
+
     /// <summary>The services of a running silo.</summary>
     public IServiceProvider this[int silo] => _silos[silo].Services;
 
@@ -50,12 +53,14 @@ internal sealed class InProcessCluster(int nodes, int spares = 0) : IAsyncDispos
     public async Task StartAsync(params int[] silos)
     {
         var hosts = silos.Select(silo => _silos[silo] = Build(silo)).ToList();
-        var others = Task.WhenAll(hosts.Skip(1).Select(host => host.StartAsync()));
+        var late = InitializeAsync is null ? 1 : 0; // The usual init needs a silo that has not started.
+        var others = Task.WhenAll(hosts.Skip(late).Select(host => host.StartAsync()));
         await Eventually.HoldsAsync(async () =>
         {
             try
             {
-                _ = _isInitialized ? null : await hosts[0].Services.InitializeCasPaxosAsync();
+                _ = _isInitialized ? null
+                    : await (InitializeAsync?.Invoke() ?? hosts[0].Services.InitializeCasPaxosAsync());
                 return _isInitialized = true;
             }
             catch (SlotStoreException failure) when (failure.MayPass)
@@ -63,7 +68,7 @@ internal sealed class InProcessCluster(int nodes, int spares = 0) : IAsyncDispos
                 return false; // Another node does not listen yet.
             }
         });
-        await Task.WhenAll(others, hosts[0].StartAsync());
+        await Task.WhenAll(hosts.Take(late).Select(host => host.StartAsync()).Append(others));
     }
 
     /// <summary>Starts a silo that must refuse its settings, and returns the reason.</summary>

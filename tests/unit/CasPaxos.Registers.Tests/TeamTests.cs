@@ -139,6 +139,25 @@ public sealed class TeamTests
         Assert.Equal(Keys[..12], await ListAsync());
     }
 
+    [Fact]
+    public async Task A_sweep_of_one_team_neither_erases_nor_counts_the_tombstones_of_the_other()
+    {
+        await FillAsync();
+        await Task.WhenAll(Keys.Select(key => _client.DeleteAsync(key)));
+        await Wait.UntilAsync(() => _stores.Sum(store => store.Inner.Count) == 3 * Keys.Length);
+        await _client.EraseDeletedAsync("k/", TimeSpan.FromDays(1));
+
+        await SweepTeam1Async(TimeSpan.FromDays(1));
+        var counted = _client.Sweeper.Backlog.Tombstones;
+        var counts = await SweepTeam1Async(TimeSpan.Zero);
+
+        Assert.Equal((OfTeam1.Length, OfTeam1.Length), (counted, counts.Erased + counts.Incomplete));
+        Assert.All(_stores[..3], store => Assert.Equal(Keys.Length - OfTeam1.Length, store.Inner.Count));
+
+        Task<ErasureCounts> SweepTeam1Async(TimeSpan age) =>
+            _client.Sweeper.EraseDeletedAsync("k/", age, TimeSpan.Zero, static team => team.Holder.Team == 1, default);
+    }
+
     private RegisterClient NewClient(TimeSpan? timeout = null) => new(
         _first,
         shards: 1,

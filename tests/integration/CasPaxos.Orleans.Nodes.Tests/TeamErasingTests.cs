@@ -1,0 +1,57 @@
+using CasPaxos.Grpc;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Nodes.Tests;
+
+/// <summary>Each team sweeps its own tombstones.</summary>
+[Trait("Category", "Slow")]
+public sealed class TeamErasingTests
+{
+    [Fact]
+    public async Task The_first_node_of_each_team_sweeps_it_and_the_next_one_takes_over()
+    {
+        await using var cluster = new InProcessCluster(nodes: 6);
+        cluster.InitializeAsync = () => MakeTwoTeamsAsync(cluster);
+        cluster.Configure = static silo =>
+            silo.Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.FromMilliseconds(200));
+        await cluster.StartAsync(0, 1, 2, 3, 4, 5);
+        var clients = Enumerable.Range(0, 6)
+            .Select(silo => cluster[silo].GetRequiredService<RegisterHost>().Registers.Client).ToList();
+        var keys = Enumerable.Range(0, 60).Select(static number => new RegisterKey($"k/{number}")).ToList();
+        var second = keys.Count(key => clients[0].Configuration.For(key).All.Contains(3));
+
+        await Task.WhenAll(keys.Select(key => clients[0].PutAsync(key, new byte[1])));
+        await Task.WhenAll(keys.Select(key => clients[0].DeleteAsync(key)));
+
+        await WaitForTombstonesAsync(silo: 0, keys.Count - second);
+        await WaitForTombstonesAsync(silo: 3, second);
+        await cluster.StopAsync(3);
+        await WaitForTombstonesAsync(silo: 4, second);
+
+        Task WaitForTombstonesAsync(int silo, int count) => Eventually.ReachedAsync(
+            () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => found == count);
+    }
+
+    private static async Task<Configuration> MakeTwoTeamsAsync(InProcessCluster cluster)
+    {
+        var peers = new PeerOptions { Security = new() { Secrets = static () => [InProcessCluster.Secret] } };
+        var stores = Enumerable.Range(0, 6)
+            .Select(slot => new GrpcSlotStore(new Uri(cluster.AddressOf(slot)), slot, peers)).ToList();
+        var init = new ClusterInit(PrepareQuorum: null, AcceptQuorum: null, Resume: true, AllowSharedServer: true);
+        try
+        {
+            return await ClusterSlots.InitializeAsync(stores, init with { Teams = 2 }, default);
+        }
+        catch (ClusterException failure)
+        {
+            throw SlotStoreException.From(failure);
+        }
+        finally
+        {
+            OpenedCluster.Close(stores);
+        }
+    }
+}
