@@ -3,6 +3,7 @@ using CasPaxos.Erasing;
 using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Registers.Roots;
@@ -87,7 +88,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         _options.Validate();
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
-        Counter = new OperationCounter(_time);
+        (Counter, Background) = (new OperationCounter(_time), new BackgroundBudget(_time));
         (Lister, Slots, Sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;
@@ -271,6 +272,8 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
     internal SlotAccess Slots { get; }
 
     internal Sweeper Sweeper { get; }
+
+    internal BackgroundBudget Background { get; }
 
     internal PartStore Parts { get; }
 

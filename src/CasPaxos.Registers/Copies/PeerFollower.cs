@@ -1,5 +1,6 @@
 using CasPaxos.Copies;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 
 namespace CasPaxos.Registers.Copies;
 
@@ -15,7 +16,8 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     /// <summary>To store the position costs a commit. After a kill, so much time is compared again.</summary>
     private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
 
-    private readonly UsersFirst _users = new(time);
+    /// <summary>The team survives no further loss until it has caught up, so it waits for no other job.</summary>
+    private readonly UsersFirst _users = new(new BackgroundBudget(time));
     private long? _position;
     private long? _stored;
     private long? _storedAt;

@@ -6,6 +6,7 @@ using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Proposers;
 using CasPaxos.Roots;
 
@@ -14,6 +15,9 @@ namespace CasPaxos.Registers.Erasing;
 /// <summary>Erases deleted registers, and rows that hold only a promise (rules 15, 16 and 20).</summary>
 internal sealed class Sweeper(RegisterClient client)
 {
+    /// <summary>It is enough for several 100,000 tombstones.</summary>
+    private static readonly TimeSpan PatienceMax = TimeSpan.FromMinutes(20);
+
     private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.
     private int _sweptTeams;
 
@@ -25,6 +29,12 @@ internal sealed class Sweeper(RegisterClient client)
     /// <summary>The swept teams share the memory, but each has room for an hour of ordinary deletions.</summary>
     private long TombstonesMax => Math.Max(
         1_000_000, client.Options.Memory.ProposerBytes / TombstoneSweep.BytesPerTombstone / Math.Max(1, _sweptTeams));
+
+    /// <summary>Returns for how long a regular sweep yields. Whoever wants them often must not get long ones.</summary>
+    public static TimeSpan PatienceFor(TimeSpan interval) => interval < PatienceMax / 2 ? 2 * interval : PatienceMax;
+
+    /// <summary>Frees what the sweeps have seen, when another process has taken them over.</summary>
+    public void Forget() => _last.Clear();
 
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
@@ -41,7 +51,7 @@ internal sealed class Sweeper(RegisterClient client)
         return (((Effect.Erasure)await host.RunAsync().WaitAsync(cancellationToken)).Result, host.Denied);
     }
 
-    /// <summary>Does one sweep, which lets users go first for a period; see <see cref="SweepRests"/>.</summary>
+    /// <summary>Does one sweep, which lets users go first for a period; see <see cref="PatienceFor"/>.</summary>
     /// <remarks>It sweeps the teams for which <paramref name="isOwn"/> holds; for null, all.</remarks>
     public async Task<ErasureCounts> EraseDeletedAsync(
         string prefix, TimeSpan tombstoneAge, TimeSpan yieldFor, Predicate<Configuration>? isOwn,
@@ -50,12 +60,12 @@ internal sealed class Sweeper(RegisterClient client)
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentOutOfRangeException.ThrowIfLessThan(tombstoneAge, TimeSpan.Zero);
         var (counts, failure) = (default(ErasureCounts), default(ExceptionDispatchInfo));
-        var rests = new SweepRests(client.Time, yieldFor);
+        var users = UsersFirst.ForWriter(client.Background, yieldFor);
         foreach (var team in ChooseTeams(isOwn))
         {
             try
             {
-                counts = await SweepAsync(team, prefix, tombstoneAge, rests, counts, cancellationToken);
+                counts = await SweepAsync(team, prefix, tombstoneAge, users, counts, cancellationToken);
             }
             catch (AcceptorUnavailableException outage)
             {
@@ -81,7 +91,7 @@ internal sealed class Sweeper(RegisterClient client)
     }
 
     private async Task<ErasureCounts> SweepAsync(
-        Configuration team, string prefix, TimeSpan tombstoneAge, SweepRests rests, ErasureCounts counts,
+        Configuration team, string prefix, TimeSpan tombstoneAge, UsersFirst users, ErasureCounts counts,
         CancellationToken cancellationToken)
     {
         var last = _last.GetValueOrDefault(team.Holder.Team);
@@ -122,7 +132,7 @@ internal sealed class Sweeper(RegisterClient client)
             }
 
             erasing.AllListed(page.Answered == page.Asked);
-            counts = await EraseAllAsync(deleted, erasing, rests, counts, cancellationToken);
+            counts = await EraseAllAsync(deleted, erasing, users, counts, cancellationToken);
             counts = counts with
             {
                 Promises = counts.Promises + await ErasePromisesAsync(sweep, page.Configuration, cancellationToken),
@@ -164,20 +174,22 @@ internal sealed class Sweeper(RegisterClient client)
     private async Task<ErasureCounts> EraseAllAsync(
         List<(RegisterKey Key, Position Tombstone)> deleted,
         ErasingPace pace,
-        SweepRests rests,
+        UsersFirst users,
         ErasureCounts counts,
         CancellationToken cancellationToken)
     {
         for (var done = 0; done < deleted.Count;)
         {
-            var (size, began) = (rests.Limit(pace.Next()), client.Time.GetTimestamp());
+            var size = users.LimitChanges(pace.Next());
             if (size == 0)
             {
                 return counts with { Incomplete = counts.Incomplete + deleted.Count - done };
             }
 
-            var erasures = await Task.WhenAll(
-                deleted.Skip(done).Take(size).Select(one => EraseOneAsync(one.Key, one.Tombstone, cancellationToken)));
+            var batch = deleted.Skip(done).Take(size);
+            var erasures = await users.RunAsync(
+                () => Task.WhenAll(batch.Select(one => EraseOneAsync(one.Key, one.Tombstone, cancellationToken))),
+                cancellationToken);
             var results = Array.ConvertAll(erasures, erasure => erasure.Result);
             pace.Ended(results);
             counts = results.Aggregate(counts, Count) with
@@ -185,7 +197,6 @@ internal sealed class Sweeper(RegisterClient client)
                 Denied = counts.Denied ?? Array.Find(erasures, one => one.Result == ErasureResult.Denied).Denied,
             };
             done += results.Length;
-            await Task.Delay(rests.After(client.Time.GetElapsedTime(began)), client.Time, cancellationToken);
         }
 
         return counts;
@@ -220,7 +231,7 @@ internal sealed class Sweeper(RegisterClient client)
             try
             {
                 var counts = await EraseDeletedAsync(
-                    "", tombstoneAge, SweepRests.For(interval), isOwn: null, cancellationToken);
+                    "", tombstoneAge, PatienceFor(interval), isOwn: null, cancellationToken);
                 swept?.Invoke(counts);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)

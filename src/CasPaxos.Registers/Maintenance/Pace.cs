@@ -1,5 +1,6 @@
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Copies;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -35,7 +36,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private static readonly TimeSpan CountAfter = TimeSpan.FromSeconds(10);
 
     private readonly long _began = time.GetTimestamp();
-    private readonly UsersFirst _users = new(time);
+    private UsersFirst _users = new(new BackgroundBudget(time));
     private RegisterClient? _cluster;
     private TimeSpan _pageBegan;
     private TimeSpan _reported;
@@ -53,14 +54,15 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
     /// <summary>Makes a job without a rate take only what the users of a cluster leave. It must write little.</summary>
-    public void YieldTo(RegisterClient registers) => _cluster = rate is null ? registers : null;
+    public void YieldTo(RegisterClient registers) =>
+        (_cluster, _users) = (rate is null ? registers : null, new(registers.Background));
 
     /// <summary>Sets how many registers the job will handle.</summary>
     public void Expect(long total) => Volatile.Write(ref _total, total);
 
     /// <summary>Counts the registers of a query beside the job, until the result is disposed.</summary>
     public IAsyncDisposable? Count(RegisterClient registers, ListQuery query) =>
-        report is null ? null : new Background(stop => CountAsync(registers, query, stop));
+        report is null ? null : new Counting(stop => CountAsync(registers, query, stop));
 
     /// <summary>Records a page, and waits until the next one may begin.</summary>
     public async Task AddAsync(int registers, long bytes, CancellationToken cancellationToken)
@@ -157,12 +159,12 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         }
     }
 
-    private sealed class Background : IAsyncDisposable
+    private sealed class Counting : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
         private readonly Task _work;
 
-        public Background(Func<CancellationToken, Task> work) => _work = work(_stop.Token);
+        public Counting(Func<CancellationToken, Task> work) => _work = work(_stop.Token);
 
         public async ValueTask DisposeAsync()
         {

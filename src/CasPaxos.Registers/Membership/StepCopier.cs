@@ -2,6 +2,7 @@ using CasPaxos.Copies;
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Teams;
 
@@ -23,8 +24,10 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
     private readonly StepListing _listing = new(registers, options);
     private readonly Dictionary<int, long> _failedAt = [];
-    private readonly UsersFirst _users = new(registers.Time);
     private readonly RoomCheck _room = new(registers, options);
+
+    /// <summary>The copy may restore a lost replica, so it waits for no other job.</summary>
+    private readonly UsersFirst _users = new(new BackgroundBudget(registers.Time));
 
     private TimeProvider Time => registers.Time;
 

@@ -4,6 +4,7 @@ using CasPaxos.Copies;
 using CasPaxos.Grpc.Tests.Cuts;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
@@ -99,7 +100,7 @@ public sealed class BulkTests
     {
         await using var cluster = await FillAsync(1);
         var (time, node) = (new SkippingTime(), JournalOf(cluster, 0));
-        var users = new UsersFirst(time);
+        var users = new UsersFirst(new BackgroundBudget(time));
         await users.RestAsync(node, epoch: 1, TimeSpan.FromMilliseconds(10), default);
 
         var (busy, idle) = (await PageAsync(writes: 200), await PageAsync(writes: 2));

@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Erasing;
 using Microsoft.Extensions.Time.Testing;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
@@ -12,15 +13,25 @@ public sealed class ErasingPaceTests
     [InlineData(0, 32, 40)]
     [InlineData(19, 32, 40)]
     [InlineData(20, 256, 0)]
-    public void A_sweep_rests_only_in_its_first_minutes(int minutes, int batch, int rest)
+    public async Task A_sweep_rests_only_in_its_first_minutes(int minutes, int batch, int rest)
     {
         var time = new FakeTimeProvider();
-        var rests = new SweepRests(time, SweepRests.Background);
-
+        var budget = new BackgroundBudget(time);
+        var users = UsersFirst.ForWriter(budget, Sweeper.PatienceFor(TimeSpan.FromHours(1)));
         time.Advance(TimeSpan.FromMinutes(minutes));
 
-        Assert.Equal((batch, 1, 0), (rests.Limit(256), rests.Limit(1), rests.Limit(0)));
-        Assert.Equal(TimeSpan.FromMilliseconds(rest), rests.After(TimeSpan.FromMilliseconds(10)));
+        var run = users.RunAsync(WorkAsync, default);
+
+        Assert.Equal((batch, 1, 0), (users.LimitChanges(256), users.LimitChanges(1), users.LimitChanges(0)));
+        Assert.Equal((rest == 0, TimeSpan.FromMilliseconds(rest)), (run.IsCompleted, budget.Charge(TimeSpan.Zero)));
+        time.Advance(TimeSpan.FromMilliseconds(rest));
+        Assert.True(await run);
+
+        Task<bool> WorkAsync()
+        {
+            time.Advance(TimeSpan.FromMilliseconds(10));
+            return Task.FromResult(true);
+        }
     }
 
     [Fact]

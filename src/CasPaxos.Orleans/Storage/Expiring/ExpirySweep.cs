@@ -1,6 +1,7 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Background;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
@@ -13,7 +14,6 @@ internal sealed class ExpirySweep(
     ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes, ExemptStates exempt)
 {
     private const int PageRows = 250;
-    private const int ChangesAtOnce = 32;
 
     /// <summary>While nothing is due, it waits so many times as long as a sweep has worked.</summary>
     private const int IdleFactor = 1000;
@@ -25,6 +25,8 @@ internal sealed class ExpirySweep(
 
     /// <summary>When that sweep was due. If the record has another time, another silo has swept meanwhile.</summary>
     private long _due;
+
+    private BackgroundBudget Budget => registers.Find<HostedRegisters>()?.Client.Background ?? new(registers.Time);
 
     /// <summary>Sweeps if it is time.</summary>
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
@@ -46,7 +48,7 @@ internal sealed class ExpirySweep(
         [
             .. from scope in keeper.Settings.ListScopes()
                where !waiting.Exists(one => one.Prefix == scope.Prefix)
-               select new Pass(scope),
+               select new Pass(scope, UsersFirst.ForWriter(Budget, patience: TimeSpan.MaxValue)),
         ];
         foreach (var pass in passes)
         {
@@ -66,7 +68,7 @@ internal sealed class ExpirySweep(
     private static long FindNext(Pass pass, long now)
     {
         var age = pass.Scope.ShortestAge;
-        var idle = Math.Min(Math.Min(age, IdleFactor * (long)pass.Work.TotalMilliseconds), pass.FirstDue - now);
+        var idle = Math.Min(Math.Min(age, IdleFactor * (long)pass.Users.Worked.TotalMilliseconds), pass.FirstDue - now);
         return now + Math.Max(idle, Math.Min(ExpiryRules.RenewalAge(age), IntervalMax));
     }
 
@@ -92,7 +94,8 @@ internal sealed class ExpirySweep(
     {
         while (pass.Query is { } query)
         {
-            var page = await PaceAsync(pass, registers.ListAsync(query, cancellationToken), cancellationToken);
+            var page = await pass.Users.RunAsync(
+                () => registers.ListAsync(query, cancellationToken), cancellationToken);
             var record = await keeper.ReadAsync(cancellationToken);
             if (keeper.FindRest(record) is not null)
             {
@@ -127,12 +130,13 @@ internal sealed class ExpirySweep(
             }
         }
 
-        foreach (var some in work.Chunk(ChangesAtOnce))
+        foreach (var some in work.Chunk(pass.Users.LimitChanges(PageRows)))
         {
             var changing = some.Select(one => one.Fate.NextMark is { } mark
                 ? changes.RemarkAsync(one.State.Register, one.State.Stored, mark, stop)
                 : changes.DeleteAsync(one.State.Register, one.State.Stored, stop));
-            foreach (var (outcome, (_, fate)) in (await PaceAsync(pass, Task.WhenAll(changing), stop)).Zip(some))
+            var outcomes = await pass.Users.RunAsync(() => Task.WhenAll(changing), stop);
+            foreach (var (outcome, (_, fate)) in outcomes.Zip(some))
             {
                 pass.Count(outcome, fate);
             }
@@ -165,17 +169,7 @@ internal sealed class ExpirySweep(
         }
     }
 
-    private async Task<T> PaceAsync<T>(Pass pass, Task<T> request, CancellationToken cancellationToken)
-    {
-        var began = registers.Time.GetTimestamp();
-        var result = await request;
-        var took = registers.Time.GetElapsedTime(began);
-        pass.Work += took;
-        await Task.Delay(UsersFirst.RestAfter(took), registers.Time, cancellationToken);
-        return result;
-    }
-
-    private sealed class Pass(SweepScope scope)
+    private sealed class Pass(SweepScope scope, UsersFirst users)
     {
         public SweepScope Scope => scope;
 
@@ -196,7 +190,7 @@ internal sealed class ExpirySweep(
 
         public long Failed { get; set; }
 
-        public TimeSpan Work { get; set; }
+        public UsersFirst Users => users;
 
         public void Keep(long due) => (Expiring, FirstDue) = (Expiring + 1, Math.Min(FirstDue, due));
 

@@ -1,0 +1,34 @@
+namespace CasPaxos.Registers.Background;
+
+/// <summary>
+/// The time that all background work of a client shares. Each batch is paid for with a rest, and the rests follow each
+/// other. So several jobs together take no more from the users than one, and each gets its turn.
+/// </summary>
+internal sealed class BackgroundBudget(TimeProvider time)
+{
+    /// <summary>A busier machine needs longer for a batch, and so gets longer rests.</summary>
+    private const int RestFactor = 4;
+
+    /// <summary>A batch that has waited for a silent node must not stop all jobs for long.</summary>
+    private static readonly TimeSpan RestMax = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private (long Since, TimeSpan Owed) _debt = (time.GetTimestamp(), TimeSpan.Zero);
+
+    public TimeProvider Time => time;
+
+    /// <summary>Records a batch that has just ended, and returns how long its job must wait.</summary>
+    public TimeSpan Charge(TimeSpan worked)
+    {
+        var rest = RestFactor * worked < RestMax ? RestFactor * worked : RestMax;
+        lock (_gate)
+        {
+            var now = time.GetTimestamp();
+            var left = _debt.Owed - time.GetElapsedTime(_debt.Since, now);
+
+            // A batch that ran during another one's rest has taken that time from the users.
+            _debt = (now, left > TimeSpan.Zero ? left + (rest / RestFactor) + rest : rest);
+            return _debt.Owed;
+        }
+    }
+}
