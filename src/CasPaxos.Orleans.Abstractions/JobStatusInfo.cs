@@ -3,7 +3,8 @@ namespace CasPaxos.Orleans;
 /// <summary>One background job of a silo, such as erasing or the backup, since the start of that silo.</summary>
 /// <param name="Name">Its name, which the log and the health check use too.</param>
 /// <param name="RunsOn">
-/// <c>every silo</c>; <c>caretaker</c> if one chosen silo runs it; <c>lease</c> if the silos compete for each run.
+/// <c>every silo</c>; <c>caretaker</c> if one chosen silo of the cluster, or of each team, runs it; <c>lease</c> if
+/// the silos compete for each run.
 /// </param>
 [GenerateSerializer, Immutable, Alias("caspaxos.JobStatusInfo")]
 public sealed record JobStatusInfo([property: Id(0)] string Name, [property: Id(1)] string RunsOn)

@@ -17,16 +17,31 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     private ErasingBacklog _backlog;
     private bool _wasDenied;
 
-    public static BackgroundJob Of(RegisterHost host) =>
-        new($"erasing ({host.Options.Name})", host.Options.EraseInterval, new ErasingJob(host, host.Logger).RunAsync)
+    public static BackgroundJob Of(RegisterHost host)
+    {
+        var job = new ErasingJob(host, host.Logger);
+        return new($"erasing ({host.Options.Name})", host.Options.EraseInterval, job.RunAsync)
         {
-            Place = JobPlace.Caretaker(() => host.Caretaker.IsHere()
-                || (host.IsOpen && host.View.Configuration.Teams.Any(team => IsOwn(host, team)))),
+            Place = JobPlace.Caretaker(
+                () => host.Caretaker.IsHere() || (host.IsOpen && host.View.Configuration.Teams.Any(job.IsOwn))),
+            StandBy = job.ForgetBacklog,
             IsDue = () => host.IsOpen && host.View.CanList, // Slots in grain storage cannot list deleted registers.
             LogFailure = static _ => { }, // Each of the two sweeps logs its own event.
         };
+    }
 
-    private static bool IsOwn(RegisterHost host, Configuration team) =>
+    /// <summary>A former caretaker must not go on reporting a backlog that another one has erased.</summary>
+    private void ForgetBacklog()
+    {
+        if (_backlog != default)
+        {
+            _backlog = default;
+            host.Registers.Client.Sweeper.Forget();
+            ErasingTelemetry.Record(host.Options.Name, _backlog);
+        }
+    }
+
+    private bool IsOwn(Configuration team) =>
         host.View.Configuration.Teams.Length > 1 && host.Options.FindTeamCaretaker?.Invoke(team.All) is { } silo
             ? silo.Equals(host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress)
             : host.Caretaker.IsHere();
@@ -70,8 +85,8 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
             var counts = await host.Registers.Client.Sweeper.EraseDeletedAsync(
                 host.Options.ErasePrefix,
                 host.Options.TombstoneAge,
-                SweepRests.For(host.Options.EraseInterval),
-                team => IsOwn(host, team),
+                Sweeper.PatienceFor(host.Options.EraseInterval),
+                IsOwn,
                 stop);
             LogErased(counts.Erased, counts.TooYoung, counts.Incomplete, counts.Promises, counts.Repaired);
             if (counts.Denied is { } reason && !_wasDenied)

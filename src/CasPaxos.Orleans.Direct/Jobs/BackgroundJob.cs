@@ -11,6 +11,9 @@ internal sealed record BackgroundJob(string Name, TimeSpan Interval, Func<Cancel
     /// <summary>Returns false to skip a run, which then counts neither as a success nor as a failure.</summary>
     public Func<bool> IsDue { get; init; } = static () => true;
 
+    /// <summary>Called instead of a run while another silo has the job.</summary>
+    public Action? StandBy { get; init; }
+
     /// <summary>False to wait for one interval before the first run.</summary>
     public bool StartsAtOnce { get; init; }
 

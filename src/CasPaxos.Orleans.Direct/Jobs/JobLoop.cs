@@ -106,6 +106,7 @@ internal sealed partial class JobLoop(
         {
             if (!job.Place.IsHere())
             {
+                job.StandBy?.Invoke();
                 _failures = null;
             }
             else if (job.IsDue())

@@ -80,7 +80,8 @@ public sealed class JobRunnerTests : IDisposable
     public void A_job_survives_a_failing_choice_of_its_silo_and_leaves_no_alarm_when_it_moves()
     {
         bool? isHere = null;
-        _runner.Add(Job with { Place = JobPlace.Caretaker(() => isHere!.Value) }).Start();
+        var standBys = 0;
+        _runner.Add(Job with { Place = JobPlace.Caretaker(() => isHere!.Value), StandBy = () => standBys++ }).Start();
 
         Pass(7, Step);
         Assert.True(Assert.Single(_runner.Describe()).IsFailing);
@@ -89,7 +90,7 @@ public sealed class JobRunnerTests : IDisposable
         Assert.Equal((0, 0, 0), (_runs, _runner.Describe().Length, _health.All.Length));
         isHere = true;
         Pass(1, Step);
-        Assert.Equal(1, _runs);
+        Assert.Equal((1, 1), (_runs, standBys));
     }
 
     [Fact]

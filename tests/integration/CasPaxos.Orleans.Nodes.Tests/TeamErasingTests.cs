@@ -1,5 +1,7 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Partitions;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -43,11 +45,11 @@ public sealed class TeamErasingTests
         var init = new ClusterInit(PrepareQuorum: null, AcceptQuorum: null, Resume: true, AllowSharedServer: true);
         try
         {
-            return await ClusterSlots.InitializeAsync(stores, init with { Teams = 2 }, default);
+            return (await ClusterSlots.InitializeAsync(stores, init with { Teams = 2 }, default)).Configuration;
         }
         catch (ClusterException failure)
         {
-            throw SlotStoreException.From(failure);
+            throw new SlotStoreException(failure.Message, failure.MayPass);
         }
         finally
         {
