@@ -50,7 +50,7 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
             var followers = Enumerable.Range(0, count).Select(static _ => new EmptyFollower()).ToList();
             var running = Task.WhenAll(followers.Zip(_shop.Running, (one, at) => one.RunAsync(at.Services, end.Task)));
             await await Task.WhenAny(running, Task.WhenAll(followers.Select(one => one.Loop.CatchUpAsync(default))));
-            await MeasureWritesAsync($"{count} followers");
+            await MeasureWritesAsync($"{count} followers", rounds: 1);
             end.SetResult();
             await running;
         }
@@ -84,12 +84,12 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         await DeployAsync(0, ShopCluster.WithQueries(database: null));
         await DeployAsync(1, ShopCluster.WithQueries(database: null));
         await DeployAsync(2, ShopCluster.WithQueries(database: null));
-        await MeasureWritesAsync("3 views");
+        await MeasureWritesAsync("3 views", Load.Rounds);
         await DeployAsync(1, static _ => { });
         await DeployAsync(2, static _ => { });
-        await MeasureWritesAsync("1 view");
+        await MeasureWritesAsync("1 view", Load.Rounds);
         await DeployAsync(0, static _ => { });
-        await MeasureWritesAsync("no view");
+        await MeasureWritesAsync("no view", Load.Rounds);
     }
 
     private Task DeployAsync(int node, Action<ISiloBuilder> build)
@@ -129,11 +129,12 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         }
     }
 
-    private async Task MeasureWritesAsync(string name)
+    private async Task MeasureWritesAsync(string name, int rounds)
     {
         await Task.WhenAll(_shop.Running.Select(silo => silo.Services.GetService(typeof(Orleans.IGrainView<ShopDb>)))
             .OfType<Orleans.IGrainView<ShopDb>>().Select(static view => view.CatchUpAsync()));
-        foreach (var keys in (int[])[Math.Min(states, 10_000) / Load.Writers * Load.Writers, Load.Writers])
+        int[] sizes = [Math.Min(states, 10_000) / Load.Writers * Load.Writers, Load.Writers];
+        foreach (var keys in sizes.SelectMany(size => Enumerable.Repeat(size, rounds)))
         {
             var orders = new GrainState<Order>[keys];
             await Parallel.ForAsync(0, keys, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (key, stop) =>
