@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.Chaos.Application;
 
 /// <summary>
 /// Grains that are made and cleared, with a view of them and trimmed journals. The requests are "begin VISIT",
-/// "end VISIT", "tally GRAIN" and "rows".
+/// "end VISIT", "score GRAIN" and "rows".
 /// </summary>
 internal sealed class Visits : IFeature
 {
@@ -32,8 +32,8 @@ internal sealed class Visits : IFeature
         }
 
         var (grains, id) = (services.GetRequiredService<IGrainFactory>(), Features.Parse(number));
-        return verb == "tally"
-            ? $"{await grains.GetGrain<ITallyGrain>(id).AddAsync()}"
+        return verb == "score"
+            ? $"{await grains.GetGrain<IScoreGrain>(id).AddAsync()}"
             : $"{await grains.GetGrain<IVisitGrain>(id).SetAsync(isOpen: verb == "begin")}";
     }
 }
@@ -66,7 +66,7 @@ public sealed class VisitGrain([PersistentState("visit")] IPersistentState<Visit
 }
 
 [GenerateSerializer]
-public sealed class Tally
+public sealed class Score
 {
     [Id(0)]
     public long Sum { get; set; }
@@ -74,13 +74,13 @@ public sealed class Tally
     public void Apply(NumberAdded added) => Sum += added.Number;
 }
 
-public interface ITallyGrain : IGrainWithIntegerKey
+public interface IScoreGrain : IGrainWithIntegerKey
 {
     /// <returns>True if the state is the sum of all events.</returns>
     Task<bool> AddAsync();
 }
 
-public sealed class TallyGrain : JournaledGrain<Tally, NumberAdded>, ITallyGrain
+public sealed class ScoreGrain : JournaledGrain<Score, NumberAdded>, IScoreGrain
 {
     public async Task<bool> AddAsync()
     {

@@ -95,8 +95,8 @@ internal sealed class SoakLoad(EventCluster cluster, HttpClient http, int rate)
         await CallAsync(Features.Streams, $"publish s{grain} {number}");
         await CallAsync(Features.Jobs, $"{job} {DateTimeOffset.UtcNow.AddSeconds(2):O}");
         await CallAsync(Features.Reminders, Random.Shared.Next(2) == 0 ? $"add {grain} {number}" : $"clear {grain}");
-        var isSum = await CallAsync(Features.Visits, $"tally {grain}") == bool.TrueString;
-        Require(isSum, $"Tally {grain} is not the sum of its events.");
+        var isSum = await CallAsync(Features.Visits, $"score {grain}") == bool.TrueString;
+        Require(isSum, $"Score {grain} is not the sum of its events.");
     }
 
     private async Task<string> CallAsync(string workload, string request)
