@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Coordination;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -52,6 +53,16 @@ internal sealed class SiloOutages(IServiceProvider services)
         }
 
         await call;
+    }
+
+    /// <summary>
+    /// Lets a poll wait for events, but around an eviction only briefly. Orleans then deactivates the queues whose
+    /// directory entries were on the dead silo, and holds their appends back until the poll has ended.
+    /// </summary>
+    public Task WaitForEventsAsync(Signal changed, TimeSpan timeout)
+    {
+        var evicted = Volatile.Read(ref _evicted).Token;
+        return changed.WaitAsync(changed.Count, HadOutage(Stopwatch.GetTimestamp()) ? QuickPause : timeout, evicted);
     }
 
     /// <summary>True if the application ends a subscription after a failure, so that nothing is sent again.</summary>

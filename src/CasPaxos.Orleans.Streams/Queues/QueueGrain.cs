@@ -34,6 +34,8 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     private QueueKeeper _keeper = null!;
     private IDisposable? _gauges;
 
+    private SiloOutages Outages => field ??= services.GetRequiredService<SiloOutages>();
+
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
         var number = this.GetPrimaryKeyLong(out var provider);
@@ -119,7 +121,7 @@ internal abstract partial class QueueGrain(IServiceProvider services, ILogger<Qu
     {
         if (from >= _log.State.Next && _subscribed.Count == 0)
         {
-            await _changed.WaitAsync(_changed.Count, PollTime, CancellationToken.None);
+            await Outages.WaitForEventsAsync(_changed, PollTime);
         }
 
         var page = await ReadAsync(from);

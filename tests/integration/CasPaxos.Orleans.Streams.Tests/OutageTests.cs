@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
 using Orleans.Streams;
 using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
@@ -59,6 +60,18 @@ public sealed class OutageTests : IAsyncLifetime
 
         await Assert.ThrowsAsync<SiloUnavailableException>(() => plain);
         Assert.False(reentrant.IsCompleted);
+    }
+
+    [Fact]
+    public async Task An_eviction_ends_a_poll_that_waits_for_events()
+    {
+        var outages = _cluster.Silo.GetRequiredService<SiloOutages>();
+        var poll = outages.WaitForEventsAsync(new(new FakeTimeProvider()), TimeSpan.FromSeconds(2));
+        Assert.False(poll.IsCompleted);
+
+        await outages.InterruptAsync();
+
+        await Eventually.HoldsAsync(() => Task.FromResult(poll.IsCompletedSuccessfully));
     }
 
     [Fact]
