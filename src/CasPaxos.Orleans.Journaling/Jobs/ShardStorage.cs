@@ -27,8 +27,10 @@ internal sealed class ShardStorage(JournalId id, IJournalStorage journal, ShardW
     public async ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default)
     {
         var shard = await journal.GetMetadataAsync(cancellationToken);
-        if (shard is not null && shards.IsDisputed(id, shard) && await writer.ReclaimAsync(cancellationToken))
+        if (shard is not null && shards.IsDisputed(id, shard))
         {
+            // Read again even if this fails: the writer may have reclaimed the shard and appended to it meanwhile.
+            await writer.ReclaimAsync(cancellationToken);
             shard = await journal.GetMetadataAsync(cancellationToken);
         }
 
