@@ -1,4 +1,3 @@
-using System.Buffers;
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
@@ -18,9 +17,12 @@ namespace CasPaxos.Sqlite.Storage;
 /// </remarks>
 internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
 {
+    /// <summary>A scan takes more rows than its page has, because some of them may be deleted ones.</summary>
+    private const int SpareRows = 16;
+
     private readonly Lock _gate = new();
-    private Dictionary<RegisterKey, AcceptorRow?> _young = [];
-    private Dictionary<RegisterKey, AcceptorRow?> _old = [];
+    private RecentGeneration _young = new();
+    private RecentGeneration _old = new();
     private StoredIdentity _identity = identity;
     private AcceptorState _state = state;
     private long _generation;
@@ -91,7 +93,7 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
                 }
                 else
                 {
-                    _young[key] = row;
+                    _young.Set(key, row);
                 }
             }
         }
@@ -105,19 +107,19 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     {
         lock (_gate)
         {
-            (_old, _young) = (_young, []);
+            (_old, _young) = (_young, new());
             _generation++;
         }
 
-        return [.. _old.OrderBy(static row => row.Key)];
+        return _old.ToOrderedArray();
     }
 
     /// <summary>Returns the generations that have a row of a register. Only for the writer.</summary>
     public (bool IsYoung, bool IsOld) FindGenerations(RegisterKey key) =>
-        (_young.ContainsKey(key), _old.ContainsKey(key));
+        (_young.Rows.ContainsKey(key), _old.Rows.ContainsKey(key));
 
     /// <summary>Returns the value of a register in the young generation, if any. Only for the writer.</summary>
-    public ReadOnlyMemory<byte> FindYoungValue(RegisterKey key) => _young.GetValueOrDefault(key)?.Value ?? default;
+    public ReadOnlyMemory<byte> FindYoungValue(RegisterKey key) => _young.Rows.GetValueOrDefault(key)?.Value ?? default;
 
     /// <summary>Looks up the rows of a batch, all at the same moment.</summary>
     public RecentView View(IReadOnlyList<AcceptorCall> batch)
@@ -137,34 +139,29 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
         }
     }
 
-    /// <summary>Looks up all rows that a scan may need, at the same moment.</summary>
+    /// <summary>Looks up the rows that the next page of a scan may need, at the same moment.</summary>
     public RecentView View(ScanRequest request)
     {
-        RecentRow[] copy;
-        RecentView view;
-        int count;
-
-        // The writer waits for this lock, and copying the rows is much faster than comparing their keys.
+        var (rows, most) = (new Dictionary<RegisterKey, AcceptorRow?>(), request.Limit + SpareRows);
         lock (_gate)
         {
-            count = _old.Count + _young.Count;
-            copy = ArrayPool<RecentRow>.Shared.Rent(count);
-            ((ICollection<RecentRow>)_old).CopyTo(copy, 0);
-            ((ICollection<RecentRow>)_young).CopyTo(copy, _old.Count);
-            view = new RecentView(_state, [], _generation, Ceiling);
+            var end = _old.CopyTo(rows, request, most);
+            end = _young.CopyTo(rows, request with { Through = end ?? request.Through }, most) ?? end;
+            return new RecentView(_state, rows, _generation, Ceiling) { End = end };
         }
+    }
 
-        foreach (var (key, row) in copy.AsSpan(0, count))
+    /// <summary>Returns about so many of the rows, and the number of rows for which each of them stands.</summary>
+    public (List<RecentRow> Rows, int Stride) Sample(int count)
+    {
+        lock (_gate)
         {
-            if (key.Text.StartsWith(request.Prefix, StringComparison.Ordinal)
-                && !(key <= request.After) && !(key > request.Through))
-            {
-                view.Rows[key] = row;
-            }
-        }
+            var stride = 1 + ((_old.Rows.Count + _young.Rows.Count) / count);
+            var old = _old.Rows.Where(row => IsChosen(row) && !_young.Rows.ContainsKey(row.Key));
+            return ([.. old, .. _young.Rows.Where(IsChosen)], stride);
 
-        ArrayPool<RecentRow>.Shared.Return(copy, clearArray: true);
-        return view;
+            bool IsChosen(RecentRow _) => Random.Shared.Next(stride) == 0;
+        }
     }
 
     /// <summary>
@@ -181,7 +178,7 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
     }
 
     private bool Find(RegisterKey key, out AcceptorRow? row) =>
-        _young.TryGetValue(key, out row) || _old.TryGetValue(key, out row);
+        _young.Rows.TryGetValue(key, out row) || _old.Rows.TryGetValue(key, out row);
 }
 
 /// <summary>Some of the recent rows at one moment.</summary>
@@ -192,11 +189,15 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
 internal sealed record RecentView(
     AcceptorState State, Dictionary<RegisterKey, AcceptorRow?> Rows, long Generation, long Ceiling)
 {
+    /// <summary>The view says nothing about the keys above this one; null if it covers all requested keys.</summary>
+    public RegisterKey? End { get; init; }
+
     /// <summary>Replaces the outdated rows of a page, and adds those that the table does not have.</summary>
+    /// <remarks>The page of the table must not reach beyond the <see cref="End"/>.</remarks>
     public ScanPage Merge(ScanPage table, ScanRequest request)
     {
         var floors = PromiseMemory.Listed(new Floors(State.Floor, State.VersionFloor), Ceiling);
-        RegisterKey? last = table.Complete ? null : table.Rows[^1].Key; // Later rows belong to the next page.
+        RegisterKey? last = table.Complete ? End : table.Rows[^1].Key; // Later rows belong to the next page.
         var within = Rows.Where(row => !(row.Key > last)).ToDictionary();
         if (within.Count == 0)
         {
@@ -217,6 +218,6 @@ internal sealed record RecentView(
             page.Add(all[page.Count]);
         }
 
-        return new ScanPage(page, table.Complete && page.Count == all.Count) { Floors = floors };
+        return new ScanPage(page, last is null && page.Count == all.Count) { Floors = floors };
     }
 }

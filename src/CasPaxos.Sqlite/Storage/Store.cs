@@ -18,7 +18,7 @@ namespace CasPaxos.Sqlite.Storage;
 /// </summary>
 internal sealed class Store : IDisposable
 {
-    private const int SkippedRowsMax = 10_000;
+    private const int SkippedRowsMax = 1_000;
     private const long ReaderCacheBytes = 2 * 1024 * 1024;
     private const int ReadersMax = 2;
 
@@ -229,13 +229,14 @@ internal sealed class Store : IDisposable
     {
         for (var limit = request.Limit; ;)
         {
-            var recent = Recent.View(request);
+            var recent = Recent.View(request with { Limit = limit });
             if (recent.State.Epoch != request.Epoch)
             {
                 throw new StoreException($"its configuration epoch is {recent.State.Epoch}, not {request.Epoch}.");
             }
 
-            var table = await ScanAsync(session => session.Registers.Scan(request with { Limit = limit }));
+            var covered = request with { Limit = limit, Through = recent.End ?? request.Through };
+            var table = await ScanAsync(session => session.Registers.Scan(covered));
             if (!Recent.IsCurrent(recent))
             {
                 continue;
@@ -247,8 +248,9 @@ internal sealed class Store : IDisposable
                 return page;
             }
 
-            // All rows of this page were erased recently. Each further page costs a look at all recent rows.
-            (request, limit) = (request with { After = table.Rows[^1].Key }, Math.Min(8 * limit, SkippedRowsMax));
+            // All rows of this page were erased recently. Many more may follow.
+            request = request with { After = table.Complete ? recent.End : table.Rows[^1].Key };
+            limit = Math.Max(request.Limit, Math.Min(8 * limit, SkippedRowsMax));
         }
     }
 

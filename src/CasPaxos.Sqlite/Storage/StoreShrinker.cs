@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using CasPaxos.Registers.Acceptors;
+using CasPaxos.Acceptors;
 using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;
@@ -54,13 +54,13 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
             return;
         }
 
-        // A busy store moves its recent rows by itself, and should not wait while they are copied.
-        var recent = store.Recent.View([]);
-        (var isQuiet, _generation) = (recent.Generation == _generation, recent.Generation);
-        recent = isQuiet ? store.Recent.View(new ScanRequest(Epoch: 0, Prefix: "", After: null, Limit: 1)) : recent;
+        // A busy store moves its recent rows by itself.
+        var generation = store.Recent.View([]).Generation;
+        (var isQuiet, _generation) = (generation == _generation, generation);
+        var (sample, stride) = isQuiet ? store.Recent.Sample(Samples) : ([], 1);
         var (used, outdated, gapShare) = await store.ReadAsync(session => (
             UsedBytes(session.Connection),
-            EstimateOutdated(session.Connection, recent),
+            stride * CountOutdated(session.Connection, sample),
             LargeTablePacker.EstimateGapShare(session.Connection)));
         var gaps = (used * gapShare) + outdated; // Recent deletions leave their gaps when they move.
         var hasGaps = gaps >= Math.Max(GainMin / 2, used * LargeTablePacker.GapShareMin);
@@ -68,7 +68,7 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         (var shrinks, _wasWasteful) = (isWasteful && _wasWasteful, isWasteful);
         if (shrinks)
         {
-            await MoveRecentAsync(recent, outdated);
+            await MoveRecentAsync(generation, stride * sample.Count, outdated);
             await (hasGaps ? PackAsync() : Task.CompletedTask);
             await FreeAsync();
         }
@@ -80,14 +80,10 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
     private static long BytesOf(Connection connection, string pages) =>
         LogFormat.PageBytes * long.Parse(connection.Ask($"PRAGMA {pages}")!, CultureInfo.InvariantCulture);
 
-    /// <summary>Estimates how much smaller the tables become when the recent rows move into them.</summary>
-    private static long EstimateOutdated(Connection connection, RecentView recent)
+    /// <summary>Returns how much smaller the tables become when these recent rows move into them.</summary>
+    private static long CountOutdated(Connection connection, List<KeyValuePair<RegisterKey, AcceptorRow?>> rows)
     {
-        var rows = recent.Rows.ToArray();
-        Random.Shared.Shuffle(rows);
-        var sample = rows[..Math.Min(Samples, rows.Length)];
-        var bytes = sample.Sum(row => StoredBytes(row.Key) - (row.Value?.Value.Length ?? 0));
-        return bytes <= 0 ? 0 : bytes * rows.Length / sample.Length;
+        return Math.Max(0, rows.Sum(row => StoredBytes(row.Key) - (row.Value?.Value.Length ?? 0)));
 
         // SQLite knows the length of a value without reading it.
         long StoredBytes(RegisterKey key) => long.Parse(
@@ -136,15 +132,15 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
     /// Only further changes move recent rows. In a quiet store, a small tombstone would leave the large row of its
     /// register in the table for good.
     /// </summary>
-    private async Task MoveRecentAsync(RecentView recent, long outdated)
+    private async Task MoveRecentAsync(long generation, int count, long outdated)
     {
         if (outdated < StepBytes)
         {
             return;
         }
 
-        var rows = (int)Math.Clamp(4 * StepBytes * recent.Rows.Count / outdated, 1, StepRowsMax);
-        while (store.Recent.View([]).Generation < recent.Generation + 2)
+        var rows = (int)Math.Clamp(4 * StepBytes * count / outdated, 1, StepRowsMax);
+        while (store.Recent.View([]).Generation < generation + 2)
         {
             await StepAsync(transaction => transaction.HurriedRows = rows);
         }
