@@ -33,6 +33,8 @@ internal sealed class LargeTable(Connection connection)
         DROP TABLE large;
         """;
 
+    private const int IdColumn = 7;
+
     private readonly Statement _read = connection.Prepare($"SELECT {RegisterTable.Columns} FROM large WHERE id = ?1");
     private readonly Statement _insert = connection.Prepare(
         $"INSERT INTO large ({RegisterTable.Columns}, padding) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, zeroblob(?8))");
@@ -45,6 +47,32 @@ internal sealed class LargeTable(Connection connection)
         """);
 
     private readonly Statement _delete = connection.Prepare("DELETE FROM large WHERE id = ?1");
+    private readonly Statement _scan = connection.Prepare(
+        $"SELECT {RegisterTable.Columns}, id FROM large WHERE id >= ?1 ORDER BY id");
+
+    private long? _scanned;
+
+    /// <summary>
+    /// Returns a statement that stands at a row; null if the row is missing. Rows that were loaded or copied lie in the
+    /// order of their keys, and then need no search. Call <see cref="EndScan"/> after the last one.
+    /// </summary>
+    public Statement? Seek(long id)
+    {
+        if (id != _scanned + 1)
+        {
+            _scan.Reset();
+            _scan.Bind(1, id);
+        }
+
+        _scanned = _scan.Step() ? _scan.Number(IdColumn) : null;
+        return _scanned == id ? _scan : null;
+    }
+
+    public void EndScan()
+    {
+        _scan.Reset();
+        _scanned = null;
+    }
 
     /// <summary>Reads a row; <see cref="AcceptorRow.Lost"/> if it is missing, damaged or of another key.</summary>
     public AcceptorRow Read(long id, ReadOnlySpan<byte> key, Ballot? valueOnlyOf)

@@ -143,17 +143,24 @@ internal sealed class RegisterTable(Connection connection)
                     return new ScanPage(rows, Complete: false);
                 }
 
-                var row = Follow(_scan, key, valueOnlyOf: null);
+                var found = _scan.IsNumber(ValueColumn) ? _large.Seek(_scan.Number(ValueColumn)) : _scan;
+                if (found is null || !IsIntact(found, key, out var promised, out var accepted, out var value))
+                {
+                    rows.Add(ToScanned(register, AcceptorRow.Lost, request));
+                    continue;
+                }
 
                 // Count the whole value even if only its head is returned, because SQLite reads all of it. The limit
                 // keeps the transaction short.
-                bytes += row.Value.Length;
-                rows.Add(ToScanned(register, row, request));
+                bytes += value.Length;
+                value = request.WithValues ? value : value[..Math.Min(value.Length, RecordHead.BytesMax)];
+                rows.Add(new ScannedRow(register, accepted, value.ToArray(), promised));
             }
         }
         finally
         {
             _scan.Reset();
+            _large.EndScan();
         }
 
         return new ScanPage(rows, Complete: true);
@@ -169,15 +176,10 @@ internal sealed class RegisterTable(Connection connection)
         row.Promised);
 
     /// <summary>Reads and checks the <see cref="Columns"/> of the current row of a statement.</summary>
-    public static AcceptorRow ReadRow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf)
-    {
-        var promised = new Ballot(statement.Number(0), new ProposerId(statement.Id(1)));
-        var accepted = new Ballot(statement.Number(2), new ProposerId(statement.Id(3)));
-        var value = statement.Bytes(ValueColumn);
-        return statement.Number(5) == ChecksumOf(key, promised, accepted, value)
+    public static AcceptorRow ReadRow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf) =>
+        IsIntact(statement, key, out var promised, out var accepted, out var value)
             ? new AcceptorRow(promised, accepted, (valueOnlyOf ?? accepted) == accepted ? value.ToArray() : default)
             : AcceptorRow.Lost;
-    }
 
     /// <summary>Binds the <see cref="Columns"/> to the first parameters of a statement.</summary>
     public static Statement Bind(Statement statement, ReadOnlySpan<byte> key, AcceptorRow row) => statement
@@ -212,6 +214,15 @@ internal sealed class RegisterTable(Connection connection)
     public static Ballot ReadBallot(ReadOnlySpan<byte> bytes) => new(
         BinaryPrimitives.ReadInt64LittleEndian(bytes),
         new ProposerId(new Guid(bytes[sizeof(long)..BallotBytes], bigEndian: true)));
+
+    private static bool IsIntact(
+        Statement row, ReadOnlySpan<byte> key, out Ballot promised, out Ballot accepted, out ReadOnlySpan<byte> value)
+    {
+        promised = new Ballot(row.Number(0), new ProposerId(row.Id(1)));
+        accepted = new Ballot(row.Number(2), new ProposerId(row.Id(3)));
+        value = row.Bytes(ValueColumn);
+        return row.Number(5) == ChecksumOf(key, promised, accepted, value);
+    }
 
     private AcceptorRow Follow(Statement statement, ReadOnlySpan<byte> key, Ballot? valueOnlyOf) =>
         statement.IsNumber(ValueColumn)

@@ -5,17 +5,27 @@ namespace CasPaxos.Sqlite.Storage;
 /// <summary>A prepared statement. Parameters count from 1, columns from 0, as in SQLite.</summary>
 internal sealed class Statement(Connection connection, sqlite3_stmt handle) : IDisposable
 {
+    /// <summary>Only the user of a statement disposes of it, so the handle outlives each call.</summary>
+    private nint Pointer =>
+        handle.IsClosed ? throw new ObjectDisposedException(nameof(Statement)) : handle.DangerousGetHandle();
+
     /// <summary>Binds a number.</summary>
     public Statement Bind(int parameter, long value)
     {
-        connection.Check(raw.sqlite3_bind_int64(handle, parameter, value));
+        connection.Check(NativeStatement.BindNumber(Pointer, parameter, value));
         return this;
     }
 
     /// <summary>Binds bytes. SQLite copies them.</summary>
-    public Statement Bind(int parameter, ReadOnlySpan<byte> value)
+    public unsafe Statement Bind(int parameter, ReadOnlySpan<byte> value)
     {
-        connection.Check(raw.sqlite3_bind_blob(handle, parameter, value));
+        // An empty span has no address, which SQLite would take for NULL.
+        fixed (byte* bytes = value.IsEmpty ? " "u8 : value)
+        {
+            connection.Check(
+                NativeStatement.BindBytes(Pointer, parameter, bytes, value.Length, NativeStatement.Transient));
+        }
+
         return this;
     }
 
@@ -75,13 +85,17 @@ internal sealed class Statement(Connection connection, sqlite3_stmt handle) : ID
     public void Reset() => _ = raw.sqlite3_reset(handle);
 
     /// <summary>Returns true if a column of the current row has a number.</summary>
-    public bool IsNumber(int column) => raw.sqlite3_column_type(handle, column) == raw.SQLITE_INTEGER;
+    public bool IsNumber(int column) => NativeStatement.TypeOf(Pointer, column) == raw.SQLITE_INTEGER;
 
     /// <summary>Reads a number from the current row.</summary>
-    public long Number(int column) => raw.sqlite3_column_int64(handle, column);
+    public long Number(int column) => NativeStatement.Number(Pointer, column);
 
     /// <summary>Reads bytes from the current row. They are valid until the next step.</summary>
-    public ReadOnlySpan<byte> Bytes(int column) => raw.sqlite3_column_blob(handle, column);
+    public unsafe ReadOnlySpan<byte> Bytes(int column)
+    {
+        var bytes = NativeStatement.Bytes(Pointer, column);
+        return bytes == null ? [] : new ReadOnlySpan<byte>(bytes, NativeStatement.Length(Pointer, column));
+    }
 
     /// <summary>Reads an id from the current row. Returns an empty id if the column does not have 16 bytes.</summary>
     public Guid Id(int column) => Bytes(column) is { Length: 16 } bytes ? new Guid(bytes, bigEndian: true) : default;

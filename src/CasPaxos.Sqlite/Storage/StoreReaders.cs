@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
@@ -12,14 +10,17 @@ namespace CasPaxos.Sqlite.Storage;
 internal sealed class StoreReaders : IDisposable
 {
     private readonly Func<StoreSession> _open;
-    private readonly BlockingCollection<IRead> _waiting = [];
+
+    /// <summary>Also the lock. A BlockingCollection would spin after each read, which doubles its cost.</summary>
+    private readonly Queue<IRead> _waiting = [];
     private readonly List<Thread> _threads = [];
     private readonly int _waitingMax;
+    private bool _isClosed;
 
     /// <summary>Starts the threads. Each opens its connection at its first read.</summary>
     /// <param name="open">Opens a connection.</param>
     /// <param name="most">The greatest number of concurrent reads. Further ones wait.</param>
-    /// <param name="waitingMax">About the greatest number of waiting reads. Further ones are refused.</param>
+    /// <param name="waitingMax">The greatest number of waiting reads. Further ones are refused.</param>
     /// <exception cref="StoreException">There are no threads for them.</exception>
     public StoreReaders(Func<StoreSession> open, int most, int waitingMax)
     {
@@ -49,20 +50,18 @@ internal sealed class StoreReaders : IDisposable
     /// <exception cref="StoreException">The read failed, too many wait, or the store was closed.</exception>
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read)
     {
-        if (_waiting.Count >= _waitingMax)
-        {
-            return Task.FromException<T>(
-                new StoreException($"{_waitingMax} reads already wait for its disk, which is the limit."));
-        }
-
         var waiting = new Read<T>(read);
-        try
+        lock (_waiting)
         {
-            _waiting.Add(waiting);
-        }
-        catch (InvalidOperationException)
-        {
-            waiting.Fail(new StoreException("it was closed."));
+            if (_isClosed || _waiting.Count >= _waitingMax)
+            {
+                return Task.FromException<T>(new StoreException(_isClosed
+                    ? "it was closed."
+                    : $"{_waitingMax} reads already wait for its disk, which is the limit."));
+            }
+
+            _waiting.Enqueue(waiting);
+            Monitor.Pulse(_waiting);
         }
 
         return waiting.Task;
@@ -71,17 +70,36 @@ internal sealed class StoreReaders : IDisposable
     /// <summary>Finishes all waiting reads, and closes the connections.</summary>
     public void Dispose()
     {
-        _waiting.CompleteAdding();
+        lock (_waiting)
+        {
+            _isClosed = true;
+            Monitor.PulseAll(_waiting);
+        }
+
         foreach (var thread in _threads)
         {
             thread.Join();
         }
     }
 
+    /// <returns>Null after the last read.</returns>
+    private IRead? Take()
+    {
+        lock (_waiting)
+        {
+            while (_waiting.Count == 0 && !_isClosed)
+            {
+                Monitor.Wait(_waiting);
+            }
+
+            return _waiting.TryDequeue(out var read) ? read : null;
+        }
+    }
+
     private void Run()
     {
         StoreSession? session = null;
-        foreach (var read in _waiting.GetConsumingEnumerable())
+        while (Take() is { } read)
         {
             try
             {

@@ -28,6 +28,7 @@ public sealed class PackingTests
             (after, through) = after < through ? (after, through) : (0, LargeTablePacker.FindLastId(table.Connection));
             after = LargeTablePacker.Step(table.Connection, after, through);
             Assert.Equal(model.Select(Describe), model.Select((_, key) => Describe(table.Rows.Read(KeyOf(key)))));
+            AssertListedAsRead(table.Rows, count: model.Count(static row => row is not null));
             Assert.Equal(
                 $"{model.Count(static row => row?.Value.Length > 512)}",
                 table.Connection.Ask("SELECT count(*) FROM large"));
@@ -60,6 +61,25 @@ public sealed class PackingTests
         Assert.Equal(Describe(RowOf(1, 1_000)), Describe(table.Rows.Read(KeyOf(1))));
         Assert.Equal("3", table.Connection.Ask("SELECT min(id) FROM large"));
     });
+
+    [Fact]
+    public Task A_listing_shows_only_the_missing_large_rows_as_lost() => UseAsync(table =>
+    {
+        Fill(table.Rows, bytes: 1_000, deletesOneIn: Keys);
+        table.Connection.Execute($"DELETE FROM large WHERE id IN (102, 105, 106, {Keys - 1}, {Keys})");
+
+        AssertListedAsRead(table.Rows, count: Keys - 1);
+        Assert.Same(AcceptorRow.Lost, table.Rows.Read(KeyOf(101)));
+    });
+
+    private static void AssertListedAsRead(RegisterTable table, int count)
+    {
+        var rows = table.Scan(new(Epoch: 1, Prefix: "", After: null, Keys) { WithValues = true }).Rows;
+        Assert.Equal(count, rows.Count);
+        Assert.Equal(
+            rows.Select(row => Describe(table.Read(row.Key))),
+            rows.Select(static row => Describe(new(row.Promised, row.AcceptedBallot, row.Value))));
+    }
 
     private static RegisterKey KeyOf(int number) => new($"key/{number}");
 
