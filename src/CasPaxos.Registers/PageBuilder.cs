@@ -95,6 +95,8 @@ internal sealed class PageBuilder(ListQuery query, Configuration configuration)
     private static ListedRegister Whole(RegisterKey key, ScannedRow row)
     {
         var record = RecordCodec.Decode(row.Value);
-        return new ListedRegister(key, record.View.ETag) { Value = record.Payload, Fence = record.Fence };
+
+        // The rows of a reply share their bytes. A caller that keeps one value must not keep them all.
+        return new ListedRegister(key, record.View.ETag) { Value = record.Payload.ToArray(), Fence = record.Fence };
     }
 }

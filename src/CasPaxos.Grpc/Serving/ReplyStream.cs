@@ -31,20 +31,11 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
     /// <summary>Writes a page of rows.</summary>
     /// <param name="page">The page.</param>
     /// <param name="inPieces">True if the client can join the pieces of a long value.</param>
-    public Task EndAsync(ScanPage page, bool inPieces) => EndAsync(
+    public Task EndAsync(ScanPage page, bool inPieces) => CanPack(page) ? EndPackedAsync(page) : EndAsync(
         [.. page.Rows.SelectMany(row => WireRows.Split(row, inPieces ? PartBytes : int.MaxValue))],
         static (Row row) => row,
         static row => row.Key.Length + row.Value.Length,
-        part => new Reply
-        {
-            Rows = new Rows
-            {
-                Rows_ = { part },
-                Complete = page.Complete,
-                Floor = page.Floors.Ballot.ToWire(),
-                VersionFloor = page.Floors.Version,
-            },
-        });
+        part => ToReply(page, new Rows { Rows_ = { part } }));
 
     /// <summary>Writes a list of items, in as many replies as necessary.</summary>
     /// <param name="items">All items of the answer.</param>
@@ -77,6 +68,32 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
         }
 
         await EndAsync(toReply(part));
+    }
+
+    private static Reply ToReply(ScanPage page, Rows part, bool hasMore = false)
+    {
+        part.Complete = page.Complete;
+        (part.Floor, part.VersionFloor) = (page.Floors.Ballot.ToWire(), page.Floors.Version);
+        return new Reply { Rows = part, More = hasMore };
+    }
+
+    private bool CanPack(ScanPage page) => conversation.TakesPackedRows && PartBytes >= PackedRows.BytesMax
+        && page.Rows.All(static row => row.Value.Length <= PackedRows.ValueBytesMax);
+
+    private async Task EndPackedAsync(ScanPage page)
+    {
+        var (part, next) = (PackedRows.NewBuffer(page.Rows), 0);
+        do
+        {
+            part.ResetWrittenCount();
+            while (next < page.Rows.Count && PackedRows.TryWrite(page.Rows[next], part))
+            {
+                next++;
+            }
+
+            await EndAsync(ToReply(page, new Rows { Packed = part.WrittenMemory.ToWire() }, next < page.Rows.Count));
+        }
+        while (next < page.Rows.Count);
     }
 
     /// <summary>

@@ -62,7 +62,10 @@ internal sealed class SessionServer(
             var (theirs, ours) = secrets is null
                 ? default
                 : FrameSeals.Derive(secrets(), service, hello, welcome);
-            var conversation = new Conversation(input, output, ours, theirs);
+            var conversation = new Conversation(input, output, ours, theirs)
+            {
+                TakesPackedRows = Parse(Hello.Parser, hello).PackedRows,
+            };
             await ConfirmAsync(conversation, http, end.Token);
             step = $"A session lasts {options.SessionMax.TotalSeconds} s. Open another one.";
             end.CancelAfter(options.SessionMax);

@@ -25,6 +25,9 @@ internal sealed class Conversation(
     /// </summary>
     public SemaphoreSlim Turn { get; } = new(1);
 
+    /// <summary>True if the other side reads <see cref="PackedRows"/>.</summary>
+    public bool TakesPackedRows { get; init; }
+
     /// <summary>Writes a frame; null for an empty one. The caller must hold <see cref="Turn"/>.</summary>
     public async Task WriteAsync(IMessage? message)
     {

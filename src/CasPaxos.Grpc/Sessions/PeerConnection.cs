@@ -34,6 +34,7 @@ internal sealed class PeerConnection(PeerOptions options)
             ConnectCallback = ConnectAsync,
             ConnectTimeout = options.ConnectTimeout,
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+            InitialHttp2StreamWindowSize = 1024 * 1024, // With the usual 64 KiB, a page takes many round trips.
             KeepAlivePingDelay = options.KeepAlive,
             KeepAlivePingTimeout = options.KeepAlive,
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always,

@@ -209,6 +209,7 @@ internal sealed class PeerSession : IDisposable
             Nonce = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(NonceBytes)),
             ProtocolMin = Versions.ProtocolMin,
             ProtocolMax = Versions.Protocol,
+            PackedRows = true,
         }.ToByteString();
         await _call.RequestStream.WriteAsync(new Frame { Body = hello });
         if (!await _call.ResponseStream.MoveNext(_end.Token))

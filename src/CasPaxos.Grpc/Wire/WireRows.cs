@@ -25,13 +25,17 @@ internal static class WireRows
     public static List<ScannedRow> Join(IEnumerable<Reply> replies)
     {
         var (rows, pieces) = (new List<ScannedRow>(), new List<Row>());
-        foreach (var piece in replies.SelectMany(static reply => reply.Rows?.Rows_ ?? []))
+        foreach (var part in replies.Select(static reply => reply.Rows).OfType<Rows>())
         {
-            pieces.Add(piece);
-            if (!piece.Continued)
+            PackedRows.Read(part.Packed.Memory, rows);
+            foreach (var piece in part.Rows_)
             {
-                rows.Add(pieces.Count == 1 ? piece.ToRow() : piece.ToRow() with { Value = Concatenate(pieces) });
-                pieces.Clear();
+                pieces.Add(piece);
+                if (!piece.Continued)
+                {
+                    rows.Add(pieces.Count == 1 ? piece.ToRow() : piece.ToRow() with { Value = Concatenate(pieces) });
+                    pieces.Clear();
+                }
             }
         }
 

@@ -50,20 +50,21 @@ internal static class WireValues
             return CasPaxos.Ballot.Zero;
         }
 
-        if (ballot.Counter < 0)
-        {
-            throw new MalformedException($"A ballot has the counter {ballot.Counter}, but it must not be negative.");
-        }
-
         Span<byte> proposer = stackalloc byte[IdBytes];
         BinaryPrimitives.WriteUInt64BigEndian(proposer, ballot.ProposerHigh);
         BinaryPrimitives.WriteUInt64BigEndian(proposer[sizeof(ulong)..], ballot.ProposerLow);
-        return new CasPaxos.Ballot(ballot.Counter, new ProposerId(new Guid(proposer, bigEndian: true)));
+        return ToBallot(ballot.Counter, proposer);
     }
+
+    public static CasPaxos.Ballot ToBallot(long counter, ReadOnlySpan<byte> proposer) => counter >= 0
+        ? new CasPaxos.Ballot(counter, new ProposerId(new Guid(proposer, bigEndian: true)))
+        : throw new MalformedException($"A ballot has the counter {counter}, but it must not be negative.");
 
     public static ByteString ToWire(this RegisterKey key) => UnsafeByteOperations.UnsafeWrap(key.ToUtf8());
 
-    public static RegisterKey ToKey(this ByteString key) => RegisterKey.TryFromUtf8(key.Span, out var found)
+    public static RegisterKey ToKey(this ByteString key) => ToKey(key.Span);
+
+    public static RegisterKey ToKey(ReadOnlySpan<byte> key) => RegisterKey.TryFromUtf8(key, out var found)
         ? found
         : throw new MalformedException(
             $"A key of {key.Length} bytes is invalid. Keys have 1 to {RegisterKey.BytesMax} bytes of valid UTF-8.");
