@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -20,6 +21,14 @@ internal static class Documents
 
     /// <summary>Returns a document as one line, with its line break.</summary>
     public static byte[] Write(object document) => [.. JsonSerializer.SerializeToUtf8Bytes(document, Options), 10];
+
+    /// <summary>Does the same for many documents, without a copy of each.</summary>
+    public static void Write<T>(T document, IBufferWriter<byte> target)
+    {
+        using var writer = new Utf8JsonWriter(target, new() { Encoder = Options.Encoder, SkipValidation = true });
+        JsonSerializer.Serialize(writer, document, Options);
+        target.Write("\n"u8);
+    }
 
     /// <exception cref="JsonException">The bytes are not such a document.</exception>
     public static T Read<T>(ReadOnlySpan<byte> bytes) =>

@@ -8,7 +8,7 @@ namespace CasPaxos.Registers.Maintenance;
 /// <param name="restart">Discards what was written, and returns an empty stream; null if that is impossible.</param>
 internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream>? restart = null)
 {
-    private const int BufferBytes = 4 * 1024 * 1024;
+    private const int BufferBytes = 256 * 1024;
 
     private Stream _stream = stream;
 
@@ -58,9 +58,9 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
             buffer.ResetWrittenCount();
             foreach (var line in page)
             {
-                var bytes = Documents.Write(KeepsPacked ? line : line.Unpacked());
-                tally.Add(bytes, line);
-                buffer.Write(bytes);
+                var start = buffer.WrittenCount;
+                Documents.Write(KeepsPacked ? line : line.Unpacked(), buffer);
+                tally.Add(buffer.WrittenSpan[start..], line);
                 (line.Unreadable is null ? null : OnUnreadable)?.Invoke(line);
                 if (buffer.WrittenCount >= BufferBytes) // Unpacking can make a page a thousand times as large.
                 {

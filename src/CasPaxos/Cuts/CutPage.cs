@@ -19,6 +19,11 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
         ArgumentNullException.ThrowIfNull(live);
         ArgumentNullException.ThrowIfNull(saved);
         var end = FindEnd([live, saved]);
+        if (saved.Rows.All(row => row.Key > end))
+        {
+            return live;
+        }
+
         var rows = saved.Rows.Concat(live.Rows).DistinctBy(static row => row.Key);
         return new CutPage([.. rows.Where(row => !(row.Key > end)).OrderBy(static row => row.Key)], end is null);
     }
@@ -38,16 +43,19 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
         var answered = pages.Keys.Aggregate(default(SlotSet), static (slots, slot) => slots.With(slot));
         var next = FindEnd(pages.Values);
         var (rows, damaged) = (new List<CutRow>(), new List<RegisterKey>());
-        var registers = pages.SelectMany(static page => page.Value.Rows.Select(row => (Slot: page.Key, Row: row)))
-            .Where(found => !(found.Row.Key > next))
-            .Where(found => IsRead(configuration, found.Row.Key, found.Slot))
-            .GroupBy(static found => found.Row.Key)
-            .OrderBy(static register => register.Key);
-        foreach (var register in registers)
+        Predicate<(int Slot, CutRow Row)> isIgnored = found => !IsRead(configuration, found.Row.Key, found.Slot);
+        foreach (var register in GroupByKey(pages))
         {
-            if (Choose(configuration.For(register.Key), answered, register) is not { } newest)
+            var key = register[0].Row.Key;
+            register.RemoveAll(isIgnored);
+            if (key > next || register.Count == 0)
             {
-                damaged.Add(register.Key);
+                continue;
+            }
+
+            if (Choose(configuration.For(key), answered, register) is not { } newest)
+            {
+                damaged.Add(key);
             }
             else if (!newest.Accepted.IsZero)
             {
@@ -77,12 +85,49 @@ public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
         return half.IsQuorum(slots, half.PrepareQuorum);
     }
 
-    /// <summary>A slot without a row has answered too. A damaged row is no answer (rule 21).</summary>
-    private static CutRow? Choose(
-        Configuration configuration, SlotSet answered, IGrouping<RegisterKey, (int Slot, CutRow Row)> register)
+    /// <summary>Merges the pages. The rows of each key come in the same list, which is then filled again.</summary>
+    private static IEnumerable<List<(int Slot, CutRow Row)>> GroupByKey(IReadOnlyDictionary<int, CutPage> pages)
     {
-        var checksum = new ValueChecksum(register.Key);
-        var (newest, isAmbiguous) = (new CutRow(register.Key, Ballot.Zero, default), false);
+        var cursors = pages.Select(static page => (Slot: page.Key, Rows: InOrder(page.Value.Rows), At: 0)).ToArray();
+        var register = new List<(int Slot, CutRow Row)>();
+        while (true)
+        {
+            RegisterKey? least = null;
+            foreach (var (_, rows, at) in cursors)
+            {
+                least = at < rows.Count && !(least <= rows[at].Key) ? rows[at].Key : least;
+            }
+
+            if (least is null)
+            {
+                yield break;
+            }
+
+            register.Clear();
+            foreach (ref var cursor in cursors.AsSpan())
+            {
+                while (cursor.At < cursor.Rows.Count && cursor.Rows[cursor.At].Key == least)
+                {
+                    register.Add((cursor.Slot, cursor.Rows[cursor.At++]));
+                }
+            }
+
+            yield return register;
+        }
+    }
+
+    /// <summary>A damaged key may be out of order. It must not hide the rows behind it from the merge.</summary>
+    private static IReadOnlyList<CutRow> InOrder(IReadOnlyList<CutRow> rows) =>
+        Enumerable.Range(0, rows.Count).All(i => i == 0 || rows[i - 1].Key < rows[i].Key)
+            ? rows
+            : [.. rows.OrderBy(static row => row.Key)];
+
+    /// <summary>A slot without a row has answered too. A damaged row is no answer (rule 21).</summary>
+    private static CutRow? Choose(Configuration configuration, SlotSet answered, List<(int Slot, CutRow Row)> register)
+    {
+        var key = register[0].Row.Key;
+        var checksum = new ValueChecksum(key);
+        var (newest, isAmbiguous) = (new CutRow(key, Ballot.Zero, default), false);
         foreach (var (slot, row) in register)
         {
             if (!checksum.IsIntact(row.Value.Span, row.Accepted))
