@@ -5,6 +5,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Erasing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -18,6 +19,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     private const int UsedStates = 1000;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultPatience = Sweeper.PatienceFor(new CasPaxosOptions().EraseInterval);
 
     public static Command CreateCommand()
     {
@@ -29,7 +31,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         };
         var onlySweep = new Option<bool>("--sweep")
         {
-            Description = "Measures instead the CPU time of a sweep that finds nothing due. No tombstones are erased.",
+            Description = "Measures instead the CPU time of a sweep that finds nothing due.",
         };
         var command = new Command(
             "expiry",
@@ -38,13 +40,19 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         {
             states, age, onlySweep,
         };
-        command.SetAction(parsed =>
+        command.SetAction(async parsed =>
         {
+            if (!FullCompilation.IsOn)
+            {
+                return await FullCompilation.RunAgainAsync();
+            }
+
             var count = Math.Max(2 * UsedStates, parsed.GetValue(states));
             var after = TimeSpan.FromSeconds(parsed.GetValue(age));
-            return parsed.GetValue(onlySweep)
-                ? RunAsync(count, after, eraseInterval: TimeSpan.Zero, static bench => bench.MeasureSweepAsync())
-                : CompareAsync(count, after);
+            await (parsed.GetValue(onlySweep)
+                ? RunAsync(count, after, static bench => bench.MeasureSweepAsync())
+                : CompareAsync(count, after));
+            return 0;
         });
         return command;
     }
@@ -52,21 +60,16 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     private static async Task CompareAsync(int states, TimeSpan age)
     {
         var ours = 0.0;
-        await RunAsync(states, age, eraseInterval: age / 4, async bench => ours = await bench.MeasureAsync(age));
+        await RunAsync(states, age, async bench => ours = await bench.MeasureAsync(age));
         var peer = await DeleteInPostgresAsync(states);
         Console.WriteLine($"One DELETE in PostgreSQL takes {peer:N1} s. Expiry takes {ours / peer:N0} times that.");
     }
 
-    private static async Task RunAsync(
-        int states, TimeSpan age, TimeSpan eraseInterval, Func<ExpiryBench, Task> measure)
+    private static async Task RunAsync(int states, TimeSpan age, Func<ExpiryBench, Task> measure)
     {
         using var folder = new TemporaryFolder("caspaxos-bench-");
         Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
-
-        // By default, tombstones are kept for an hour. So their erasing begins after the expiry, here only sooner.
-        var kept = TimeSpan.FromMilliseconds(states);
-        var hosts = Array.ConvertAll(
-            nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age, kept, eraseInterval));
+        var hosts = Array.ConvertAll(nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age));
         try
         {
             await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
@@ -98,8 +101,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         return seconds;
     }
 
-    private static IHost NewHost(
-        Uri node, Uri[] nodes, string directory, TimeSpan age, TimeSpan kept, TimeSpan eraseInterval) =>
+    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age) =>
         new HostBuilder().UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .UseCasPaxosCluster(options =>
@@ -109,11 +111,10 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
                 options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                 options.AllowSharedServer = options.AllowAnyFileSystem = true;
             })
-            .Configure<CasPaxosOptions>(options =>
-                (options.TombstoneAge, options.EraseInterval) = (kept, eraseInterval))
+            .Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.Zero)
             .AddCasPaxosGrainStorageAsDefault(options =>
             {
-                options.ExpireAfter = TimeSpan.FromDays(30);
+                (options.ExpireAfter, options.DeleteStateOnClear) = (TimeSpan.FromDays(30), true);
                 options.ExpiryRules.Add(new() { GrainType = "basket", ExpireAfter = age });
             }))
         .Build();
@@ -154,8 +155,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     private async Task<double> MeasureAsync(TimeSpan age)
     {
         var (start, filled) = (await PrepareAsync(), Size());
-        await UseAsync(Task.Delay(3 * Window)); // Compiles the code.
-        var before = await UseAsync(Task.Delay(age / 2)); // Two searches for tombstones fall into this time.
+        await UseAsync(Task.Delay(Window)); // Compiles the code.
+        var before = await UseAsync(Task.Delay(2 * Window));
         await SetPauseAsync(ExpiryPause.None);
         await WaitAsync(record => record.LastSweep?.Expiring >= states / 2 * 2);
 
@@ -170,32 +171,52 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         var p99 = SteadyUsers.Print("expiry", states / 2 / seconds, during);
         Console.WriteLine($"{states / 2:N0} states are gone after {seconds:N0} s. The p99 is {p99 / usual:N2} times.");
 
-        SteadyUsers.Print("erasing", 0, await UseAsync(WaitUntilErasedAsync()));
+        await SetPauseAsync(ExpiryPause.Operator); // With such a short age, it would sweep all the time.
+        var (erasing, _) = await TimeAsync(async () => during = await UseAsync(EraseAsync(DefaultPatience)));
+        p99 = SteadyUsers.Print("erasing", states / 2 / erasing, during);
+        Console.WriteLine($"Their tombstones are gone after {erasing:N0} s. The p99 is {p99 / usual:N2} times.");
 
         await FillAsync("order");
         Console.WriteLine($"A node's file had {filled:N0} bytes, and has {Size():N0} after as many new states.");
+        await MeasureHurryAsync();
         return seconds;
     }
 
-    private async Task WaitUntilErasedAsync()
+    /// <summary>A sweep that has used up its patience no longer yields. Its rate limits the deletions.</summary>
+    private async Task MeasureHurryAsync()
     {
-        var query = new ListQuery("grains/default/basket/") { Limit = 1, IsProbe = true };
-        while ((await registers.ListAsync(query)).Next is not null)
+        var (deleting, _) = await TimeAsync(() => ForEachAsync("order", static async (storage, grain) =>
         {
-            await Task.Delay(1000);
+            var state = new GrainState<List<byte[]>>();
+            await storage.ReadStateAsync("state", grain, state);
+            await storage.ClearStateAsync("state", grain, state);
+        }));
+        var (erasing, _) = await TimeAsync(() => EraseAsync(patience: TimeSpan.Zero));
+        Console.WriteLine(
+            $"At full speed, {states / 2 / deleting:N0} states are cleared in a second, and " +
+            $"{states / 2 / erasing:N0} are erased.");
+    }
+
+    /// <summary>Does the sweep that a silo would do an hour later.</summary>
+    private async Task EraseAsync(TimeSpan patience)
+    {
+        var counts = await registers.Sweeper.EraseDeletedAsync("", TimeSpan.Zero, patience, isOwn: null, default);
+        if (counts.Erased < states / 2)
+        {
+            throw new InvalidOperationException($"The sweep has left some of {states / 2:N0} tombstones: {counts}.");
         }
     }
 
     private long Size() => new FileInfo(Path.Combine(folder, "registers.db")).Length;
 
-    private Task FillAsync(string type) => Parallel.ForAsync(
+    private Task FillAsync(string type) => ForEachAsync(type, static (storage, grain) =>
+        storage.WriteStateAsync("state", grain, new GrainState<List<byte[]>>([Operations.Value(Random.Shared)])));
+
+    private Task ForEachAsync(string type, Func<IGrainStorage, GrainId, Task> work) => Parallel.ForAsync(
         0,
         states / 2,
         new ParallelOptions { MaxDegreeOfParallelism = 256 },
-        async (number, _) => await storages[number % 3].WriteStateAsync(
-            "state",
-            GrainId.Create(type, $"{number:00000000}"),
-            new GrainState<byte[]>(Operations.Value(Random.Shared))));
+        async (number, _) => await work(storages[number % 3], GrainId.Create(type, $"{number:00000000}")));
 
     /// <summary>Each user reads a state and writes it. As with a grain, the users of a state take turns.</summary>
     private Task<long[]> UseAsync(Task meanwhile)
@@ -211,7 +232,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     private async Task UseOneAsync(int number, Task after)
     {
         await after;
-        var (grain, state) = (GrainId.Create("profile", $"{number:00000000}"), new GrainState<byte[]>());
+        var (grain, state) = (GrainId.Create("profile", $"{number:00000000}"), new GrainState<List<byte[]>>());
         await storages[number % 3].ReadStateAsync("state", grain, state);
         await storages[number % 3].WriteStateAsync("state", grain, state);
     }

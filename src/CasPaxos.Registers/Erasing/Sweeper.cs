@@ -103,7 +103,7 @@ internal sealed class Sweeper(RegisterClient client)
         var query = new ListQuery(prefix) { Team = team.Holder.Team };
         do
         {
-            var page = await client.Lister.ScanAsync(query, awaited, isPatient: false, cancellationToken);
+            var page = await ScanAsync(query, awaited, users, cancellationToken);
             awaited = page.Answered; // A slot that does not answer delays only one page.
             var deleted = new List<(RegisterKey Key, Position Tombstone)>();
             foreach (var group in page.Rows)
@@ -146,6 +146,13 @@ internal sealed class Sweeper(RegisterClient client)
         _last[team.Holder.Team] = new LastSweep(
             sweep, laggards, tombstones.End(), tombstones.Backlog, client.Time.GetTimestamp(), counts.Denied != null);
         return counts;
+    }
+
+    /// <summary>A sweep lists all rows, which costs more than its erasures where little is deleted.</summary>
+    private Task<FoundPage> ScanAsync(ListQuery query, SlotSet awaited, UsersFirst users, CancellationToken stop)
+    {
+        query = query with { Limit = users.Limit(query.Limit) };
+        return users.RunAsync(() => client.Lister.ScanAsync(query, awaited, isPatient: false, stop), stop);
     }
 
     private Task<int> ErasePromisesAsync(PromiseSweep sweep, Configuration configuration, CancellationToken stop) =>
