@@ -21,6 +21,7 @@ internal sealed class CatchUp : IAsyncDisposable
     private readonly Func<Configuration, IReadOnlyList<OpenedSlot?>> _open;
     private readonly RegisterClient _registers;
     private readonly RowCopier _copier;
+    private readonly ComparisonTurn _turn;
     private readonly TimeSpan _interval;
     private Task _running = Task.CompletedTask;
     private (Configuration Configuration, int Slot, long At)? _look;
@@ -38,7 +39,7 @@ internal sealed class CatchUp : IAsyncDisposable
         // It asks the stores themselves, so it needs no running silo, and never waits behind the writes of grains.
         _registers = new RegisterClient(
             configuration, shards: 1, (members, _) => [.. open(members).Select(slot => slot?.Acceptor)], static _ => 0);
-        _copier = new RowCopier(_registers);
+        (_copier, _turn) = (new RowCopier(_registers), new ComparisonTurn(Time));
     }
 
     /// <summary>Gets the slot of a peer and the number of rows, after each pass that has copied some.</summary>
@@ -148,7 +149,7 @@ internal sealed class CatchUp : IAsyncDisposable
             {
                 var (follower, pass) = _peers.TryGetValue(peer.Incarnation, out var before)
                     ? before
-                    : (new PeerFollower(peer.Incarnation, _copier, Time), Task.CompletedTask);
+                    : (new PeerFollower(peer.Incarnation, _copier, _turn, Time), Task.CompletedTask);
                 if (pass.IsCompleted && Follows(configuration, own))
                 {
                     var route = new CopyRoute(configuration, store, source, () => FindAnswering(peers, source));

@@ -72,6 +72,9 @@ internal sealed record PurgeState(
 /// <summary>The store of this process, which remembers how far it has followed its peers.</summary>
 internal interface IFollowingStore : IJournaledStore
 {
+    /// <summary>Lists the rows of the store.</summary>
+    Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken);
+
     /// <summary>Returns the stored position in the journal of a peer; null if there is none.</summary>
     Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken);
 

@@ -10,11 +10,14 @@ namespace CasPaxos.Registers.Copies;
 /// </summary>
 /// <param name="incarnation">The store of the peer.</param>
 /// <param name="copier">Shared by the followers of a store.</param>
+/// <param name="turn">Shared too.</param>
 /// <param name="time">The clock.</param>
-internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvider time)
+internal sealed class PeerFollower(Guid incarnation, RowCopier copier, ComparisonTurn turn, TimeProvider time)
 {
     /// <summary>To store the position costs a commit. After a kill, so much time is compared again.</summary>
     private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan TurnInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The team survives no further loss until it has caught up, so it waits for no other job.</summary>
     private readonly UsersFirst _users = new(new BackgroundBudget(time));
@@ -73,6 +76,22 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
         }
     }
 
+    private static IEnumerable<CopiedRow> BallotsOf(ScanPage page) =>
+        page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot));
+
+    /// <summary>It only saves lookups. So a damaged key, which makes it fail, must not stop the comparison.</summary>
+    private static async Task<ScanPage> ListOwnAsync(CopyRoute route, ScanRequest request, CancellationToken stop)
+    {
+        try
+        {
+            return await route.Own.ScanAsync(request, stop);
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return new ScanPage([], Complete: false);
+        }
+    }
+
     private async Task<JournalPage> ReadChangesAsync(CopyRoute route, CancellationToken stop)
     {
         try
@@ -92,17 +111,26 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, TimeProvi
     /// <summary>Compares the next page of all rows. The journal names what changes behind it.</summary>
     private async Task CompareNextAsync(CopyRoute route, IAcceptor peer, CancellationToken stop)
     {
+        // One peer usually suffices to be whole. Two comparisons side by side would both end twice as late.
+        if (!turn.IsFreeFor(incarnation))
+        {
+            await Task.Delay(TurnInterval, time, stop);
+            return;
+        }
+
         var (epoch, began) = (route.Configuration.Epoch, time.GetTimestamp());
         var request = new ScanRequest(epoch, Prefix: "", _comparedThrough, _users.Limit(JournalPage.KeysMax));
-        var page = await peer.ScanAsync(request, stop);
-        List<CopiedRow> rows = [.. page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot))];
-        await CopyAsync(route, rows, left: 0, stop);
-        _comparedThrough = page.Complete ? null : rows[^1].Key;
-        _state = _state with { Compared = page.Complete ? null : _state.Compared + rows.Count };
+        var pages = await Task.WhenAll(peer.ScanAsync(request, stop), ListOwnAsync(route, request, stop));
+        var page = pages[0];
+        await CopyAsync(route, CopyChoice.ExceptHeld(BallotsOf(page), BallotsOf(pages[1])), left: 0, stop);
+        _comparedThrough = page.Complete ? null : page.Rows[^1].Key;
+        _state = _state with { Compared = page.Complete ? null : _state.Compared + page.Rows.Count };
         if (!page.Complete)
         {
             await _users.RestAsync(route.Peer.Store, epoch, time.GetElapsedTime(began), stop);
         }
+
+        turn.OnPage(incarnation, isLast: page.Complete);
     }
 
     private async Task CopyAsync(CopyRoute route, IReadOnlyList<CopiedRow> named, long left, CancellationToken stop)

@@ -49,6 +49,9 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
         }
     }
 
+    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
+        RunAsync(store => store.ScanAsync(request), cancellationToken);
+
     public Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken) => RunAsync(
         store => PageDigest.OfAsync(request, store.ScanAsync, Ballot.CounterLimit(TimeProvider.System.GetUtcNow())),
         cancellationToken);

@@ -49,6 +49,28 @@ internal static class CopyChoice
         return configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Rewrite;
     }
 
+    /// <summary>Returns the rows of a peer's page, except those that the store's own page shows it to hold.</summary>
+    /// <remarks>Both are in the order of their keys. A row that the store's page does not reach is returned.</remarks>
+    public static List<CopiedRow> ExceptHeld(IEnumerable<CopiedRow> named, IEnumerable<CopiedRow> held)
+    {
+        using var own = held.GetEnumerator();
+        var (left, hasOwn) = (new List<CopiedRow>(), own.MoveNext());
+        foreach (var theirs in named)
+        {
+            while (hasOwn && own.Current.Key < theirs.Key)
+            {
+                hasOwn = own.MoveNext();
+            }
+
+            if (!hasOwn || own.Current.Key != theirs.Key || own.Current.Accepted < theirs.Accepted)
+            {
+                left.Add(theirs);
+            }
+        }
+
+        return left;
+    }
+
     /// <summary>Heads are enough, because a head has the checksums of the whole value.</summary>
     public static bool Agree(CopiedRow row, CopiedRow other) =>
         other.Accepted == row.Accepted && HeadOf(other).SequenceEqual(HeadOf(row));

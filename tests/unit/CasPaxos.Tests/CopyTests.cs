@@ -36,6 +36,26 @@ public sealed class CopyTests
     }
 
     [Fact]
+    public void A_comparison_leaves_exactly_the_rows_whose_ballots_the_own_page_lacks()
+    {
+        for (var seed = 0; seed < 300; seed++)
+        {
+            var random = new Random(seed);
+            var (named, held) = (AnyPage(random), AnyPage(random));
+
+            Assert.Equal(
+                named.Where(row => !held.Exists(own => own.Key == row.Key && own.Accepted >= row.Accepted)),
+                CopyChoice.ExceptHeld(named, held));
+        }
+
+        static List<CopiedRow> AnyPage(Random random) =>
+        [
+            .. Enumerable.Range(0, random.Next(10)).Where(_ => random.Next(3) > 0)
+                .Select(key => new CopiedRow(new($"{key}"), B(random.Next(1, 4)))),
+        ];
+    }
+
+    [Fact]
     public void An_erasure_or_a_restart_ends_the_tickets_before_it()
     {
         var ticket = _installs.Begin();

@@ -69,14 +69,27 @@ internal sealed class CatchUpPass
         }
 
         _next = journal.Count;
-        foreach (var change in journal.Skip(_copies.Passes.GetValueOrDefault(peer.Incarnation).Position).Reverse()
-            .DistinctBy(static change => change.Register)
-            .Where(change => !_configuration.IsLeftover(_world.Keys[change.Register], _peer)))
+        var position = _copies.Passes.GetValueOrDefault(peer.Incarnation).Position;
+        var changes = journal.Skip(position).Reverse().DistinctBy(static change => change.Register)
+            .Where(change => !_configuration.IsLeftover(_world.Keys[change.Register], _peer)).ToList();
+        foreach (var change in position == 0 ? CompareAll(changes) : changes)
         {
             _named.Enqueue(change);
         }
 
         Look();
+    }
+
+    /// <summary>Without a position, a store compares a listing of the peer with one of its own rows.</summary>
+    private List<(int Register, Ballot Accepted)> CompareAll(List<(int Register, Ballot Accepted)> theirs)
+    {
+        var own = Enumerable.Range(0, _world.Keys.Length).Select(one => (one, _own.Stored(one).Accepted));
+        var left = CopyChoice.ExceptHeld(ToPage(theirs), ToPage(own));
+        return theirs.FindAll(one => left.Exists(row => row.Key == _world.Keys[one.Register]));
+
+        IEnumerable<CopiedRow> ToPage(IEnumerable<(int Register, Ballot Accepted)> rows) => rows
+            .Where(static one => !one.Accepted.IsZero)
+            .Select(one => new CopiedRow(_world.Keys[one.Register], one.Accepted)).OrderBy(static row => row.Key);
     }
 
     private void Look()

@@ -36,6 +36,14 @@ internal static class CatchUpMutants
             "A store passes a row of a peer that no quorum holds yet.",
             new Patch(Choice, Verdict, "configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Pass")),
         Of(
+            "comparison-ignores-ballots",
+            "A comparison of all rows passes each key of which the store has any row.",
+            new Patch(Choice, " || own.Current.Accepted < theirs.Accepted", "")),
+        Of(
+            "comparison-takes-a-neighbour",
+            "A comparison of all rows takes the store's next row for one that it lacks.",
+            new Patch(Choice, " || own.Current.Key != theirs.Key", "")),
+        Of(
             "whole-one-short",
             "A store calls itself whole although an accept quorum has none of the slots that it has passed.",
             new Patch("core/Wholeness.cs", "half.AcceptQuorum)", "half.AcceptQuorum + 1)")),
