@@ -76,8 +76,10 @@ public sealed class UndoTests(JournalSilos silos)
         await second.StopAsync();
     }
 
-    [Fact]
-    public async Task A_silo_keeps_a_shard_although_the_imported_file_names_its_former_owner()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public async Task A_silo_keeps_a_shard_although_the_imported_file_names_its_former_owner(int delayMax)
     {
         var registers = new MemoryLogs().Registers;
         Undo undo;
@@ -96,7 +98,7 @@ public sealed class UndoTests(JournalSilos silos)
         }
 
         // Nothing makes this silo look for shards again, so only its own next write can meet the import.
-        using var second = await StartAsync(registers, done: null);
+        using var second = await StartAsync(new LateAnswers(registers, delayMax), done: null);
         var shard = await new LogClient(registers).ListAsync("orleans/journals/").SingleAsync();
         var log = new LogClient(registers).GetLog(shard.Name);
         await Eventually.HoldsAsync(async () => (await log.GetStateAsync())!.Version > shard.Version);
@@ -121,5 +123,18 @@ public sealed class UndoTests(JournalSilos silos)
         });
         await host.StartAsync();
         return host;
+    }
+
+    /// <summary>Mixes the steps of the shard's writer with Orleans' look at its owner.</summary>
+    private sealed class LateAnswers(IRegisterClient inner, int millisecondsMax) : DelegatingRegisterClient(inner)
+    {
+        public override async Task<Outcome> ExecuteAsync(
+            RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
+        {
+            await Task.Delay(Random.Shared.Next(4) == 0 ? millisecondsMax : 0, CancellationToken.None);
+            var outcome = await base.ExecuteAsync(key, operation, timeout, cancellationToken);
+            await Task.Delay(Random.Shared.Next(4) == 0 ? millisecondsMax : 0, CancellationToken.None);
+            return outcome;
+        }
     }
 }

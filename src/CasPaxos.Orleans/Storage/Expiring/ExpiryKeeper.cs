@@ -90,7 +90,10 @@ internal sealed class ExpiryKeeper(
     {
         try
         {
-            await registers.ListAsync(new(settings.DataPrefix) { Limit = 1, IsProbe = true }, cancellationToken);
+            // It begins behind the states. Otherwise each store would first pass all that it has recently erased.
+            var behind = new RegisterKey($"{settings.DataPrefix}\U0010FFFF");
+            await registers.ListAsync(
+                new(settings.DataPrefix) { After = behind, Limit = 1, IsProbe = true }, cancellationToken);
             return true;
         }
         catch (Exception failure) when (MoveGate.IsOutage(failure) || failure is AcceptorUnavailableException)
