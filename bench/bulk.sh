@@ -37,7 +37,9 @@ for slot in 0 1 2; do answers $slot live; done
 took=$(seconds caspaxos restore "$work/rows.jsonl" --init)
 report restore "$took" "$loaded"
 rm "$work/rows.jsonl"
+restored=$EPOCHREALTIME
 for slot in 0 1 2; do answers $slot may-stop; done
+report "from then until all nodes are in sync" "$(since "$restored")"
 
 took=$(seconds caspaxos backup "$work/backup.jsonl" --rate 10000000)
 report backup "$took" "$dumped"

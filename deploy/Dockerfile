@@ -2,7 +2,10 @@
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-RUN dotnet publish silo -c Release -o /app/silo && dotnet publish client -c Release -o /app/client
+
+# ReadyToRun compiles ahead of time, so silos start sooner and short commands end sooner.
+RUN dotnet publish silo -c Release -o /app/silo -p:PublishReadyToRun=true \
+    && dotnet publish client -c Release -o /app/client -p:PublishReadyToRun=true
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /app
