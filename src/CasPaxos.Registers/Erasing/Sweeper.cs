@@ -15,7 +15,7 @@ namespace CasPaxos.Registers.Erasing;
 /// <summary>Erases deleted registers, and rows that hold only a promise (rules 15, 16 and 20).</summary>
 internal sealed class Sweeper(RegisterClient client)
 {
-    /// <summary>It is enough for several 100,000 tombstones.</summary>
+    /// <summary>It is enough to list millions of rows, or to erase several 100,000 tombstones.</summary>
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMinutes(20);
 
     private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.

@@ -199,7 +199,7 @@ internal sealed record RecentView(
         var floors = PromiseMemory.Listed(new Floors(State.Floor, State.VersionFloor), Ceiling);
         RegisterKey? last = table.Complete ? End : table.Rows[^1].Key; // Later rows belong to the next page.
         var within = Rows.Where(row => !(row.Key > last)).ToDictionary();
-        if (within.Count == 0)
+        if (within.Count == 0 && table.Rows.Count <= request.Limit)
         {
             return table with { Floors = floors };
         }

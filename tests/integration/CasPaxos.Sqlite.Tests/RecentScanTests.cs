@@ -57,6 +57,23 @@ public sealed class RecentScanTests
         Assert.InRange(view.Rows.Count, 10, 100);
     }
 
+    [Fact]
+    public async Task A_page_behind_erased_rows_keeps_its_limit()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        var large = new string('v', 9_000); // Goes straight into the table.
+        await stores.Acceptor.AskAsync(
+            [.. Enumerable.Range(0, 5).Select(key => AcceptCall($"{KeyOf(key)}", B(2), large))], default);
+        await stores.Acceptor.AskAsync([new(KeyOf(0), TombstoneAt(B(3)))], default);
+        await stores.Acceptor.AskAsync([new(KeyOf(0), new AcceptorRequest.Erase(1, B(3), Version: 0))], default);
+
+        var page = await stores.Acceptor.ScanAsync(new ScanRequest(1, "", null, Limit: 1), default);
+
+        Assert.Equal((KeyOf(1), false), (Assert.Single(page.Rows).Key, page.Complete));
+    }
+
+    private static AcceptorRequest.Accept TombstoneAt(Ballot ballot) => new(1, ballot, (byte[])[1, 2], Ballot.Zero);
+
     private static RegisterKey KeyOf(int number) => new($"k/{number:000}");
 
     /// <summary>Writes or erases a run of neighbours, so that whole pages can consist of erased rows.</summary>
@@ -67,8 +84,7 @@ public sealed class RecentScanTests
         foreach (var key in Enumerable.Range(random.Next(300), random.Next(120)).Where(_ => random.Next(oneIn) == 0)
             .Select(KeyOf))
         {
-            var accept = new AcceptorRequest.Accept(1, ballot, (byte[])[1, 2], Next: Ballot.Zero); // A tombstone.
-            Assert.IsType<AcceptorReply.Accepted>(transaction.Decide(key, accept, now: 0));
+            Assert.IsType<AcceptorReply.Accepted>(transaction.Decide(key, TombstoneAt(ballot), now: 0));
             model[key] = ballot;
         }
 

@@ -174,7 +174,7 @@ public sealed class ShrinkTests
             var page = await stores.Acceptor.ScanAsync(request, default);
             rows.AddRange(page.Rows.Select(static row =>
                 $"{row.Key} {row.AcceptedBallot} {System.IO.Hashing.XxHash3.HashToUInt64(row.Value.Span)}"));
-            (isComplete, request) = (page.Complete, request with { After = page.Rows[^1].Key });
+            (isComplete, request) = (page.Complete, request with { After = page.Complete ? null : page.Rows[^1].Key });
         }
 
         return rows;
