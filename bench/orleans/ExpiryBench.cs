@@ -201,9 +201,9 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     private async Task EraseAsync(TimeSpan patience)
     {
         var counts = await registers.Sweeper.EraseDeletedAsync("", TimeSpan.Zero, patience, isOwn: null, default);
-        if (counts.Erased < states / 2)
+        if (counts.Erased < 0.99 * states / 2) // An erasure that meets a conflict waits for the next sweep.
         {
-            throw new InvalidOperationException($"The sweep has left some of {states / 2:N0} tombstones: {counts}.");
+            throw new InvalidOperationException($"The sweep has left many of {states / 2:N0} tombstones: {counts}.");
         }
     }
 
