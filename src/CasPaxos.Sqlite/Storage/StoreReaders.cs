@@ -11,7 +11,7 @@ internal sealed class StoreReaders : IDisposable
 {
     private readonly Func<StoreSession> _open;
 
-    /// <summary>Also the lock. A BlockingCollection would spin after each read, which doubles its cost.</summary>
+    /// <summary>Also the lock. A BlockingCollection would spin after each read, which wastes CPU time.</summary>
     private readonly Queue<IRead> _waiting = [];
     private readonly List<Thread> _threads = [];
     private readonly int _waitingMax;
