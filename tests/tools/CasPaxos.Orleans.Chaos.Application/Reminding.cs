@@ -13,28 +13,29 @@ internal sealed class Reminding : IFeature
     public async Task<string> AnswerAsync(IServiceProvider services, string[] words)
     {
         var grain = services.GetRequiredService<IGrainFactory>().GetGrain<IRemindedGrain>(Features.Parse(words[1]));
-        return words[0] == "add"
-            ? (await grain.AddAsync(words[2])).ToString("O", CultureInfo.InvariantCulture)
-            : string.Join(' ', await grain.ListAsync(removes: words[0] == "clear"));
+        if (words[0] != "add")
+        {
+            return string.Join(' ', await grain.ListAsync(removes: words[0] == "clear"));
+        }
+
+        // Orleans takes the first tick from the clock of the silo that owns the reminder. The grain may be elsewhere.
+        await grain.AddAsync(words[2]);
+        var row = await services.GetRequiredService<IReminderTable>().ReadRow(grain.GetGrainId(), words[2]);
+        return (row?.StartAt ?? DateTime.UnixEpoch).ToString("u", CultureInfo.InvariantCulture);
     }
 }
 
 public interface IRemindedGrain : IGrainWithIntegerKey
 {
-    /// <returns>The time on the clock of its silo, from which the first tick is counted.</returns>
-    Task<DateTimeOffset> AddAsync(string name);
+    Task AddAsync(string name);
 
     Task<string[]> ListAsync(bool removes);
 }
 
 public sealed class RemindedGrain(Witness witness) : Grain, IRemindedGrain, IRemindable
 {
-    public async Task<DateTimeOffset> AddAsync(string name)
-    {
-        var before = DateTimeOffset.UtcNow;
-        await this.RegisterOrUpdateReminder(name, Timeouts.ReminderPeriod, Timeouts.ReminderPeriod);
-        return new[] { before, DateTimeOffset.UtcNow }.Max();
-    }
+    public Task AddAsync(string name) =>
+        this.RegisterOrUpdateReminder(name, Timeouts.ReminderPeriod, Timeouts.ReminderPeriod);
 
     public async Task<string[]> ListAsync(bool removes)
     {
