@@ -9,7 +9,7 @@ using Orleans.Storage;
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 /// <summary>A lone silo with expiry on registers in memory. The test runs its steps, and sets its clocks.</summary>
-internal sealed class ExpiringSilo : DelegatingRegisterClient, IExpirySilo
+internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, IExpirySilo
 {
     /// <summary>A step is 2 s, and a stamp is renewed after 10 s.</summary>
     public static readonly TimeSpan Age = TimeSpan.FromSeconds(100);
@@ -40,6 +40,9 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IExpirySilo
 
     /// <summary>Replaces the sending of each operation. Its last argument sends the operation.</summary>
     public Func<RegisterKey, Operation, Func<Task<Outcome>>, Task<Outcome>>? Send { get; set; }
+
+    /// <summary>The clock by which a sweep rests.</summary>
+    public new TimeProvider Time { get; set; } = TimeProvider.System;
 
     public string Self => "silo";
 

@@ -30,6 +30,46 @@ public sealed class ExpirySweepTests
         Assert.Equal((13, 0), (third!.Expiring, third.Deleted));
     }
 
+    [Fact]
+    public async Task A_sweep_rests_between_its_deletions_for_twenty_minutes_and_then_no_longer()
+    {
+        await WriteAsync("test", count: 400);
+        await _silo.StepAsync();
+        await _silo.Expiry.Sweep.RunAsync(default);
+        await _silo.SetClockAsync(500_000);
+        var clock = new RestingClock();
+        _silo.Time = clock;
+        _silo.Send = (_, _, send) =>
+        {
+            clock.Pass(seconds: 6);
+            return send();
+        };
+
+        var counts = await _silo.Expiry.Sweep.RunAsync(default);
+
+        Assert.Equal(400, counts!.Deleted);
+        Assert.InRange(clock.LastRest.TotalMinutes, 15, 20);
+    }
+
     private Task WriteAsync(string type, int count) => Task.WhenAll(Enumerable.Range(0, count)
         .Select(number => _silo.Storage.WriteAsync(GrainId.Create(type, $"{number}"), Storages.NewState())));
+
+    private sealed class RestingClock : TimeProvider
+    {
+        private long _seconds;
+
+        public TimeSpan LastRest { get; private set; }
+
+        public override long TimestampFrequency => 1;
+
+        public void Pass(int seconds) => Interlocked.Add(ref _seconds, seconds);
+
+        public override long GetTimestamp() => _seconds;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            LastRest = TimeSpan.FromSeconds(_seconds);
+            return base.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
+    }
 }

@@ -20,6 +20,9 @@ internal sealed class ExpirySweep(
 
     private const long IntervalMax = 30 * 60_000;
 
+    /// <summary>Then a sweep deletes at full speed. Otherwise users could make states faster than they go.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
+
     /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
     private List<Pass>? _passes;
 
@@ -48,7 +51,7 @@ internal sealed class ExpirySweep(
         [
             .. from scope in keeper.Settings.ListScopes()
                where !waiting.Exists(one => one.Prefix == scope.Prefix)
-               select new Pass(scope, UsersFirst.ForWriter(Budget, patience: TimeSpan.MaxValue)),
+               select new Pass(scope, Budget),
         ];
         foreach (var pass in passes)
         {
@@ -68,7 +71,7 @@ internal sealed class ExpirySweep(
     private static long FindNext(Pass pass, long now)
     {
         var age = pass.Scope.ShortestAge;
-        var idle = Math.Min(Math.Min(age, IdleFactor * (long)pass.Users.Worked.TotalMilliseconds), pass.FirstDue - now);
+        var idle = Math.Min(Math.Min(age, IdleFactor * pass.Worked), pass.FirstDue - now);
         return now + Math.Max(idle, Math.Min(ExpiryRules.RenewalAge(age), IntervalMax));
     }
 
@@ -94,7 +97,7 @@ internal sealed class ExpirySweep(
     {
         while (pass.Query is { } query)
         {
-            var page = await pass.Users.RunAsync(
+            var page = await pass.Listing.RunAsync(
                 () => registers.ListAsync(query, cancellationToken), cancellationToken);
             var record = await keeper.ReadAsync(cancellationToken);
             if (keeper.FindRest(record) is not null)
@@ -130,12 +133,12 @@ internal sealed class ExpirySweep(
             }
         }
 
-        foreach (var some in work.Chunk(pass.Users.LimitChanges(PageRows)))
+        foreach (var some in work.Chunk(pass.Changing.LimitChanges(PageRows)))
         {
             var changing = some.Select(one => one.Fate.NextMark is { } mark
                 ? changes.RemarkAsync(one.State.Register, one.State.Stored, mark, stop)
                 : changes.DeleteAsync(one.State.Register, one.State.Stored, stop));
-            var outcomes = await pass.Users.RunAsync(() => Task.WhenAll(changing), stop);
+            var outcomes = await pass.Changing.RunAsync(() => Task.WhenAll(changing), stop);
             foreach (var (outcome, (_, fate)) in outcomes.Zip(some))
             {
                 pass.Count(outcome, fate);
@@ -169,7 +172,7 @@ internal sealed class ExpirySweep(
         }
     }
 
-    private sealed class Pass(SweepScope scope, UsersFirst users)
+    private sealed class Pass(SweepScope scope, BackgroundBudget budget)
     {
         public SweepScope Scope => scope;
 
@@ -190,7 +193,11 @@ internal sealed class ExpirySweep(
 
         public long Failed { get; set; }
 
-        public UsersFirst Users => users;
+        public UsersFirst Listing { get; } = UsersFirst.ForWriter(budget, patience: TimeSpan.MaxValue);
+
+        public UsersFirst Changing { get; } = UsersFirst.ForWriter(budget, Patience);
+
+        public long Worked => (long)(Listing.Worked + Changing.Worked).TotalMilliseconds;
 
         public void Keep(long due) => (Expiring, FirstDue) = (Expiring + 1, Math.Min(FirstDue, due));
 
