@@ -43,6 +43,13 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
         static replies => replies[^1].Digest.ToDigest(),
         cancellationToken);
 
+    public Task<RowCount> CountAsync(ScanRequest request, CancellationToken cancellationToken) => AskAsync(
+        new Request { Count = request.ToWire(incarnation) },
+        static replies => replies[^1].Counted is { } counted
+            ? new RowCount(counted.Count, counted.Next.IsEmpty ? null : counted.Next.ToKey())
+            : throw new MalformedException("The node did not return its count."),
+        cancellationToken);
+
     public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) => AskAsync(
         new Request { Install = new Install { Incarnation = incarnation.ToWire() } },
         static replies => (replies[^1].Installed?.Ticket).ToTicket(),
@@ -74,6 +81,15 @@ internal sealed class GrpcJournal(Peer peer, int slot, Guid incarnation, TimeSpa
         }
 
         return installed;
+    }
+
+    Task IJournaledStore.WritePositionAsync(Guid source, long position, CancellationToken cancellationToken)
+    {
+        var passed = new Passed { Peer = source.ToWire(), Position = position };
+        return AskAsync(
+            new Request { Install = new Install { Incarnation = incarnation.ToWire(), Passed = passed } },
+            static replies => replies,
+            cancellationToken);
     }
 
     public Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken)

@@ -25,6 +25,9 @@ internal static class Versions
     /// <summary>From this version on, nodes show their journals, and hold during a change of the members.</summary>
     public const int ProtocolWithJournals = 5;
 
+    /// <summary>The first protocol in which a node counts its rows without listing them.</summary>
+    public const int ProtocolWithCounts = 6;
+
     /// <summary>From this version on, silos read packed states and events, and binary states.</summary>
     public const int ProtocolWithPacking = 5;
 

@@ -45,7 +45,12 @@ internal static class JournalRequests
     {
         WireValues.CheckCount(request.Rows.Count, 0, RegisterPage.Max, "rows to install");
         var (store, answer) = (await FindAsync(slot, request.Incarnation, cancellationToken), new Installed());
-        if (request.Rows.Count == 0)
+        if (request.Passed is { } passed)
+        {
+            WireValues.CheckCount(request.Rows.Count, 0, 0, "rows beside a position");
+            await store.WritePositionAsync(passed.Peer.ToGuid("The peer"), passed.Position, cancellationToken);
+        }
+        else if (request.Rows.Count == 0)
         {
             var ticket = await store.BeginInstallAsync(cancellationToken);
             answer.Ticket = new Ticket { Opening = ticket.Opening.ToWire(), Erasures = ticket.Erasures };
@@ -57,6 +62,17 @@ internal static class JournalRequests
         }
 
         await reply.EndAsync(new Reply { Installed = answer });
+    }
+
+    /// <exception cref="MalformedException">The request is invalid.</exception>
+    public static async Task CountAsync(
+        HostedSlot slot, Scan scan, ReplyStream reply, CancellationToken cancellationToken)
+    {
+        var request = scan.ToRequest();
+        var store = await FindAsync(slot, scan.Incarnation, cancellationToken);
+        var (count, next) = await store.CountAsync(request, cancellationToken);
+        await reply.EndAsync(
+            new Reply { Counted = new Counted { Count = count, Next = next?.ToWire() ?? ByteString.Empty } });
     }
 
     /// <exception cref="MalformedException">The request is invalid.</exception>

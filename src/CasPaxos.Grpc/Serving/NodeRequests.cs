@@ -41,6 +41,7 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
                 JournalRequests.AnswerAsync(slot, request.Install, reply, cancellationToken),
             Request.KindOneofCase.Digest =>
                 JournalRequests.DigestAsync(slot, request.Digest, reply, cancellationToken),
+            Request.KindOneofCase.Count => JournalRequests.CountAsync(slot, request.Count, reply, cancellationToken),
             Request.KindOneofCase.Purge => JournalRequests.AnswerAsync(slot, request.Purge, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };

@@ -197,6 +197,12 @@ internal sealed class PeerSession : IDisposable
             throw new AcceptorUnavailableException(why, mayHaveTakenEffect: false, new NotSupportedException(why));
         }
 
+        if (kind is Request.KindOneofCase.Count && _protocol < Versions.ProtocolWithCounts)
+        {
+            var why = Explain("counts", Versions.ProtocolWithCounts);
+            throw new AcceptorUnavailableException(why, mayHaveTakenEffect: false, new NotSupportedException(why));
+        }
+
         string Explain(string what, int needed) =>
             $"it has protocol version {_protocol}, but {what} need {needed}. Upgrade the node.";
     }

@@ -25,6 +25,9 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     /// <summary>The time that the batches of <see cref="RunAsync"/> have taken, without the rests.</summary>
     public TimeSpan Worked { get; private set; }
 
+    /// <summary>Makes a job that is in no hurry pay for its pages even while no user writes.</summary>
+    public bool AlwaysRests { get; set; }
+
     private TimeProvider Time => budget.Time;
 
     private bool Yields => _areBusy && Time.GetElapsedTime(_began) < _patience;
@@ -68,7 +71,7 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     }
 
     private Task RestAsync(TimeSpan worked, CancellationToken stop) =>
-        Yields ? Task.Delay(budget.Charge(worked), Time, stop) : Task.CompletedTask;
+        Yields || AlwaysRests ? Task.Delay(budget.Charge(worked), Time, stop) : Task.CompletedTask;
 
     private async Task LookAsync(IJournaledStore node, long epoch, CancellationToken stop)
     {

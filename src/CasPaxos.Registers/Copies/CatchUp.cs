@@ -13,6 +13,9 @@ internal sealed class CatchUp : IAsyncDisposable
     /// <summary>The pause between two looks until the store has been whole once. Restarts wait for this.</summary>
     private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Well before the store would report that it is behind.</summary>
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(5);
+
 #pragma warning disable CA2213 // It has no timer, and a second disposal still uses it.
     private readonly CancellationTokenSource _end = new();
 #pragma warning restore CA2213
@@ -145,20 +148,42 @@ internal sealed class CatchUp : IAsyncDisposable
                 _peers.Remove(left); // Its pass fails, because the epoch has changed.
             }
 
+            var ignoresJoining = configuration.IsJoint && AreOldPeersEnough(configuration, own);
             foreach (var (peer, source) in peers)
             {
                 var (follower, pass) = _peers.TryGetValue(peer.Incarnation, out var before)
                     ? before
                     : (new PeerFollower(peer.Incarnation, _copier, _turn, Time), Task.CompletedTask);
+                if (pass.IsCompleted && ignoresJoining && !Follows(configuration, source.Slot))
+                {
+                    _peers.Remove(peer.Incarnation);
+                    continue;
+                }
+
                 if (pass.IsCompleted && Follows(configuration, own))
                 {
-                    var route = new CopyRoute(configuration, store, source, () => FindAnswering(peers, source));
+                    var route = new CopyRoute(configuration, store, source, () => FindAnswering(peers, source))
+                    {
+                        IsWhole = () => Measure()?.WholeAge < _interval + OverdueAfter,
+                    };
                     pass = Task.Run(() => PassAsync(follower, route, peer, began));
                 }
 
                 _peers[peer.Incarnation] = (follower, pass);
             }
         }
+    }
+
+    /// <summary>
+    /// The journal of a store that joins names every row that it gets. To look them all up would slow the copy down, so
+    /// that journal is read only if the other peers cannot show this store to be whole.
+    /// </summary>
+    private bool AreOldPeersEnough(Configuration configuration, int own)
+    {
+        var passed = configuration.Halves[0].Slots.ToList().Where(slot =>
+            _peers.GetValueOrDefault(configuration.Incarnations[slot]).Follower?.State.Passed is { } pass
+            && Time.GetElapsedTime(pass.Began) < _interval + OverdueAfter);
+        return Wholeness.IsProvenBy(configuration, SlotSet.Of(passed).With(own));
     }
 
     private List<CopySource> FindAnswering(List<(OpenedSlot Slot, CopySource Source)> peers, CopySource except)

@@ -44,6 +44,9 @@ internal interface IJournaledStore
     /// <summary>Checks the rows of a page, and returns their digest.</summary>
     Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken);
 
+    /// <summary>Estimates how many rows follow, as far as <see cref="RowCount.Pages"/> such pages reach.</summary>
+    Task<RowCount> CountAsync(ScanRequest request, CancellationToken cancellationToken);
+
     /// <inheritdoc cref="Installs.Begin"/>
     Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken);
 
@@ -53,10 +56,25 @@ internal interface IJournaledStore
         long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Records that the store has passed the journal of a peer up to a position (rules 45 and M20). A node of an
+    /// earlier release ignores this.
+    /// </summary>
+    Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken);
+
+    /// <summary>
     /// Makes the store overwrite what is left of the rows that it has replaced or deleted so far. It answers at once.
     /// Repeat the call with each answer until it is done; the first call has null.
     /// </summary>
     Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken);
+}
+
+/// <summary>About how many rows a store has in a range of keys.</summary>
+/// <param name="Count">The number.</param>
+/// <param name="Next">The last key of the range; null if no rows follow it.</param>
+internal readonly record struct RowCount(int Count, RegisterKey? Next)
+{
+    /// <summary>A store counts so many pages in the time in which it lists one.</summary>
+    public const int Pages = 50;
 }
 
 /// <summary>How far a store has come with a purge.</summary>
@@ -77,8 +95,6 @@ internal interface IFollowingStore : IJournaledStore
 
     /// <summary>Returns the stored position in the journal of a peer; null if there is none.</summary>
     Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken);
-
-    Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken);
 }
 
 /// <summary>A part of a store's journal.</summary>

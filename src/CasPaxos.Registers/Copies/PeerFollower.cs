@@ -127,6 +127,8 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, Compariso
         _state = _state with { Compared = page.Complete ? null : _state.Compared + page.Rows.Count };
         if (!page.Complete)
         {
+            // The journal does not show users who only read, or a backup.
+            _users.AlwaysRests = route.IsWhole();
             await _users.RestAsync(route.Peer.Store, epoch, time.GetElapsedTime(began), stop);
         }
 

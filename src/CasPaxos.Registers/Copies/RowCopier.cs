@@ -21,6 +21,9 @@ internal sealed record CopyRoute(
 {
     /// <summary>Gets the number of rows after each copy, so a pass that fails later is counted too.</summary>
     public Action<int>? Copied { get; init; }
+
+    /// <summary>Returns true while the store is whole through other peers, so that this pass is in no hurry.</summary>
+    public Func<bool> IsWhole { get; init; } = static () => false;
 }
 
 /// <summary>Carries out the steps of <see cref="CopyChoice"/>, until a store holds the rows of a peer.</summary>

@@ -142,21 +142,41 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         {
             for (var count = 0L; ;)
             {
-                var page = await acceptor.ScanAsync(request, cancellationToken);
-                count += page.Rows.Count;
-                if (page.Complete)
+                // The first page is listed, so that a small count is exact.
+                var (rows, next) = await CountSomeAsync(acceptor, request, mayEstimate: count > 0, cancellationToken);
+                count += rows;
+                if (next is null)
                 {
                     return count;
                 }
 
-                request = request with { After = page.Rows[^1].Key };
-                await AddAsync(page.Rows.Count, bytes: 0, cancellationToken);
+                request = request with { After = next };
+                await AddAsync(Math.Min(rows, request.Limit), bytes: 0, cancellationToken);
             }
         }
         catch (AcceptorUnavailableException)
         {
             return null;
         }
+    }
+
+    private static async Task<RowCount> CountSomeAsync(
+        IAcceptor acceptor, ScanRequest request, bool mayEstimate, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (mayEstimate && IJournalSource.Of(acceptor) is { } node)
+            {
+                return await node.CountAsync(request, cancellationToken);
+            }
+        }
+        catch (AcceptorUnavailableException failure) when (failure.InnerException is NotSupportedException)
+        {
+            // A node of an earlier release can only list.
+        }
+
+        var page = await acceptor.ScanAsync(request, cancellationToken);
+        return new RowCount(page.Rows.Count, page.Complete ? null : page.Rows[^1].Key);
     }
 
     private sealed class Counting : IAsyncDisposable

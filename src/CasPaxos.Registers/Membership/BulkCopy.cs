@@ -29,6 +29,15 @@ internal static class BulkCopy
             return agreed;
         }
 
+        var held = await ReadHeadsAsync(store, epoch, rows, stop);
+        return [.. agreed.Where((one, i) => one.IsHeldBy(held[i]))];
+    }
+
+    /// <summary>Returns what a store holds under the keys of some rows, in their order.</summary>
+    /// <exception cref="AcceptorUnavailableException">The store does not answer, or has another epoch.</exception>
+    public static async Task<List<CopiedRow>> ReadHeadsAsync(
+        IJournaledStore store, long epoch, IReadOnlyList<CopiedRow> rows, CancellationToken stop)
+    {
         var held = new List<CopiedRow>();
         while (held.Count < rows.Count)
         {
@@ -36,6 +45,6 @@ internal static class BulkCopy
             held.AddRange(await store.ReadRowsAsync(epoch, [.. keys], withValues: false, stop));
         }
 
-        return [.. agreed.Where((one, i) => one.IsHeldBy(held[i]))];
+        return held;
     }
 }

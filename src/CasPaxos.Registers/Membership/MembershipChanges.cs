@@ -65,7 +65,8 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
         IProgress<ConfigurationRecord>? progress, CancellationToken cancellationToken)
     {
         var (announced, before, failed) = (0L, Acceptors(), default(ETag?));
-        var copier = new StepCopier(registers, options);
+        var seeder = new NodeSeeder(options, registers.Time);
+        var copier = new StepCopier(registers, options, seeder);
         while (true)
         {
             var (record, read) = await FindAsync(cancellationToken);
@@ -86,8 +87,9 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             var chosenRate = record.Change.RegistersPerSecond;
             try
             {
-                await copier.ListAndCopyAsync(step, chosenRate, cancellationToken);
+                step = await copier.ListAndCopyAsync(step, chosenRate, cancellationToken);
                 await RewriteAsync(step, chosenRate ?? MembershipOptions.RegistersPerSecondDefault, cancellationToken);
+                await seeder.OnRewrittenAsync(cancellationToken);
 
                 // If this is refused, another process was faster.
                 await ExecuteAsync(step.ToChange(registers.Time.GetUtcNow()), cancellationToken);

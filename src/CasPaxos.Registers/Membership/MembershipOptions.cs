@@ -18,6 +18,9 @@ internal sealed record MembershipOptions
     /// <summary>How often a register is tried before the change waits. Default 50; 1 or more.</summary>
     public int TriesMax { get; init; } = 50;
 
+    /// <summary>How long a step waits for an answer of a node that it can do without. Default 5 s.</summary>
+    public TimeSpan NodePatience { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// Set only if an operator accepts that changes may be lost (rule M15). It is called with each register whose value
     /// stays hidden by damage, before the newest intact value becomes the current one. Default null: the

@@ -56,6 +56,9 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
         store => PageDigest.OfAsync(request, store.ScanAsync, Ballot.CounterLimit(TimeProvider.System.GetUtcNow())),
         cancellationToken);
 
+    public Task<RowCount> CountAsync(ScanRequest request, CancellationToken cancellationToken) =>
+        RunAsync(store => RowCounter.CountAsync(store, request), cancellationToken);
+
     public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) =>
         RunAsync(static store => Task.FromResult(store.Installs.Begin()), cancellationToken);
 

@@ -15,10 +15,10 @@ namespace CasPaxos.Reconfiguration;
 /// </remarks>
 public sealed class ChangeStep
 {
-    private readonly ConfigurationRecord _record;
-    private readonly ETag _read;
     private readonly long _counterMax;
     private readonly SortedSet<RegisterKey> _left = [];
+    private ConfigurationRecord _record;
+    private ETag _read;
     private SlotSet _listed;
     private RegisterKey? _through; // Null if the step has all registers that are left.
     private Floors _floors;
@@ -67,6 +67,9 @@ public sealed class ChangeStep
     /// <summary>The new member, if there is one.</summary>
     internal SlotSet Joining => Configuration.After.Except(Configuration.Before);
 
+    /// <summary>The last key of a listed step; null if the step has all registers that are left.</summary>
+    internal RegisterKey? Through => _through;
+
     private bool IsFirst => _record.Change!.Rewritten == 0;
 
     /// <summary>Adds the page of a slot.</summary>
@@ -98,6 +101,26 @@ public sealed class ChangeStep
             _left.RemoveWhere(key => key > _through);
             _count = _left.Count;
         }
+    }
+
+    /// <summary>
+    /// Returns the step that probably follows this listed one, so that it can be listed meanwhile; null if none does.
+    /// It can be recorded only after <see cref="TryTakePlaceOf"/>.
+    /// </summary>
+    internal ChangeStep? LookAhead() =>
+        _through is null ? null : new(_record.Advance(_through, count: 0, floors: default), default, _counterMax);
+
+    /// <summary>Makes a result of <see cref="LookAhead"/> the real next step, if the guess was right.</summary>
+    /// <remarks>Its listing may still run, because that uses only what the two steps have in common.</remarks>
+    internal bool TryTakePlaceOf(ChangeStep real)
+    {
+        if (real.Configuration.Epoch != Configuration.Epoch || real.After != After)
+        {
+            return false;
+        }
+
+        (_record, _read) = (real._record, real._read);
+        return true;
     }
 
     /// <summary>Returns true if the pages of these slots show every register of the change (rules M5 and P3).</summary>

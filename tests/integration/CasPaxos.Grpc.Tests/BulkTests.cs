@@ -96,7 +96,28 @@ public sealed class BulkTests
     }
 
     [Fact]
-    public async Task Bulk_work_has_small_pages_and_rests_only_while_users_write()
+    public async Task A_node_counts_its_stored_and_its_recent_rows_under_a_prefix_without_listing_them()
+    {
+        await using var cluster = await CutCluster.StartAsync("nnn");
+        await cluster.PutAsync("a", "");
+        await cluster.StopAsync(2);
+        await cluster.FillAsync(120);
+        await cluster.StopAsync(0); // It moves all rows into the table.
+        await cluster.StartAsync(0);
+        foreach (var key in (string[])["m/0007", "m/0007'", "m/\U0001F600", "m0"])
+        {
+            await cluster.PutAsync(key, "recent");
+        }
+
+        var (pace, request) = (new Pace(TimeProvider.System), new ScanRequest(1, "m/", After: null, Limit: 1));
+
+        Assert.Equal(new RowCount(51, new("m/0049")), await JournalOf(cluster, 0).CountAsync(request, default));
+        Assert.Equal(122, await pace.TryCountAsync(cluster.AcceptorOf(0), request, default));
+        Assert.Equal(default, await JournalOf(cluster, 0).CountAsync(request with { After = new("n") }, default));
+    }
+
+    [Fact]
+    public async Task Bulk_work_has_small_pages_and_rests_only_while_users_write_unless_it_is_in_no_hurry()
     {
         await using var cluster = await FillAsync(1);
         var (time, node) = (new SkippingTime(), JournalOf(cluster, 0));
@@ -107,6 +128,8 @@ public sealed class BulkTests
 
         Assert.Equal((100, TimeSpan.FromMilliseconds(40)), busy);
         Assert.Equal((4000, TimeSpan.Zero), idle);
+        users.AlwaysRests = true;
+        Assert.Equal((4000, TimeSpan.FromMilliseconds(40)), await PageAsync(writes: 1));
 
         async Task<(int Size, TimeSpan Pause)> PageAsync(int writes)
         {

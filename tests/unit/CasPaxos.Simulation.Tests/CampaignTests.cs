@@ -32,6 +32,7 @@ public sealed class CampaignTests
         // Only the seeds of these ranges have nodes that catch up, teams, and loads.
         var ofNodes = Campaign.Run(CatchUpPass.FirstSeed, 100, violated: _ => { });
         ofNodes.Add(Campaign.Run(TeamJudge.FirstSeed, 20, violated: _ => { }));
+        ofNodes.Add(Campaign.Run(Seeder.FirstSeed, 40, violated: _ => { }));
         ofNodes.Add(Campaign.Run(Loader.FirstSeed, 20, violated: _ => { }));
 
         var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] + ofNodes[count] == 0);

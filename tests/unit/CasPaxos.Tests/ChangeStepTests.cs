@@ -122,6 +122,26 @@ public sealed class ChangeStepTests
         Assert.Equal(RefusalReason.ETagMismatch, Assert.IsType<Outcome.Refused>(outcome).Reason);
     }
 
+    [Fact]
+    public void A_step_that_was_listed_ahead_counts_only_at_its_key_and_epoch_and_keeps_the_recorded_floors()
+    {
+        var (step, key, floors) = (Second(), new RegisterKey("b"), new Floors(Ballot.Zero, Version: 9));
+        step.Add(0, [key], isLast: false, default);
+        step.Add(1, [key], isLast: false, default);
+        var ahead = step.LookAhead()!;
+        ahead.Add(0, [], isLast: true, default);
+        ahead.Add(1, [], isLast: true, default);
+
+        Assert.False(ahead.TryTakePlaceOf(Second()));
+        Assert.False(ahead.TryTakePlaceOf(new(_begun.Advance(new("a"), 1, floors), Read, CounterMax)));
+        var again = _begun.Abort().Begin(new(Id(501), "a test"), added: Store(101), removed: 2);
+        Assert.False(ahead.TryTakePlaceOf(new(again.Advance(key, 1, floors), Read, CounterMax)));
+        Assert.True(ahead.TryTakePlaceOf(new(_begun.Advance(key, 1, floors), Read, CounterMax)));
+
+        Assert.Equal(9, Written(ahead).Configuration.Floors.Version);
+        Assert.Null(ahead.LookAhead());
+    }
+
     private ChangeStep Second() => new(_begun.Advance(null, 1, default), Read, CounterMax);
 
     private static ConfigurationRecord Written(ChangeStep step)

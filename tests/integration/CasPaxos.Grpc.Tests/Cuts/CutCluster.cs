@@ -7,6 +7,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using CasPaxos.Sqlite.Storage;
@@ -22,6 +23,9 @@ namespace CasPaxos.Grpc.Tests.Cuts;
 /// </summary>
 internal sealed class CutCluster : IAsyncDisposable
 {
+    /// <summary>The slot of the node that may join.</summary>
+    public const int Spare = 3;
+
     private static readonly PeerOptions Peers = TestCluster.Patient with { AllowSharedServer = true };
 
     private static readonly PostgresAcceptorOptions Databases = new()
@@ -35,7 +39,7 @@ internal sealed class CutCluster : IAsyncDisposable
     private readonly Dictionary<int, TcpProxy> _proxies = [];
     private readonly Dictionary<int, (SharedStore Store, HostedSlot Slot, AcceptorServer Server)> _nodes = [];
     private readonly List<OpenedCluster> _opened = [];
-    private readonly int[] _ports = [FreePorts.Next(), FreePorts.Next(), FreePorts.Next()];
+    private readonly int[] _ports = [FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next()];
     private readonly string _kinds;
     private readonly long _savedBytesMax;
 
@@ -108,11 +112,38 @@ internal sealed class CutCluster : IAsyncDisposable
             new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
     }
 
+    /// <summary>Starts an empty node, and makes <see cref="Client"/> one that follows changes of the members.</summary>
+    public async Task<Member> StartSpareAsync()
+    {
+        await StartAsync(Spare);
+        var configuration = Client.Configuration;
+        using var joining = new NewMember(Find(Spare), new SlotServers(true));
+        var member = await joining.CheckAsync(configuration.ClusterId, default);
+        await joining.PrepareAsync(configuration.ClusterId, member, default);
+        var cluster = await ClusterSlots.OpenAsync([Find(0), Find(1)], (_, _, slot) => Find(slot), true, default);
+        _opened.Add(cluster);
+        Client = new RegisterClient(
+            configuration,
+            shards: 1,
+            (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
+            static _ => 0,
+            options: new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+        return member;
+    }
+
+    /// <summary>Returns how far a running node has passed the journal of a peer.</summary>
+    public async Task<long?> ReadPositionAsync(int slot, int peer)
+    {
+        var stores = Client.Configuration.Incarnations;
+        var own = await _nodes[slot].Slot.FindAcceptorAsync(Wire.WireValues.ToWire(stores[slot]), default);
+        return await ((IFollowingStore)IJournalSource.Of(own)!).ReadPositionAsync(stores[peer], default);
+    }
+
     /// <summary>Lets a running node catch up, as its silo would.</summary>
     public async Task<CatchUp> FollowAsync(int slot, Action<int, long>? copied = null)
     {
         ISlotStore[] stores = [FindOwn(slot), .. Enumerable.Range(0, 3).Except([slot]).Select(other => Find(other))];
-        var members = new OpenedMembers(new FoundStores(stores, static (_, _, _) => null), new SlotServers(true));
+        var members = new OpenedMembers(new FoundStores(stores, (_, _, other) => Find(other)), new SlotServers(true));
         members.Know(await stores[0].ProbeAsync(default));
         _opened.Add(new OpenedCluster(members, Client.Configuration, []));
         var catchUp = new CatchUp(
@@ -166,7 +197,7 @@ internal sealed class CutCluster : IAsyncDisposable
         }
 
         ISlotStore[] stores = [FindOwn(slot), .. Enumerable.Range(0, 3).Except([slot]).Select(other => Find(other))];
-        var members = new OpenedMembers(new FoundStores(stores, static (_, _, _) => null), new SlotServers(true));
+        var members = new OpenedMembers(new FoundStores(stores, (_, _, other) => Find(other)), new SlotServers(true));
         var hosted = new HostedSlot(stores[0], members);
         var options = new AcceptorServerOptions
         {

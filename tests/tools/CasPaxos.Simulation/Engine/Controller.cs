@@ -16,6 +16,8 @@ internal sealed class Controller(World world, int index) : IReplyTarget
 
     private readonly SimulationRandom _random = world.Random;
     private readonly TeamChanges? _teams = world.Teams is null ? null : new TeamChanges(world);
+    private readonly Seeder? _seeder = world.Seeds ? new Seeder(world) : null;
+    private (ChangeStep Step, IStepCopies? Copies)? _ahead;
     private Configuration? _joint; // The last one of this run; null if the run has taken part in no change.
 
     /// <summary>
@@ -173,6 +175,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         }
         else if (step.Left.Count == 0)
         {
+            _seeder?.OnRewritten(step);
             var change = (Change.CompareAndSwap)step.ToChange();
             world.Invariants.Epochs!.Stepped(step.Configuration, world.Decode(change.Payload).Configuration);
             Write(change);
@@ -209,7 +212,28 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     /// <summary>Asks the slots for their next registers. After some time, it continues with the answers.</summary>
     private void List(ChangeStep step)
     {
-        var limit = _random.Between(1, 3);
+        (step, var copies) = _ahead is { } early && early.Step.TryTakePlaceOf(step) ? early : (step, Ask(step));
+        world.Statistics.Add(Count.StepsListedAhead, step == _ahead?.Step ? 1 : 0);
+        _ahead = null;
+        world.Events.After(3 * world.Scenario.LatencyMax, () =>
+        {
+            if (step.IsListed)
+            {
+                _ahead = world.Seeds && step.LookAhead() is { } next ? (next, Ask(next)) : null;
+                copies?.Copy();
+                Take(step);
+            }
+            else
+            {
+                Read();
+            }
+        });
+    }
+
+    private IStepCopies? Ask(ChangeStep step)
+    {
+        _seeder?.Begin(step);
+        var limit = _random.Between(1, world.Seeds ? 8 : 3);
         IStepCopies? copies = !world.CatchesUp || !_random.Chance(0.9) ? null
             : step.Configuration.IsHandingOver ? new HandOverCopies(world, step)
             : new StepCopies(world, step);
@@ -224,23 +248,13 @@ internal sealed class Controller(World world, int index) : IReplyTarget
                     {
                         step.Add(slot, keys, isLast, floors);
                         copies?.Add(slot, store, keys, floors);
+                        _seeder?.OnListed(step, store, keys, isLast);
                     }
                 });
             }
         }
 
-        world.Events.After(3 * world.Scenario.LatencyMax, () =>
-        {
-            if (step.IsListed)
-            {
-                copies?.Copy();
-                Take(step);
-            }
-            else
-            {
-                Read();
-            }
-        });
+        return copies;
     }
 
     /// <summary>

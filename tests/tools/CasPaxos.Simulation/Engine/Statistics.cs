@@ -82,6 +82,8 @@ internal enum Count
     RowsInstalled,
     StoresWhole,
     RewritesSaved,
+    StepsListedAhead,
+    StoresSeeded,
     RegistersLoaded,
     CutsRead,
     PagesListed,

@@ -50,6 +50,7 @@ internal sealed class World
         Invariants = new Invariants(this);
         Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
         CatchesUp = seed >= CatchUpPass.FirstSeed && !Scenario.PutsBack;
+        Seeds = CatchesUp && Seeder.IsIn(seed);
         Loads = seed >= Loader.FirstSeed && Teams is null && ScenarioDrawing.Reconfigures(seed);
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
@@ -94,6 +95,9 @@ internal sealed class World
 
     /// <summary>True if the stores follow each other's journals.</summary>
     public bool CatchesUp { get; }
+
+    /// <summary>True if changes list steps ahead, and give positions to new members.</summary>
+    public bool Seeds { get; }
 
     /// <summary>True if the first rise of the version floor is that of a restore.</summary>
     public bool Loads { get; }

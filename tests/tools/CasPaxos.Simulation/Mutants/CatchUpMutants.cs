@@ -1,11 +1,12 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of installs and of catching up (rules 44, 45 and M17). Only their own seeds find them.</summary>
+/// <summary>Mutants of installs and of catching up (rules 44, 45, M17 and M20). Only their seeds find them.</summary>
 internal static class CatchUpMutants
 {
     private const string Installs = "core/Installs.cs";
     private const string Choice = "core/CopyChoice.cs";
     private const string Listed = "core/ListedRows.cs";
+    private const string Seeding = "core/Seeding.cs";
     private const string Verdict = "configuration.IsReadQuorum(agreeing) ? CopyStep.Install : CopyStep.Rewrite";
 
     public static readonly Mutant[] All =
@@ -55,7 +56,26 @@ internal static class CatchUpMutants
             "copied-promise-left-behind",
             "A change copies a record, but its floor does not cover the promises of the rows.",
             new Patch("core/ChangeStep.cs", "new Floors(agreed.Promised, Version: 0)", "default(Floors)")),
+        OfSeeding(
+            "ahead-from-another-key",
+            "A step that was listed ahead is used although the change stands at another key.",
+            new Patch("core/ChangeStep.cs", " || real.After != After", " || real.After > After")),
+        OfSeeding(
+            "seeded-over-a-gap",
+            "A new node gets a position although another controller has taken some of the steps.",
+            new Patch(Seeding, "|| leavesGap", "|| (leavesGap && epoch < 0)")) with { From = Seeder.FirstSeed + 2700 },
+        OfSeeding(
+            "seeded-unconfirmed",
+            "A new node gets a position although it may have missed an install or a rewrite.",
+            new Patch(Seeding, "IsListed && _unconfirmed.Count == 0", "IsListed")),
+        OfSeeding(
+            "seeded-before-the-end",
+            "A new node gets a position before the last page.",
+            new Patch(Seeding, "IsListed && _unconfirmed.Count == 0", "_unconfirmed.Count == 0")),
     ];
+
+    private static Mutant OfSeeding(string name, string sentence, Patch patch) =>
+        new(name, sentence, patch) { From = Seeder.FirstSeed, Reconfigures = true };
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
         new(name, sentence, patches) { From = CatchUpPass.FirstSeed };
