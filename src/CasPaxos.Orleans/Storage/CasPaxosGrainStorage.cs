@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Storage.Expiring;
+using CasPaxos.Proposers;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -234,6 +235,12 @@ internal sealed partial class CasPaxosGrainStorage(
             case Outcome.Refused refused:
                 throw Conflict(call, refused.Current);
             case Outcome.Unknown unknown:
+                if (Proposal.IsBeyondRecord(unknown))
+                {
+                    // Only a read ends this doubt. A grain that just writes would fail for as long as it is called.
+                    ActivationOf(call.Grain)?.Deactivate(new(DeactivationReasonCode.ApplicationError, unknown.Reason));
+                }
+
                 var inDoubt = earlier with { Operation = earlier.Operation.Retry(unknown.RetryPosition) };
                 _progress.AddOrUpdate(call.Owner, progress with { InDoubt = inDoubt });
                 throw InDoubt(call, unknown.Reason);
@@ -350,12 +357,13 @@ internal sealed partial class CasPaxosGrainStorage(
             GrainStateKey.Of(options.KeyPrefix, serviceId, grain, stateName),
             VersionedETag.ToRegister<T>(grainState.ETag),
             verb,
-            ActivationFence.IsUsed && contexts?.Value?.GrainContext is { } own && own.GrainId == grain
-                ? own.GetComponent<ActivationFence>()
-                : null,
+            ActivationFence.IsUsed ? ActivationOf(grain)?.GetComponent<ActivationFence>() : null,
             Expiry?.ForCall<T>(grain.Type, stateName) ?? CallExpiry.None,
             cancellationToken);
     }
+
+    private IGrainContext? ActivationOf(GrainId grain) =>
+        contexts?.Value?.GrainContext is { } own && own.GrainId == grain ? own : null;
 
     private T New<T>() => activators.GetActivator<T>().Create();
 

@@ -40,6 +40,10 @@ internal sealed class Proposal
         _ballot = ballot;
     }
 
+    /// <summary>True if a quorum has answered, but its record cannot tell. A further retry is then no help.</summary>
+    /// <remarks>Released silos send only the reason, so its words must stay.</remarks>
+    public static bool IsBeyondRecord(Outcome.Unknown outcome) => outcome.Reason is Overtaken or TooEarly;
+
     /// <summary>The new record, with the ids of the operations that changed it.</summary>
     public RegisterRecord Record { get; private set; } = RegisterRecord.None;
 

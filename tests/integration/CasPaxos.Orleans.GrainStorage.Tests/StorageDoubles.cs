@@ -257,7 +257,10 @@ internal static class Storages
         new OrleansGrainStorageSerializer(Services.GetRequiredService<Serializer>());
 
     public static IGrainStorage Make(
-        IRegisterClient client, Action<CasPaxosGrainStorageOptions>? configure = null, StateExpiry? expiry = null)
+        IRegisterClient client,
+        Action<CasPaxosGrainStorageOptions>? configure = null,
+        StateExpiry? expiry = null,
+        Lazy<IGrainContextAccessor?>? contexts = null)
     {
         var options = new CasPaxosGrainStorageOptions { GrainStorageSerializer = Serializer, Timeout = Ample };
         configure?.Invoke(options);
@@ -268,7 +271,8 @@ internal static class Storages
             client,
             new StateCodec(options, client, Services),
             Services.GetRequiredService<IActivatorProvider>(),
-            NullLogger<CasPaxosGrainStorage>.Instance)
+            NullLogger<CasPaxosGrainStorage>.Instance,
+            contexts)
         {
             Expiry = expiry,
         };
