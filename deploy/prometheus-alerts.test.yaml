@@ -106,6 +106,23 @@ tests:
               summary: The newest moment that can be restored is 10m 0s old. Look for log event 2787.
       - {alertname: CasPaxosContinuousBackupOverdue, eval_time: 21m}
 
+  - name: Garbage collection stays behind. A backlog that the next sweeps remove raises no alert.
+    interval: 1m
+    input_series:
+      - series: caspaxos_tombstones_overdue{job="caspaxos", instance="a"}
+        values: 50000x130
+      - series: caspaxos_tombstones_overdue{job="caspaxos", instance="b"}
+        values: 50000x60 3x70
+    alert_rule_test:
+      - {alertname: CasPaxosTombstonesOverdue, eval_time: 59m}
+      - alertname: CasPaxosTombstonesOverdue
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos, instance: a}
+            exp_annotations:
+              summary: The garbage collection on a is 50000 tombstones behind. Check that all replicas answer.
+              runbook: docs/capacity.md
+
   - name: A dead letter stays until it is resent.
     interval: 1m
     input_series:

@@ -139,6 +139,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost a lock. Look for pauses of its process."
+      - alert: CasPaxosTombstonesOverdue
+        expr: caspaxos_tombstones_overdue >= 10000
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "The garbage collection on {{ $labels.instance }} is {{ $value | printf `%.0f` }} tombstones behind. Check that all replicas answer."
+          runbook: docs/capacity.md
       - alert: CasPaxosBackupOverdue
         expr: min by (job) (caspaxos_backup_age_seconds) > 2 * max by (job) (caspaxos_backup_interval_seconds) + 60
         for: 5m
