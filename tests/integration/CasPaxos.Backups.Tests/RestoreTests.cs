@@ -32,16 +32,14 @@ public sealed class RestoreTests : IDisposable
         await cluster.RunCommandAsync("put basket wrong");
         await WaitForMomentAsync(cluster);
         _environment["CASPAXOS_DIRECT"] = await target.CreateDatabaseAsync("staging");
-        string[] restore = ["restore", place, "--init", "--backup-key-file", Keys, "--at"];
+        string[] restore = ["restore", "--init", "--backup-key-file", Keys, "--at"];
 
         Assert.Contains("It is encrypted", await RunAsync(1, "check", "backup", place));
-        Assert.Contains("reaches from", await RunAsync(1, [.. restore, "2 days ago"]));
-        var file = Directory.GetFiles(place, "*-base.*", SearchOption.AllDirectories).Order().First();
-        var stored = await File.ReadAllBytesAsync(file);
-        await ReplaceAsync(file, [.. stored[..^1], (byte)~stored[^1]]);
-        Assert.Contains(Path.GetFileName(file), await RunAsync(1, [.. restore, $"{at:O}"]));
-        await ReplaceAsync(file, stored);
-        var printed = await RunAsync(0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}"]);
+        Assert.Contains("reaches from", await RunAsync(1, [.. restore, "2 days ago", place]));
+        var damaged = await CopyWithDamagedBasesAsync(place);
+        Assert.Matches(@"-base\.\S+ cannot be used", await RunAsync(1, [.. restore, $"{at:O}", damaged]));
+        var printed = await RunAsync(
+            0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}", place]);
 
         Assert.Contains(
             $"{at:yyyy-MM-dd HH:mm:ss.fff} UTC, which is {at.AddHours(2):yyyy-MM-dd HH:mm:ss.fff} +02:00", printed);
@@ -135,11 +133,23 @@ public sealed class RestoreTests : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>A silo may have the file open, to verify it.</summary>
-    private static async Task ReplaceAsync(string path, byte[] content)
+    /// <summary>
+    /// In the original, the silos would find the damage and react. There can be several bases, because a silo writes
+    /// another one if the first has missed a slow node.
+    /// </summary>
+    private async Task<string> CopyWithDamagedBasesAsync(string place)
     {
-        await File.WriteAllBytesAsync($"{path}.new", content);
-        File.Move($"{path}.new", path, overwrite: true);
+        var copy = _folder.PathOf("damaged");
+        var files = Directory.GetFiles(place, "*", SearchOption.AllDirectories);
+        foreach (var file in files.Where(static one => Path.GetExtension(one) != ".partial"))
+        {
+            var bytes = await File.ReadAllBytesAsync(file);
+            var path = Path.Combine(copy, Path.GetRelativePath(place, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            await File.WriteAllBytesAsync(path, file.Contains("-base.") ? [.. bytes[..^1], (byte)~bytes[^1]] : bytes);
+        }
+
+        return copy;
     }
 
     /// <summary>The silos have no grains with state, so the marker of a cleared state stands for one.</summary>
