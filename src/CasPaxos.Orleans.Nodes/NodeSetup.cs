@@ -1,5 +1,5 @@
 using CasPaxos.Grpc;
-using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

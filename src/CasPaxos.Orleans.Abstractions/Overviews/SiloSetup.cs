@@ -1,5 +1,8 @@
 namespace CasPaxos.Orleans.Overviews;
 
+/// <summary>Adds what only another package knows, such as the settings of a node.</summary>
+internal delegate SiloSetup SetupPart(SiloSetup setup);
+
 /// <summary>What the production check must know of one silo's settings. It has no secrets, but is for admins.</summary>
 internal sealed record SiloSetup
 {

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Overviews;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -38,8 +39,11 @@ internal static class FailoverHosting
         services.AddSingleton<IGrainPropertiesProvider, Witnesses.Label>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<CrashWatch>());
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+        services.AddSingleton(provider =>
             ActivatorUtilities.CreateInstance<StartWarnings>(provider, services.Any(StartWarnings.AddsTransactions)));
+        services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<StartWarnings>().AddTo);
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static provider => provider.GetRequiredService<StartWarnings>());
         services.AddSingleton<Departure>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<Departure>());
         services.Configure<SiloConnectionOptions>(static connections =>

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -11,12 +12,17 @@ internal sealed partial class StartWarnings(
     bool hasTransactions, IServiceProvider services, ILogger<StartWarnings> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
+    private string[] _found = [];
+
     /// <summary>By name, because we do not depend on the package of transactions.</summary>
     public static bool AddsTransactions(ServiceDescriptor service) =>
         service.ServiceType.FullName == "Orleans.Transactions.Abstractions.ITransactionalStateFactory";
 
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(StartWarnings), ServiceLifecycleStage.ApplicationServices, WarnAsync);
+
+    /// <summary>Shows the warnings to <c>caspaxos check production</c>.</summary>
+    public SiloSetup AddTo(SiloSetup setup) => setup with { Warnings = [.. setup.Warnings, .. _found] };
 
     private Task WarnAsync(CancellationToken cancellationToken)
     {
@@ -25,6 +31,7 @@ internal sealed partial class StartWarnings(
             && services.GetRequiredService<ProbeSettings>() is { IsExplicit: true } or { Applies: false })
         {
             LogOverridden(limit.TotalSeconds);
+            _found = ["PauseLimit has no effect. Log event 3033 says why."];
         }
 
         var longest = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.MaxRequestProcessingTime;
@@ -33,6 +40,7 @@ internal sealed partial class StartWarnings(
             && services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
         {
             LogTransactions(longest.TotalHours);
+            _found = [.. _found, "Transactions can hang after a silo dies. Log event 3034 has the remedies."];
         }
 
         return Task.CompletedTask;

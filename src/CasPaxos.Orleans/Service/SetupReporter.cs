@@ -7,9 +7,6 @@ using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Service;
 
-/// <summary>Adds what only another package knows, such as the settings of a node.</summary>
-internal delegate SiloSetup SetupPart(SiloSetup setup);
-
 /// <summary>Describes the settings of this silo for <c>caspaxos check production</c>.</summary>
 internal sealed class SetupReporter(
     IOptions<CasPaxosOptions> options,

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
+using CasPaxos.Orleans.Overviews;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -31,6 +32,7 @@ public sealed class GuardTests : IDisposable
         Assert.Contains($"Silo {node.Name} is not evicted", $"{health}");
         Assert.Contains("has asked", Assert.Single(cluster[1].GetRequiredService<EvictionHistory>().Latest).Reason);
         Assert.Equal([3031, 3034], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
+        Assert.Contains("Transactions can hang", Assert.Single(ReportedWarnings(cluster[0])));
         await Eventually.HoldsAsync(async () =>
             await witnesses.PingAsync(node.SiloAddress, default) == Finding.Answers && witnesses.AreAllGuarded);
     }
@@ -48,6 +50,7 @@ public sealed class GuardTests : IDisposable
             0);
 
         Assert.DoesNotContain(3034, _log.Ids);
+        Assert.Empty(ReportedWarnings(cluster[0]));
     }
 
     [Fact]
@@ -60,7 +63,11 @@ public sealed class GuardTests : IDisposable
             0);
 
         Assert.Contains(3033, _log.Ids);
+        Assert.Contains("PauseLimit has no effect", Assert.Single(ReportedWarnings(cluster[0])));
     }
+
+    private static IReadOnlyList<string> ReportedWarnings(IServiceProvider silo) =>
+        silo.GetServices<SetupPart>().Aggregate(new SiloSetup(), static (setup, part) => part(setup)).Warnings;
 
     private static MeterListener Listen(TaskCompletionSource<string> counted)
     {
