@@ -21,7 +21,7 @@ internal static class Job
     public static readonly Option<int?> Rate = new("--rate")
     {
         Description = "Most registers in a second. Each 4 KiB of values count as one more. Default: no limit, but " +
-            "verify and export slow down while an application writes to nodes.",
+            "verify, export and sql slow down while an application writes to nodes.",
         HelpName = "N",
     };
 

@@ -36,7 +36,7 @@ internal static class GrowCommand
     public static Command Create() => CommandLineProgram.Of(
         "grow",
         "Forms teams of spares, and gives each team an equal share of the registers. Clients continue to work. " +
-        "Afterwards, no earlier release can use the cluster.",
+        "Afterwards, no release before 0.4 can use the cluster.",
         RunAsync,
         To,
         Rate,

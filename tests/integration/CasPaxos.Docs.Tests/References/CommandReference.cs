@@ -18,6 +18,8 @@ internal static partial class CommandReference
         This page has every command of `caspaxos` and [`caspaxos-silo`](#caspaxos-silo), with its arguments and options.
         [Commands](commands.md) says which one you need, and `--help` adds examples.
 
+        A "slot" is a replica, and a "team" is a shard. The [glossary](concepts.md#glossary) has the other terms.
+
         ## Options of every command
 
         A name such as `CASPAXOS_DIRECT` is the environment variable that applies if the option is missing.
