@@ -73,7 +73,7 @@ internal interface IJournaledStore
 /// <param name="Next">The last key of the range; null if no rows follow it.</param>
 internal readonly record struct RowCount(int Count, RegisterKey? Next)
 {
-    /// <summary>A store counts so many pages in the time in which it lists one.</summary>
+    /// <summary>One request counts so many pages, because keys alone are much cheaper than checked rows.</summary>
     public const int Pages = 50;
 }
 

@@ -76,9 +76,6 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, Compariso
         }
     }
 
-    private static IEnumerable<CopiedRow> BallotsOf(ScanPage page) =>
-        page.Rows.Select(static row => new CopiedRow(row.Key, row.AcceptedBallot));
-
     /// <summary>It only saves lookups. So a damaged key, which makes it fail, must not stop the comparison.</summary>
     private static async Task<ScanPage> ListOwnAsync(CopyRoute route, ScanRequest request, CancellationToken stop)
     {
@@ -122,7 +119,7 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, Compariso
         var request = new ScanRequest(epoch, Prefix: "", _comparedThrough, _users.Limit(JournalPage.KeysMax));
         var pages = await Task.WhenAll(peer.ScanAsync(request, stop), ListOwnAsync(route, request, stop));
         var page = pages[0];
-        await CopyAsync(route, CopyChoice.ExceptHeld(BallotsOf(page), BallotsOf(pages[1])), left: 0, stop);
+        await CopyAsync(route, CopyChoice.ExceptHeld(RowHeads.Of(page), RowHeads.Of(pages[1])), left: 0, stop);
         _comparedThrough = page.Complete ? null : page.Rows[^1].Key;
         _state = _state with { Compared = page.Complete ? null : _state.Compared + page.Rows.Count };
         if (!page.Complete)

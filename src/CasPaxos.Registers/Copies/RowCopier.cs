@@ -53,7 +53,7 @@ internal sealed class RowCopier(RegisterClient registers)
     {
         List<CopiedRow> rows =
             [.. named.Where(row => !row.Accepted.IsZero && !route.Configuration.IsLeftover(row.Key, route.Peer.Slot))];
-        var own = await ReadHeadsAsync(route, route.Own, rows.ConvertAll(static row => row.Key), cancellationToken);
+        var own = await RowHeads.ReadAsync(route.Own, route.Configuration.Epoch, rows, cancellationToken);
 
         // A lost row takes no copy. The verification reports it (rule M15).
         return
@@ -99,19 +99,6 @@ internal sealed class RowCopier(RegisterClient registers)
         }
     }
 
-    private static async Task<List<CopiedRow>> ReadHeadsAsync(
-        CopyRoute route, IJournaledStore store, List<RegisterKey> keys, CancellationToken cancellationToken)
-    {
-        var rows = new List<CopiedRow>(keys.Count);
-        while (rows.Count < keys.Count)
-        {
-            rows.AddRange(await store.ReadRowsAsync(
-                route.Configuration.Epoch, keys[rows.Count..], withValues: false, cancellationToken));
-        }
-
-        return rows;
-    }
-
     private async Task<(int Slot, List<CopiedRow>? Rows)> TryReadHeadsAsync(
         CopyRoute route, CopySource other, List<RegisterKey> keys, CancellationToken cancellationToken)
     {
@@ -122,7 +109,8 @@ internal sealed class RowCopier(RegisterClient registers)
 
         try
         {
-            return (other.Slot, await ReadHeadsAsync(route, other.Store, keys, cancellationToken));
+            var epoch = route.Configuration.Epoch;
+            return (other.Slot, await RowHeads.ReadAsync(other.Store, epoch, keys, cancellationToken));
         }
         catch (Exception failure) when (
             failure is AcceptorUnavailableException or ObjectDisposedException or OperationCanceledException)

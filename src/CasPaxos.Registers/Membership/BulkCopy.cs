@@ -29,22 +29,7 @@ internal static class BulkCopy
             return agreed;
         }
 
-        var held = await ReadHeadsAsync(store, epoch, rows, stop);
+        var held = await RowHeads.ReadAsync(store, epoch, rows, stop);
         return [.. agreed.Where((one, i) => one.IsHeldBy(held[i]))];
-    }
-
-    /// <summary>Returns what a store holds under the keys of some rows, in their order.</summary>
-    /// <exception cref="AcceptorUnavailableException">The store does not answer, or has another epoch.</exception>
-    public static async Task<List<CopiedRow>> ReadHeadsAsync(
-        IJournaledStore store, long epoch, IReadOnlyList<CopiedRow> rows, CancellationToken stop)
-    {
-        var held = new List<CopiedRow>();
-        while (held.Count < rows.Count)
-        {
-            var keys = rows.Skip(held.Count).Take(JournalPage.KeysMax).Select(static row => row.Key);
-            held.AddRange(await store.ReadRowsAsync(epoch, [.. keys], withValues: false, stop));
-        }
-
-        return held;
     }
 }

@@ -1,6 +1,5 @@
 using CasPaxos.Copies;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 
 namespace CasPaxos.Registers.Membership;
@@ -30,7 +29,7 @@ internal sealed class NodeSeeder(MembershipOptions options, TimeProvider time)
         }
 
         _peers.RemoveAll(peer => rows.Pages.Find(one => one.Slot == peer.Source).Page is not { } page
-            || !peer.TryAdd(step, [.. page.Rows.Select(WithoutValue)], page.Complete));
+            || !peer.TryAdd(step, [.. RowHeads.Of(page)], page.Complete));
         _peers.ForEach(peer => peer.Confirm(held.Select(static one => one.Row)));
     }
 
@@ -50,15 +49,13 @@ internal sealed class NodeSeeder(MembershipOptions options, TimeProvider time)
         }
     }
 
-    private static CopiedRow WithoutValue(ScannedRow row) => new(row.Key, row.AcceptedBallot);
-
     private async Task ConfirmAsync(Seeding peer, CancellationToken stop)
     {
         var (store, opening, configuration) = _target;
         for (var look = 0; peer.Unconfirmed.Count > 0 && look < (peer.IsListed ? LastLooks : 1); look++)
         {
             await Task.Delay(look * Pause, time, stop);
-            peer.Confirm(await BulkCopy.ReadHeadsAsync(store, configuration.Epoch, peer.Unconfirmed, stop));
+            peer.Confirm(await RowHeads.ReadAsync(store, configuration.Epoch, peer.Unconfirmed, stop));
         }
 
         // A node that has restarted may have done so from an old copy of its disk.
