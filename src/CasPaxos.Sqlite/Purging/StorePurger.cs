@@ -116,7 +116,7 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log,
         store.Recent.MovesAll = true;
         try
         {
-            for (var end = store.Recent.View([]).Generation + 2; store.Recent.View([]).Generation < end;)
+            for (var end = store.Recent.Generation + 2; store.Recent.Generation < end;)
             {
                 await Task.Delay(PauseMin);
                 await store.WriteAsync(static transaction => transaction.HurriedRows = StepRows);

@@ -43,6 +43,18 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>How many generations have begun.</summary>
+    public long Generation
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _generation;
+            }
+        }
+    }
+
     /// <summary>The epoch and the floors: the state of a register that has no row.</summary>
     public AcceptorState State
     {

@@ -55,7 +55,7 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         }
 
         // A busy store moves its recent rows by itself.
-        var generation = store.Recent.View([]).Generation;
+        var generation = store.Recent.Generation;
         (var isQuiet, _generation) = (generation == _generation, generation);
         var (sample, stride) = isQuiet ? store.Recent.Sample(Samples) : ([], 1);
         var (used, outdated, gapShare) = await store.ReadAsync(session => (
@@ -140,7 +140,7 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         }
 
         var rows = (int)Math.Clamp(4 * StepBytes * count / outdated, 1, StepRowsMax);
-        while (store.Recent.View([]).Generation < generation + 2)
+        while (store.Recent.Generation < generation + 2)
         {
             await StepAsync(transaction => transaction.HurriedRows = rows);
         }
