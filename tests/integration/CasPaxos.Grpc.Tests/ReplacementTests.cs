@@ -51,6 +51,26 @@ public sealed class ReplacementTests
     }
 
     [Fact]
+    public async Task A_new_node_that_restarts_during_the_copy_gets_no_position()
+    {
+        await using var cluster = await BeginAsync();
+        var restart = default(Task);
+        var progress = new AfterFirstPage(() => (restart ??= Task.Run(RestartAsync)).Wait());
+
+        await new MembershipChanges(cluster.Client, SmallPages).FinishAsync(progress, default);
+
+        Assert.NotNull(restart);
+        Assert.Null(await ReadPositionAsync(cluster));
+
+        async Task RestartAsync()
+        {
+            await cluster.StopAsync(CutCluster.Spare);
+            await cluster.StartAsync(CutCluster.Spare);
+            await UntilServingAsync(cluster, CutCluster.Spare);
+        }
+    }
+
+    [Fact]
     public async Task A_node_follows_the_new_one_during_the_change_if_the_others_cannot_show_it_to_be_whole()
     {
         await using var cluster = await BeginAsync();

@@ -13,6 +13,15 @@ public sealed class ProposalTests
         ["throw"] = (_, _) => throw new InvalidOperationException("No."),
     });
 
+    [Theory]
+    [InlineData("The register has changed so often that it no longer shows whether this operation was applied.", true)]
+    [InlineData(
+        "The slots that answered hold an earlier state of the register than the one on which the operation is based.",
+        true)]
+    [InlineData("No answer in time.", false)]
+    public void The_reasons_that_released_silos_send_are_understood(string reason, bool isBeyondRecord) => Assert.Equal(
+        isBeyondRecord, Proposal.IsBeyondRecord(new Outcome.Unknown(default, RetryPosition: default, reason)));
+
     [Fact]
     public void Operations_are_applied_in_order_and_each_has_the_answer_of_its_place()
     {
