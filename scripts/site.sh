@@ -82,7 +82,7 @@ write_navigation() {
 rm -rf "$stage" artifacts/site
 mkdir -p "$pages"
 ln -s "$PWD/$libraries/bin/Release/net10.0" "$stage/assemblies"
-cp site/docfx.json "$stage"
+cp -r site/docfx.json site/template "$stage"
 
 for page in README.md docs/*.md docs/*/*.md; do
     stage_file "$page"
