@@ -34,6 +34,7 @@ internal sealed class TransactionWorkload(Silos silos, Timeline timeline) : Work
         }
 
         // An import writes one register after the other, so it can cut a transaction in two. A restore cannot.
+        // Rarely, Orleans itself does: see limit 38 in docs/guarantees.md.
         var halves = Entries
             .Where(one => !Timeline.Rollbacks.Any(rollback => !rollback.IsRestore && rollback.MayTakeBack(one)))
             .Where(one => books[one.Writer].Contains(one.Number) != books[one.Writer + 1].Contains(one.Number));
