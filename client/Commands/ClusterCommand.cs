@@ -98,7 +98,7 @@ internal static class ClusterCommand
             Of(
                 "replace",
                 "Replaces a slot by an empty store. The old store may be lost. Clients continue to work.",
-                context => ChangeAsync(context, Required(context, Slot), RequiredText(context, With)),
+                context => ChangeAsync(context, Required(context, Slot), ReadNewMember(context)),
                 [Slot, With, CheckSilos, AcceptRisk, .. ofChanges]),
             Of(
                 "move-to",
@@ -108,7 +108,7 @@ internal static class ClusterCommand
             Of(
                 "add",
                 "Adds a slot.",
-                context => ChangeAsync(context, removed: null, RequiredText(context, With)),
+                context => ChangeAsync(context, removed: null, ReadNewMember(context)),
                 [With, CheckSilos, Prepare, Accept, AcceptRisk, .. ofChanges]),
             Of(
                 "remove",
@@ -137,7 +137,7 @@ internal static class ClusterCommand
     }
 
     private static Task<int> MoveAsync(CommandContext context) =>
-        RequiredText(context, With) is var added && NodeAccess.IsAddress(added) == (context.Get(Kind) == "embedded")
+        ReadNewMember(context) is var added && NodeAccess.IsAddress(added) == (context.Get(Kind) == "embedded")
             ? ChangeAsync(context, Required(context, Slot), added)
             : throw CommandFailedException.Usage(
                 "For embedded, --with must be the address of a node. For postgres, it must be a connection string.");
@@ -334,6 +334,14 @@ internal static class ClusterCommand
 
     private static int Required(CommandContext context, Option<int?> option) =>
         context.Get(option) ?? throw CommandFailedException.Usage($"{option.Name} is missing.");
+
+    /// <summary>The error does not quote the text, which may contain a password.</summary>
+    private static string ReadNewMember(CommandContext context) =>
+        RequiredText(context, With) is var text && (NodeAccess.IsAddress(text.Trim()) || text.Contains('='))
+            ? text.Trim()
+            : throw CommandFailedException.Usage(
+                "--with is neither the address of a node, which begins with http:// or https://, nor a connection " +
+                "string such as Host=db3;Database=registers.");
 
     private static string RequiredText(CommandContext context, Option<string?> option) =>
         context.Get(option) ?? throw CommandFailedException.Usage($"{option.Name} is missing.");

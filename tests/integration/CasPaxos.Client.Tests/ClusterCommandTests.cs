@@ -189,6 +189,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         [
             (["replace", "--slot", "0"], 1, "--with is missing"),
             (["move-to", "postgres", "--slot", "0", "--with", dead], 1, "must be a connection string"),
+            (["add", "--with", dead.Replace("http", "htp")], 1, "begins with http:// or https://"),
             (["add", "--with", dead], 2, "does not answer"),
             (["add", "--with", _nodes[0]], 2, "already holds an acceptor"),
             (["remove", "--slot", "5"], 2, "no slot 5"),

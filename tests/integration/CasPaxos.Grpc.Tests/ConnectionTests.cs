@@ -60,6 +60,8 @@ public sealed class ConnectionTests
         Assert.Contains("If the node has no TLS, use http", await TlsFolder.TryAsync(plain, folder.Load()));
         Assert.Contains(
             "If the node has TLS, use https", await TlsFolder.TryAsync(encrypted.Addresses[0], TestCluster.WithSecret));
+        Assert.Contains(
+            "If the node has TLS, use https", await TlsFolder.TryAsync(encrypted.Addresses[0], folder.Load()));
     }
 
     [Theory]
