@@ -10,7 +10,7 @@ namespace CasPaxos.Registers.Background;
 internal sealed class UsersFirst(BackgroundBudget budget)
 {
     /// <summary>A user's request may wait behind a whole batch.</summary>
-    private const int BusyPageSize = 100, BusyChanges = 32;
+    private const int BusyPageSize = 100, BusyChanges = 8;
 
     /// <summary>Heartbeats and sessions alone stay below this.</summary>
     private const int BusyWritesPerSecond = 20;

@@ -10,8 +10,8 @@ namespace CasPaxos.Registers.Tests;
 public sealed class ErasingPaceTests
 {
     [Theory]
-    [InlineData(0, 32, 40)]
-    [InlineData(19, 32, 40)]
+    [InlineData(0, 8, 40)]
+    [InlineData(19, 8, 40)]
     [InlineData(20, 256, 0)]
     public async Task A_sweep_rests_only_in_its_first_minutes(int minutes, int batch, int rest)
     {
@@ -67,7 +67,7 @@ public sealed class ErasingPaceTests
         await cluster.CalledAsync(1);
         time.Advance(step); // So the first batch takes time.
         release();
-        await Wait.UntilAsync(() => cluster.Acceptors[0].Inner.Count <= 100 - 32);
+        await Wait.UntilAsync(() => cluster.Acceptors[0].Inner.Count <= 100 - 8);
         await Task.Delay(100); // The client's clock stands still, so its rest cannot end.
         var resting = cluster.Acceptors[0].Inner.Count;
         await Wait.UntilAsync(() =>
@@ -78,6 +78,6 @@ public sealed class ErasingPaceTests
         await stop.CancelAsync();
         await sweeps;
 
-        Assert.Equal(100 - 32, resting);
+        Assert.Equal(100 - 8, resting);
     }
 }
