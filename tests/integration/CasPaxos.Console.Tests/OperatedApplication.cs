@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 
 namespace CasPaxos.Console.Tests;
 
@@ -30,6 +31,7 @@ internal sealed class OperatedApplication(PostgresTestCluster postgres, WebAppli
         builder.Logging.ClearProviders();
         builder.UseOrleans(silo => configure(silo
             .UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())
+            .Configure<SiloMessagingOptions>(messages => messages.ResponseTimeout = TimeSpan.FromMinutes(3))
             .AddCasPaxos(options =>
             {
                 postgres.ConnectionStrings.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one }));
