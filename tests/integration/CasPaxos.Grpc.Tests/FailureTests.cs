@@ -116,23 +116,36 @@ public sealed class FailureTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_stops_answers_what_it_has_begun()
     {
-        using var cluster = await OpenAsync(TestCluster.Patient);
+        await using var nodes = await TestCluster.StartAsync(
+            1, options => options with { StopGrace = TimeSpan.FromSeconds(25) });
+        using var cluster = await nodes.OpenAsync();
         await cluster.Acceptors[0].AskAsync(ReadCall("a"));
-        var arrived = new TaskCompletionSource();
-        var gate = new TaskCompletionSource();
-        _nodes.Nodes[0].Asked = _ =>
-        {
-            arrived.SetResult();
-            return gate.Task;
-        };
+        var (asked, gate) = await HoldAsync("a");
 
-        var asked = cluster.Acceptors[0].AskAsync(AcceptCall("a", B(1), "v"));
-        await arrived.Task;
-        var stopped = _nodes.Servers[0].StopAsync();
+        // The session's last answer can be lost as the connection closes, so a second request keeps it open.
+        var (last, lastGate) = await HoldAsync("b");
+        var stopped = nodes.Servers[0].StopAsync();
         gate.SetResult();
 
         Assert.IsType<AcceptorReply.Accepted>(await asked);
+        lastGate.SetResult();
+        Assert.True(await Record.ExceptionAsync(() => last)
+            is null or AcceptorUnavailableException { MayHaveTakenEffect: true });
         await stopped;
+
+        async Task<(Task<AcceptorReply> Answer, TaskCompletionSource Gate)> HoldAsync(string key)
+        {
+            var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var held = new TaskCompletionSource();
+            nodes.Nodes[0].Asked = _ =>
+            {
+                arrived.SetResult();
+                return held.Task;
+            };
+            var answer = cluster.Acceptors[0].AskAsync(AcceptCall(key, B(1), "v"));
+            await arrived.Task;
+            return (answer, held);
+        }
     }
 
     [Fact]
