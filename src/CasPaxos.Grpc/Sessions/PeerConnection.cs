@@ -15,7 +15,7 @@ internal sealed class PeerConnection(PeerOptions options)
 {
     private volatile Step _step;
     private volatile string? _problem;
-    private volatile bool _isPlain;
+    private volatile NodeTls? _tlsInUse;
 
     private enum Step
     {
@@ -69,7 +69,7 @@ internal sealed class PeerConnection(PeerOptions options)
         }
 
         var what = cause.GetBaseException().Message.TrimEnd('.');
-        return (_step, _isPlain ? null : options.Security.Tls) switch
+        return (_step, _tlsInUse) switch
         {
             (Step.Handshaking, _) => $"the TLS handshake failed ({what}). If the node has no TLS, use http",
             (Step.Greeting, null) => $"it closed the connection ({what}). If the node has TLS, use https",
@@ -107,8 +107,10 @@ internal sealed class PeerConnection(PeerOptions options)
             _step = Step.Connecting;
             dial.CancelAfter(options.DialTimeout ?? Timeout.InfiniteTimeSpan);
             var socket = await Dialer.ConnectAsync(addresses, port, dial.Token);
-            _isPlain = context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttp;
-            _step = _isPlain || options.Security.Tls is null ? Step.Greeting : Step.Handshaking;
+            _tlsInUse = context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttp
+                ? null
+                : options.Security.Tls;
+            _step = _tlsInUse is null ? Step.Greeting : Step.Handshaking;
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
