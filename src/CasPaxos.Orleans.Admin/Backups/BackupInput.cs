@@ -119,8 +119,9 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     {
         var catalog = new BackupCatalog(place, await store.ListAsync("", stop));
         var choice = await catalog.ChooseAsync(store, source.At, own, stop);
-        note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {choice.Chain.Count - 1:N0} " +
-            $"increments, {choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
+        var increments = choice.Chain.Count == 2 ? "1 increment" : $"{choice.Chain.Count - 1:N0} increments";
+        note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {increments}, " +
+            $"{choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
         var isPlain = store.Keys is not null && choice.Chain.Any(static file => !file.IsEncrypted);
         foreach (var warning in choice.Warnings.Concat(
             isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
@@ -145,6 +146,12 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
 
     private async Task<Stream> OpenFileAsync(CancellationToken stop)
     {
+        if (source.At is not null && OpenPipe is null && !File.Exists(source.Location))
+        {
+            throw AdminException.Invalid(
+                $"There is no folder '{source.Location}'. Name the place that the continuous backup writes to.");
+        }
+
         var input = OpenPipe?.Invoke() ?? UserFiles.Open(source.Location, new FileStreamOptions());
         if (source.At is not null)
         {

@@ -37,7 +37,11 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains("It is encrypted", await RunAsync(1, "check", "backup", place));
         Assert.Contains("reaches from", await RunAsync(1, [.. restore, "2 days ago", place]));
         var damaged = await CopyWithDamagedBasesAsync(place);
-        Assert.Matches(@"-base\.\S+ cannot be used", await RunAsync(1, [.. restore, $"{at:O}", damaged]));
+        var refusal = await RunAsync(1, [.. restore, $"{at:O}", damaged]);
+        Assert.Contains(
+            Directory.GetFiles(damaged, "*-base.*", SearchOption.AllDirectories),
+            file => refusal.Contains($"{Path.GetFileName(file)} cannot be used"));
+        Assert.Contains($"There is no folder '{place}x'", await RunAsync(1, [.. restore, $"{at:O}", place + "x"]));
         var printed = await RunAsync(
             0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}", place]);
 
