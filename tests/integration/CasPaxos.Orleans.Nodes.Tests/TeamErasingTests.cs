@@ -28,13 +28,14 @@ public sealed class TeamErasingTests
         await Task.WhenAll(keys.Select(key => clients[0].PutAsync(key, new byte[1])));
         await Task.WhenAll(keys.Select(key => clients[0].DeleteAsync(key)));
 
-        await WaitForTombstonesAsync(silo: 0, keys.Count - second);
+        // The first team also has the membership's roll call, which Orleans' cleanup may have deleted by now.
+        await WaitForTombstonesAsync(silo: 0, keys.Count - second, keys.Count - second + 1);
         await WaitForTombstonesAsync(silo: 3, second);
         await cluster.StopAsync(3);
         await WaitForTombstonesAsync(silo: 4, second);
 
-        Task WaitForTombstonesAsync(int silo, int count) => Eventually.ReachedAsync(
-            () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => found == count);
+        Task WaitForTombstonesAsync(int silo, params long[] counts) => Eventually.ReachedAsync(
+            () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => counts.Contains(found));
     }
 
     private static async Task<Configuration> MakeTwoTeamsAsync(InProcessCluster cluster)
