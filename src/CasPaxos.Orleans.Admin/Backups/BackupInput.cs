@@ -146,19 +146,20 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
 
     private async Task<Stream> OpenFileAsync(CancellationToken stop)
     {
-        if (source.At is not null && OpenPipe is null && !File.Exists(source.Location))
+        if (OpenPipe is null && !File.Exists(source.Location))
         {
             throw AdminException.Invalid(
-                $"There is no folder '{source.Location}'. Name the place that the continuous backup writes to.");
+                $"'{source.Location}' is neither a file nor a folder that this user can see. Name the file of a " +
+                "backup or an export, or the place that a continuous backup writes to.");
         }
 
-        var input = OpenPipe?.Invoke() ?? UserFiles.Open(source.Location, new FileStreamOptions());
         if (source.At is not null)
         {
-            await input.DisposeAsync();
             throw AdminException.Invalid(
                 "A file has only one moment. Leave --at out, or name the place of a continuous backup.");
         }
+
+        var input = OpenPipe?.Invoke() ?? UserFiles.Open(source.Location, new FileStreamOptions());
 
         // WaitAsync is needed, because a read from a pipe ignores the token.
         var file = input.CanSeek

@@ -41,7 +41,9 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains(
             Directory.GetFiles(damaged, "*-base.*", SearchOption.AllDirectories),
             file => refusal.Contains($"{Path.GetFileName(file)} cannot be used"));
-        Assert.Contains($"There is no folder '{place}x'", await RunAsync(1, [.. restore, $"{at:O}", place + "x"]));
+        var misspelt = $"'{place}x' is neither a file nor a folder";
+        Assert.Contains(misspelt, await RunAsync(1, [.. restore, $"{at:O}", place + "x"]));
+        Assert.Contains(misspelt, await RunAsync(1, "check", "backup", place + "x"));
         var printed = await RunAsync(
             0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}", place]);
 
