@@ -5,6 +5,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -17,8 +18,11 @@ public sealed class TeamErasingTests
     {
         await using var cluster = new InProcessCluster(nodes: 6);
         cluster.InitializeAsync = () => MakeTwoTeamsAsync(cluster);
-        cluster.Configure = static silo =>
-            silo.Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.FromMilliseconds(200));
+
+        // Orleans' cleanup of the membership would delete the roll call, and so add a tombstone.
+        cluster.Configure = static silo => silo
+            .Configure<ClusterMembershipOptions>(static options => options.DefunctSiloCleanupPeriod = null)
+            .Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.FromMilliseconds(200));
         await cluster.StartAsync(0, 1, 2, 3, 4, 5);
         var clients = Enumerable.Range(0, 6)
             .Select(silo => cluster[silo].GetRequiredService<RegisterHost>().Registers.Client).ToList();
@@ -28,14 +32,13 @@ public sealed class TeamErasingTests
         await Task.WhenAll(keys.Select(key => clients[0].PutAsync(key, new byte[1])));
         await Task.WhenAll(keys.Select(key => clients[0].DeleteAsync(key)));
 
-        // The first team also has the membership's roll call, which Orleans' cleanup may have deleted by now.
-        await WaitForTombstonesAsync(silo: 0, keys.Count - second, keys.Count - second + 1);
+        await WaitForTombstonesAsync(silo: 0, keys.Count - second);
         await WaitForTombstonesAsync(silo: 3, second);
         await cluster.StopAsync(3);
         await WaitForTombstonesAsync(silo: 4, second);
 
-        Task WaitForTombstonesAsync(int silo, params long[] counts) => Eventually.ReachedAsync(
-            () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => counts.Contains(found));
+        Task WaitForTombstonesAsync(int silo, long count) => Eventually.ReachedAsync(
+            () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => found == count);
     }
 
     private static async Task<Configuration> MakeTwoTeamsAsync(InProcessCluster cluster)
