@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Net;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Testing;
@@ -8,13 +7,12 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Erasing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
 
 namespace CasPaxos.Bench;
 
 /// <summary>Lets half of many states expire on three nodes in this process, while users work on the others.</summary>
-internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient registers, string folder, int states)
+internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient registers, LocalNodes nodes, int states)
 {
     private const int UsedStates = 1000;
 
@@ -67,24 +65,20 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
 
     private static async Task RunAsync(int states, TimeSpan age, Func<ExpiryBench, Task> measure)
     {
-        using var folder = new TemporaryFolder("caspaxos-bench-");
-        Uri[] nodes = [.. Enumerable.Range(0, 3).Select(_ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
-        var hosts = Array.ConvertAll(nodes, node => NewHost(node, nodes, folder.PathOf($"{node.Port}"), age));
-        try
-        {
-            await Task.WhenAll(hosts.Select(static host => host.StartAsync()).Append(TestNodes.InitializeAsync(nodes)));
-            using var cluster = await TestNodes.OpenAsync(nodes);
-            await measure(new ExpiryBench(
-                Array.ConvertAll(hosts, static host => host.Services.GetRequiredKeyedService<IGrainStorage>("Default")),
-                new RegisterClient(cluster.Configuration, cluster.Acceptors),
-                folder.PathOf($"{nodes[0].Port}"),
-                states));
-        }
-        finally
-        {
-            await Task.WhenAll(hosts.Select(static host => host.StopAsync(Window)));
-            Array.ForEach(hosts, static host => host.Dispose());
-        }
+        await using var nodes = new LocalNodes(silo => silo
+            .Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.Zero)
+            .AddCasPaxosGrainStorageAsDefault(options =>
+            {
+                (options.ExpireAfter, options.DeleteStateOnClear) = (TimeSpan.FromDays(30), true);
+                options.ExpiryRules.Add(new() { GrainType = "basket", ExpireAfter = age });
+            }));
+        await nodes.StartAsync();
+        using var cluster = await TestNodes.OpenAsync(nodes.Addresses);
+        await measure(new ExpiryBench(
+            [.. nodes.Hosts.Select(static host => host.Services.GetRequiredKeyedService<IGrainStorage>("Default"))],
+            new RegisterClient(cluster.Configuration, cluster.Acceptors),
+            nodes,
+            states));
     }
 
     /// <summary>Removes the same states from one server without users, as a team would do by a nightly job.</summary>
@@ -100,24 +94,6 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             () => server.ExecuteAsync("DELETE FROM states WHERE modified < now() - interval '1 day'"));
         return seconds;
     }
-
-    private static IHost NewHost(Uri node, Uri[] nodes, string directory, TimeSpan age) =>
-        new HostBuilder().UseOrleans(silo => silo
-            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
-            .UseCasPaxosCluster(options =>
-            {
-                (options.DataDirectory, options.Node) = (directory, node.GetLeftPart(UriPartial.Authority));
-                Array.ForEach(nodes, one => options.Nodes.Add(one.GetLeftPart(UriPartial.Authority)));
-                options.ClusterSecrets.Add(TestNodes.ClusterSecret);
-                options.AllowSharedServer = options.AllowAnyFileSystem = true;
-            })
-            .Configure<CasPaxosOptions>(static options => options.EraseInterval = TimeSpan.Zero)
-            .AddCasPaxosGrainStorageAsDefault(options =>
-            {
-                (options.ExpireAfter, options.DeleteStateOnClear) = (TimeSpan.FromDays(30), true);
-                options.ExpiryRules.Add(new() { GrainType = "basket", ExpireAfter = age });
-            }))
-        .Build();
 
     private static async Task<(double Seconds, double Cpu)> TimeAsync(Func<Task> work)
     {
@@ -154,7 +130,7 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
     /// <returns>The seconds until the states were gone.</returns>
     private async Task<double> MeasureAsync(TimeSpan age)
     {
-        var (start, filled) = (await PrepareAsync(), Size());
+        var (start, filled) = (await PrepareAsync(), nodes.FileBytes);
         await UseAsync(Task.Delay(Window)); // Compiles the code.
         var before = await UseAsync(Task.Delay(2 * Window));
         await SetPauseAsync(ExpiryPause.None);
@@ -177,7 +153,8 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
         Console.WriteLine($"Their tombstones are gone after {erasing:N0} s. The p99 is {p99 / usual:N2} times.");
 
         await FillAsync("order");
-        Console.WriteLine($"A node's file had {filled:N0} bytes, and has {Size():N0} after as many new states.");
+        Console.WriteLine(
+            $"A node's file had {filled:N0} bytes, and has {nodes.FileBytes:N0} after as many new states.");
         await MeasureHurryAsync();
         return seconds;
     }
@@ -206,8 +183,6 @@ internal sealed class ExpiryBench(IGrainStorage[] storages, RegisterClient regis
             throw new InvalidOperationException($"The sweep has left many of {states / 2:N0} tombstones: {counts}.");
         }
     }
-
-    private long Size() => new FileInfo(Path.Combine(folder, "registers.db")).Length;
 
     private Task FillAsync(string type) => ForEachAsync(type, static (storage, grain) =>
         storage.WriteStateAsync("state", grain, new GrainState<List<byte[]>>([Operations.Value(Random.Shared)])));

@@ -181,6 +181,7 @@ root.Add(ReplacementBench.CreateCommand());
 root.Add(MaintenanceBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
 root.Add(ExpiryBench.CreateCommand());
+root.Add(ChurnBench.CreateCommand());
 root.Add(ContinuousBackupBench.CreateCommand());
 root.Add(FailoverBench.CreateCommand(json));
 root.Add(TeamsBench.CreateCommand());
