@@ -174,6 +174,9 @@ run_program() {
 export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 
+# No test server has Kerberos. Npgsql would load its library all the same, which can print an error as a command ends.
+export PGGSSENCMODE=disable
+
 prepare "install" install_programs
 if $build; then
     prepare "restore and build" scripts/build.sh "$solution"
