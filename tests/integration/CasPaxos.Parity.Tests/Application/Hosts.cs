@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -38,6 +39,10 @@ internal static class Hosts
             {
                 silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"));
                 silo.AddCasPaxosStreams(DurableStreams, streams => streams.Queues = 2);
+                if (settings.GetValue<TimeSpan?>("StorageTimeout") is { } timeout)
+                {
+                    silo.Services.ConfigureAll<CasPaxosGrainStorageOptions>(options => options.Timeout = timeout);
+                }
             }
 
             silo.ConfigureEndpoints(

@@ -64,8 +64,13 @@ public sealed class Teams : SharedCluster
         public string[] ClientSettings => nodes.ClientSettings;
 
         /// <summary>The back office keeps its number, and is the silo without a slot.</summary>
-        public string[] SettingsOf(int silo) => nodes.SettingsOf(
-            silo == Cluster.BackOffice ? NodeCount : silo == NodeCount ? Cluster.BackOffice : silo);
+        public string[] SettingsOf(int silo) =>
+        [
+            .. nodes.SettingsOf(silo == Cluster.BackOffice ? NodeCount : silo == NodeCount ? Cluster.BackOffice : silo),
+
+            // As long as the control waits. On a busy machine, seven silos in one process can be silent for 5 s.
+            "--StorageTimeout=00:00:30",
+        ];
 
         public Task InitializeAsync() => nodes.CommandAsync("init", "--teams", "2", "--wait", "170");
 
