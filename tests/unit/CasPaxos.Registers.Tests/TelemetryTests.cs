@@ -130,8 +130,14 @@ public sealed class TelemetryTests : IDisposable
     [Fact]
     public async Task An_overtaken_attempt_is_a_conflict_and_a_failed_attempt()
     {
-        var cluster = new Cluster();
-        var (one, other) = (cluster.Client(), cluster.Client());
+        // Of three slots, a slow one could refuse the first accept late. That would warn the client of the conflict.
+        var cluster = new Cluster(slots: 1);
+        var patient = new RegisterClientOptions
+        {
+            Timeout = TimeSpan.FromMinutes(2),
+            Proposer = new() { PhaseTimeout = TimeSpan.FromMinutes(1) },
+        };
+        var (one, other) = (cluster.Client(patient), cluster.Client(patient));
         await one.PutAsync(new RegisterKey("contended"), "1"u8.ToArray());
         await other.PutAsync(new RegisterKey("contended"), "2"u8.ToArray());
         var before = (Sum(Telemetry.Conflicts), Sum(Telemetry.FailedAttempts));
