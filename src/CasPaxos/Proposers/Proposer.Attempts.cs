@@ -202,7 +202,10 @@ public sealed partial class Proposer
         else if (read.Reports.FindAgreed(configuration, read.Outstanding) is null
             && !configuration.IsReadQuorum(read.Outstanding))
         {
-            Disagreed(read, reachable: read.Reports.Slots.Union(read.Outstanding));
+            if (!AwaitsDamage(read, read.Reports))
+            {
+                Disagreed(read, reachable: read.Reports.Slots.Union(read.Outstanding));
+            }
         }
         else if (configuration.IsPrepareQuorum(read.Reports.Slots))
         {
@@ -253,7 +256,8 @@ public sealed partial class Proposer
         {
             Prepared(prepare, isPatient: true);
         }
-        else if (!prepare.Configuration.IsPrepareQuorum(promised.Union(prepare.Outstanding)))
+        else if (!prepare.Configuration.IsPrepareQuorum(promised.Union(prepare.Outstanding))
+            && !AwaitsDamage(prepare, prepare.Promises))
         {
             FailAttempt(prepare);
         }

@@ -107,6 +107,19 @@ public sealed partial class Proposer
         return true;
     }
 
+    /// <summary>
+    /// True if the phase can reach no quorum, but its outstanding replies may show that the register is unreadable. It
+    /// waits for them, because a slot that fails quickly would otherwise hide the damage from every attempt. After a
+    /// conflict or a newer epoch it does not wait, since the next attempt may succeed.
+    /// </summary>
+    private bool AwaitsDamage(Phase phase, Reports reports) =>
+        reports.Damaged.Count > 0
+        && !phase.Conflict
+        && _fencedBy <= phase.Configuration.Epoch
+        && !phase.Configuration.IsPrepareQuorum(reports.Slots.Union(phase.Outstanding))
+        && !phase.Configuration.IsPrepareQuorum(
+            phase.Configuration.All.Except(reports.Damaged).Except(phase.Outstanding));
+
     private Proposal Propose(RegisterRecord record, List<PendingOperation> operations, Ballot ballot) =>
         Proposal.Build(record, operations, _catalog, _settings.RecentIdsMin, ballot, ContestedIds(record));
 

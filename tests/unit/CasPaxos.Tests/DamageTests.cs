@@ -144,6 +144,84 @@ public sealed class DamageTests
         Assert.All([0, 2], slot => Assert.InRange(_cluster.Row(slot)!.Promised.Counter, 1, 1L << 30));
     }
 
+    [Theory]
+    [InlineData(0, 1, 2)]
+    [InlineData(1, 0, 2)]
+    [InlineData(1, 2, 0)]
+    public void Two_damaged_values_are_unreadable_whenever_the_third_slot_fails(int first, int second, int third)
+    {
+        _cluster.Proposer().Do(Put("x"));
+        _cluster.Damage(1, row => row with { Value = Flip(row.Value, 0) });
+        _cluster.Damage(2, row => row with { Value = Flip(row.Value, 0) });
+
+        foreach (var change in new[] { new Change.Read(), Append("+") })
+        {
+            var proposer = _cluster.Proposer(counter: 100);
+            var ticket = proposer.Submit(change);
+            foreach (var slot in (int[])[first, second, third])
+            {
+                if (slot == 0)
+                {
+                    proposer.Fail(mayHaveTakenEffect: false, slot);
+                }
+                else
+                {
+                    proposer.Exchange(slot);
+                }
+            }
+
+            Assert.True(Assert.IsType<Outcome.Unavailable>(proposer.Answer(ticket)).Unreadable);
+            Assert.Equal(0, proposer.Rounds<AcceptorRequest.Accept>());
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void One_damaged_value_and_a_failed_slot_lead_to_another_attempt(bool lastSlotAnswers)
+    {
+        _cluster.Proposer().Do(Put("x"));
+        _cluster.Damage(1, row => row with { Value = Flip(row.Value, 0) });
+
+        foreach (var (change, expected) in new (Change, string)[] { (new Change.Read(), "x"), (Append("+"), "x+") })
+        {
+            var proposer = _cluster.Proposer(counter: 100);
+            var ticket = proposer.Submit(change);
+            proposer.Fail(mayHaveTakenEffect: false, 0);
+            proposer.Exchange(1);
+            if (lastSlotAnswers)
+            {
+                proposer.Exchange(2);
+            }
+            else
+            {
+                proposer.Fire();
+            }
+
+            Assert.Equal(1, proposer.Core.Statistics.FailedAttempts);
+            proposer.Run();
+            Assert.Equal(expected, Show(proposer.Answer(ticket)!));
+        }
+    }
+
+    [Fact]
+    public void Damage_does_not_delay_the_retry_after_a_conflict_or_a_newer_epoch()
+    {
+        _cluster.Proposer().Do(Put("x"));
+        _cluster.Damage(1, row => row with { Value = Flip(row.Value, 0) });
+        _cluster.Damage(0, row => row with { Promised = B(500, 99) });
+        var (refused, fenced) = (_cluster.Proposer(counter: 100), _cluster.Proposer(counter: 200));
+
+        refused.Submit(Append("+"));
+        refused.Exchange(1, 0);
+        fenced.Submit(Append("+"));
+        fenced.Exchange(1);
+        fenced.Tell(0, fenced.Sent[^1].Attempt, new AcceptorReply.Fenced(99));
+
+        Assert.Equal(1, refused.Core.Statistics.FailedAttempts);
+        Assert.Equal(1, fenced.Core.Statistics.FailedAttempts);
+    }
+
     // The memory of a proposer was reset to an earlier state, so it has used a ballot twice.
     [Fact]
     public void Two_contents_of_one_ballot_end_operations_with_a_clear_failure()
