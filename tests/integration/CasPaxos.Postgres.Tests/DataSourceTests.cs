@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using CasPaxos.Acceptors;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Npgsql;
 
@@ -20,14 +22,15 @@ public sealed class DataSourceTests(SharedServer shared)
         foreach (var connectionsMax in (int[])[2, 4, 4, 2])
         {
             clusters.Add(await OpenAsync(database, new PostgresAcceptorOptions { ConnectionsMax = connectionsMax }));
-            await PutAsync(clusters[^1]);
+            await ReadAsync(clusters[^1]);
         }
 
         await UntilAsync(database, 1);
         clusters.Take(3).ToList().ForEach(cluster => cluster.Dispose());
         clusters[0].Dispose(); // A second call has no effect.
-        await PutAsync(clusters[3]);
+        await ReadAsync(clusters[3]);
         await UntilAsync(database, 1);
+        await PutAsync(clusters[3]);
         clusters[3].Dispose();
 
         await UntilAsync(database, 0);
@@ -50,7 +53,7 @@ public sealed class DataSourceTests(SharedServer shared)
             database, new PostgresAcceptorOptions { ConfigureDataSource = Nothing });
         foreach (var cluster in (PostgresCluster[])[first, patient, finished, finishedToo])
         {
-            await PutAsync(cluster);
+            await ReadAsync(cluster);
         }
 
         await UntilAsync(database, 3);
@@ -154,8 +157,8 @@ public sealed class DataSourceTests(SharedServer shared)
         await using var source = NpgsqlDataSource.Create(database);
         await using var first = await PostgresCluster.OpenAsync([source], TestAcceptor.Patient);
         await using var second = await PostgresCluster.OpenAsync([source], TestAcceptor.Patient);
-        await PutAsync(first);
-        await PutAsync(second);
+        await ReadAsync(first);
+        await ReadAsync(second);
         await UntilAsync(database, 1);
 
         await shared.Server.ExecuteAsync(
@@ -224,9 +227,18 @@ public sealed class DataSourceTests(SharedServer shared)
 
     private static async Task PutAsync(PostgresCluster cluster, string key = "key")
     {
-        // A request that seems slow is repeated on a second connection, which the tests would count.
         var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors], options: PatientOptions.Client);
         Assert.IsType<Outcome.Applied>(await client.PutAsync(new RegisterKey(key), "value"u8.ToArray()));
+    }
+
+    /// <summary>
+    /// Uses exactly one connection. After a write, the slot's mark is raised in the background, which may open another.
+    /// </summary>
+    private static async Task ReadAsync(PostgresCluster cluster)
+    {
+        var read = new AcceptorCall(Key, new AcceptorRequest.Read(cluster.Configuration.Epoch));
+        var replies = await Assert.Single(cluster.Acceptors).AskAsync([read], CancellationToken.None);
+        Assert.IsType<AcceptorReply.Report>(Assert.Single(replies));
     }
 
     /// <summary>Counts the connections on the server.</summary>
