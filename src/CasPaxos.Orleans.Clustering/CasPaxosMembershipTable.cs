@@ -103,11 +103,23 @@ internal partial class CasPaxosMembershipTable(
             cancellationToken);
     }
 
-    public Task<bool> UpdateRowAsync(
-        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken = default) =>
-        Guard is { } guard && entry.Status == SiloStatus.Dead && !entry.SiloAddress.Equals(_local)
-            ? guard(new(entry, etag, tableVersion, Eviction.CauseOf(entry)), cancellationToken)
-            : WriteRowAsync(entry, etag, tableVersion, cancellationToken);
+    public async Task<bool> UpdateRowAsync(
+        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken = default)
+    {
+        if (Guard is not { } guard || entry.Status != SiloStatus.Dead || entry.SiloAddress.Equals(_local))
+        {
+            return await WriteRowAsync(entry, etag, tableVersion, cancellationToken);
+        }
+
+        var eviction = new Eviction(entry, etag, tableVersion, Eviction.CauseOf(entry));
+        if (await guard(eviction, cancellationToken))
+        {
+            return true;
+        }
+
+        await PredecessorEviction.RepeatAsync(this, _local, eviction, guard, cancellationToken);
+        return false; // The caller's version was not written, so it must not build on its copy of the table.
+    }
 
     /// <summary>Changes a row without the guard.</summary>
     public async Task<bool> WriteRowAsync(
