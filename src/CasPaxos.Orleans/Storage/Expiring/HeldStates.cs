@@ -41,7 +41,7 @@ internal sealed class HeldStates(IExpirySilo silo)
         var isCleaning = ++_calls % CallsWithoutList == 0;
         var candidates = _holds.Where(one => isCleaning || Array.Exists(one.Value, IsStale)).ToList();
         var active = candidates.Count > 0 ? silo.ListActive() : null;
-        var stale = new List<(GrainId, Hold)>();
+        var stale = new List<(GrainId Grain, Hold Hold)>();
         foreach (var one in candidates)
         {
             if (active!.Contains(one.Key))
@@ -54,7 +54,8 @@ internal sealed class HeldStates(IExpirySilo silo)
             }
         }
 
-        return stale;
+        // The order of the dictionary differs between processes, so a seed of the simulation would not repeat.
+        return [.. stale.OrderBy(static one => one.Grain)];
 
         // A hold is ahead of a clock that was lost. A sweep then gives the state an earlier stamp (rule E6).
         bool IsStale(Hold hold) => hold.Stamp == 0 || hold.Stamp > now
