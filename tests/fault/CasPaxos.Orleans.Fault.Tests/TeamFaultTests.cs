@@ -130,7 +130,8 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     [Trait("Category", "Slow")]
     public async Task The_silos_grow_by_themselves_while_a_giver_and_a_taker_are_killed()
     {
-        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:01:00")));
+        // The silos roll a hand-over back once a taker is away for ReplaceAfter. A slow restart must not reach that.
+        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "01:00:00")));
         var registers = await CreateAsync(nodes, members: 3);
         var run = new FaultRun(output, [registers], seed: 56);
         await nodes.StartAsync(6);
