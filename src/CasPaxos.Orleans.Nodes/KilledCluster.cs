@@ -97,11 +97,11 @@ internal sealed partial class KilledCluster(
             && HeartbeatsIn(members).IsSubsetOf(_seen)
             && members.Members.FirstOrDefault(row => Counts(row.Item1.Status)) is var (silo, etag))
         {
-            silo.Status = SiloStatus.Dead;
-            silo.AddSuspector(self, time.GetUtcNow().UtcDateTime);
+            var eviction = Eviction.Declare(
+                silo, etag, members.Version, EvictionCause.Restart, self, time.GetUtcNow().UtcDateTime);
             var written = table is CasPaxosMembershipTable { Guard: { } guard }
-                ? guard(new(silo, etag, members.Version.Next(), EvictionCause.Restart), cancellationToken)
-                : table.UpdateRowAsync(silo, etag, members.Version.Next(), cancellationToken);
+                ? guard(eviction, cancellationToken)
+                : table.UpdateRowAsync(eviction.Entry, etag, eviction.Version, cancellationToken);
             if (await written)
             {
                 LogDead(silo.SiloAddress, Silence.TotalSeconds);

@@ -160,9 +160,11 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
             return;
         }
 
-        entry.Status = SiloStatus.Dead;
-        entry.AddSuspector(services.GetRequiredService<ILocalSiloDetails>().SiloAddress, DateTime.UtcNow);
-        var eviction = new Eviction(entry, etag, read.Version.Next(), cause) { Testimonies = testimonies };
+        var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        var eviction = Eviction.Declare(entry, etag, read.Version, cause, self, DateTime.UtcNow) with
+        {
+            Testimonies = testimonies,
+        };
         if (await services.GetRequiredService<EvictionGuard>().TryEvictAsync(eviction, _stop.Token))
         {
             await Witnesses.AnnounceAsync(silo, eviction.Version.Version, _stop.Token);

@@ -7,6 +7,15 @@ internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion
 
     public SiloAddress Silo => Entry.SiloAddress;
 
+    /// <summary>Marks the entry of a row as dead, as the next change of the table that it was read from.</summary>
+    public static Eviction Declare(
+        MembershipEntry entry, string etag, TableVersion read, EvictionCause cause, SiloAddress by, DateTime now)
+    {
+        entry.Status = SiloStatus.Dead;
+        entry.AddSuspector(by, now);
+        return new(entry, etag, read.Next(), cause);
+    }
+
     /// <summary>Orleans lists the silo that declares a death. If that has just voted, it is listed twice.</summary>
     public static EvictionCause CauseOf(MembershipEntry entry) =>
         entry.SuspectTimes is [.., var last] all && all.Count(last.Equals) > 1

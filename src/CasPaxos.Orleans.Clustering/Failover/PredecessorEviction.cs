@@ -31,9 +31,8 @@ internal static class PredecessorEviction
             }
 
             tried = read.Version;
-            entry.Status = SiloStatus.Dead;
-            entry.AddSuspector(self, DateTime.UtcNow);
-            if (await guard(new(entry, etag, tried.Next(), EvictionCause.Successor), cancellationToken))
+            var eviction = Eviction.Declare(entry, etag, tried, EvictionCause.Successor, self, DateTime.UtcNow);
+            if (await guard(eviction, cancellationToken))
             {
                 return;
             }
