@@ -20,8 +20,8 @@ internal sealed class ChurnBench(LocalNodes nodes)
 
     public static Command CreateCommand()
     {
-        var rate = new Option<int>("--rate") { Description = "Deletions a second.", DefaultValueFactory = _ => 1000 };
-        var minutes = new Option<int>("--minutes") { DefaultValueFactory = _ => 8 };
+        var rate = NumberOption.Create("--rate", "Deletions a second.", standard: 1000);
+        var minutes = NumberOption.Create("--minutes", "How long the load lasts.", standard: 8);
         var command = new Command("churn", "Makes and deletes registers, and measures what they leave behind.")
         {
             rate, minutes,

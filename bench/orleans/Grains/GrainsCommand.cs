@@ -14,10 +14,10 @@ internal static class GrainsCommand
         ];
         var workloads = Several("--workloads", "The workloads.", names).AcceptOnlyFromAmong(names);
         var systems = Several("--systems", "The first is compared with the others.", Enum.GetValues<GrainSystem>());
-        var seconds = Number("--seconds", "Measured time of each workload on each system.", standard: 5, least: 1);
-        var stored = Number(
+        var seconds = NumberOption.Create("--seconds", "Measured time of each workload on each system.", standard: 5);
+        var stored = NumberOption.Create(
             "--stored", "Grains that are stored before the workloads. They take turns to wake.", 5000, least: 1000);
-        var burst = Number("--burst", "New grains in the burst.", standard: 10_000, least: 1);
+        var burst = NumberOption.Create("--burst", "New grains in the burst.", standard: 10_000);
         var logs = new Option<DirectoryInfo?>("--logs") { Description = "Copy the logs of the silos to this folder." };
         var command = new Command(
             "grains",
@@ -41,17 +41,4 @@ internal static class GrainsCommand
 
     private static Option<T[]> Several<T>(string name, string description, T[] all) =>
         new(name) { Description = description, DefaultValueFactory = _ => all, AllowMultipleArgumentsPerToken = true };
-
-    private static Option<int> Number(string name, string description, int standard, int least)
-    {
-        var option = new Option<int>(name) { Description = description, DefaultValueFactory = _ => standard };
-        option.Validators.Add(result =>
-        {
-            if (result.Tokens is [var token] && int.TryParse(token.Value, out var number) && number < least)
-            {
-                result.AddError($"{name} is {number}, but must be at least {least}.");
-            }
-        });
-        return option;
-    }
 }
