@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Sqlite.Tests;
 
@@ -43,8 +44,8 @@ internal sealed class TestStores : IAsyncDisposable
 
     /// <summary>A new folder for the files of one test.</summary>
     /// <param name="inMemory">True for a file system in memory, for tests that open stores thousands of times.</param>
-    public static string NewFolder(bool inMemory = false) => inMemory && Directory.Exists("/dev/shm")
-        ? Directory.CreateDirectory($"/dev/shm/caspaxos-sqlite-{Guid.NewGuid():n}").FullName
+    public static string NewFolder(bool inMemory = false) => inMemory
+        ? MemoryFolder.Create("caspaxos-sqlite-").FullName
         : Directory.CreateTempSubdirectory("caspaxos-sqlite-").FullName;
 
     /// <summary>Initialises a cluster and opens it.</summary>

@@ -13,7 +13,7 @@ public sealed record PostgresServerOptions
     public long? SizeLimit { get; init; }
 
     /// <summary>
-    /// Puts the data into memory (/dev/shm, if it exists), where durable writes take no time. Do not use this for
+    /// Puts the data into memory (/dev/shm, if it has room), where durable writes take no time. Do not use this for
     /// measurements. Default false.
     /// </summary>
     public bool InMemory { get; init; }

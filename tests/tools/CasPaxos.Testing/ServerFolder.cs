@@ -4,7 +4,6 @@ namespace CasPaxos.Testing;
 internal sealed class ServerFolder
 {
     private const string BallastName = "ballast";
-    private const string SharedMemory = "/dev/shm";
 
     private readonly bool _mounted;
     private readonly bool _sudo;
@@ -19,13 +18,12 @@ internal sealed class ServerFolder
 
     /// <summary>Creates the folder.</summary>
     /// <param name="sizeLimit">The size of the file system in bytes; null for a normal folder.</param>
-    /// <param name="inMemory">True to create the folder in /dev/shm, if that exists.</param>
+    /// <param name="inMemory">True for a <see cref="MemoryFolder"/>.</param>
     /// <exception cref="NotSupportedException">The file system could not be mounted.</exception>
     public static async Task<ServerFolder> CreateAsync(long? sizeLimit, bool inMemory)
     {
-        var path = inMemory && Directory.Exists(SharedMemory)
-            ? Directory.CreateDirectory($"{SharedMemory}/caspaxos-{Guid.NewGuid():n}").FullName
-            : Directory.CreateTempSubdirectory("caspaxos-").FullName;
+        var path = (inMemory ? MemoryFolder.Create("caspaxos-") : Directory.CreateTempSubdirectory("caspaxos-"))
+            .FullName;
         var sudo = false;
         if (sizeLimit is { } size)
         {

@@ -20,11 +20,9 @@ internal sealed class NodeProviders(int count) : IProviders
     public const string Secret = "a secret of silos that are only tests";
 
     private const string Section = "--CasPaxos:Cluster:";
-    private const string SharedMemory = "/dev/shm";
 
     // In memory, like the control's data. On a disk that other suites keep busy, all nodes would stall at once.
-    private readonly DirectoryInfo _folder = Directory.CreateDirectory(Path.Combine(
-        Directory.Exists(SharedMemory) ? SharedMemory : Path.GetTempPath(), $"caspaxos-parity-{Guid.NewGuid():n}"));
+    private readonly DirectoryInfo _folder = MemoryFolder.Create("caspaxos-parity-");
 
     private readonly int[] _ports = [.. Enumerable.Range(0, count).Select(_ => FreePorts.Next())];
 
