@@ -41,6 +41,7 @@ internal sealed class GrowthRun(
     private (long Epoch, RegisterKey? Through) _progress;
     private Guid? _change;
     private Guid? _limited;
+    private bool _hasLeftRate;
     private string? _seen;
     private string? _said;
 
@@ -116,6 +117,11 @@ internal sealed class GrowthRun(
                 return (false, null);
             }
 
+            if (!_hasLeftRate)
+            {
+                await LeaveRateAsync(_rate is { } rate ? new(rate, view.Record.Configuration.Epoch) : null);
+            }
+
             Observe(view.Record);
             if (view.Record.Change is not null)
             {
@@ -127,6 +133,7 @@ internal sealed class GrowthRun(
             switch (plan(view, healing))
             {
                 case null:
+                    await LeaveRateAsync(null);
                     return (true, null);
                 case HealingStep.Warn warn:
                     return (false, warn.Why);
@@ -145,6 +152,13 @@ internal sealed class GrowthRun(
         {
             return (false, failure.Message.ReplaceLineEndings(" "));
         }
+    }
+
+    /// <summary>Replaces the rate of an earlier command, for the silos that go on if this one is ended.</summary>
+    private async Task LeaveRateAsync(InheritedRate? rate)
+    {
+        await HealingRecord.ChangeAsync(cluster.Client, healing => healing with { Rate = rate }, stop);
+        _hasLeftRate = true;
     }
 
     /// <summary>

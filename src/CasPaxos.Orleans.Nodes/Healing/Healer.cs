@@ -91,7 +91,14 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 await HealingRecord.ChangeAsync(_registers.Client, record => record.WithZones(view), stop);
             }
 
-            await TakeAsync(_planner.Plan(healing.Recall(view), healing.ToWishes(), _clock.Elapsed), view, stop);
+            var rate = healing.FollowRate(view).Rate;
+            if (rate != healing.Rate)
+            {
+                await HealingRecord.ChangeAsync(_registers.Client, record => record.FollowRate(view), stop);
+            }
+
+            var step = _planner.Plan(healing.Recall(view), healing.ToWishes(), _clock.Elapsed);
+            await TakeAsync(step, view, rate?.RegistersPerSecond, stop);
             await PruneAsync(healing, view, stop);
         }
         catch (RegisterException)
@@ -111,7 +118,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
             : new SlotStatus(Problem: null);
     }
 
-    private async Task TakeAsync(HealingStep? step, HealingView view, CancellationToken stop)
+    private async Task TakeAsync(HealingStep? step, HealingView view, int? rate, CancellationToken stop)
     {
         // A new team needs a moment until it serves, which is no reason for an alarm.
         _hinderedSince = step is HealingStep.Warn ? _hinderedSince ?? _clock.Elapsed : null;
@@ -132,21 +139,22 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 break;
             case HealingStep.Clean:
                 // It reads whole stores. The members are watched meanwhile.
-                _cleaning = _cleaning.IsCompleted ? GrowAsync(step, view, stop) : _cleaning;
+                _cleaning = _cleaning.IsCompleted ? GrowAsync(step, view, rate, stop) : _cleaning;
                 break;
             case not null:
-                await GrowAsync(step, view, stop);
+                await GrowAsync(step, view, rate, stop);
                 break;
         }
     }
 
-    private async Task GrowAsync(HealingStep step, HealingView view, CancellationToken stop)
+    private async Task GrowAsync(HealingStep step, HealingView view, int? rate, CancellationToken stop)
     {
         try
         {
             var commands = new TeamCommands(_registers.Client, _stores.FindNewMember, HealingPlanner.Name)
             {
                 FindStore = (slot, incarnation) => _stores.Find(slot, incarnation)?.Acceptor,
+                Rate = rate,
             };
             LogGrows((await commands.TakeAsync(step, view, stop)).History[^1].What, step.Why);
             _due = TimeSpan.Zero;

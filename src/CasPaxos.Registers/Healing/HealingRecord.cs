@@ -1,6 +1,8 @@
 using System.Text.Json;
 using CasPaxos.Changes;
 using CasPaxos.Healing;
+using CasPaxos.Partitions;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Registers.Healing;
@@ -45,6 +47,9 @@ internal sealed record HealingRecord
 
     /// <summary>Where the volume of each node is mounted, by its address. The root file system has no entry.</summary>
     public IReadOnlyDictionary<string, string> Volumes { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The rate of the growing or draining that is unfinished; null if none was chosen.</summary>
+    public InheritedRate? Rate { get; init; }
 
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     /// <exception cref="InvalidOperationException">A newer version has written the register.</exception>
@@ -121,6 +126,23 @@ internal sealed record HealingRecord
             .DistinctBy(one => configuration.Members[one.Slot].Address)
             .ToDictionary(one => configuration.Members[one.Slot].Address!, static one => one.Zone!);
         return zones.Count == Zones.Count && zones.All(Zones.Contains) ? this : this with { Zones = zones };
+    }
+
+    /// <summary>Remembers the rate of the change under way, if that is a hand-over.</summary>
+    public HealingRecord WithRateOf(ConfigurationRecord record) =>
+        record is { Change.RegistersPerSecond: { } rate, Configuration: { IsHandingOver: true, Epoch: var epoch } }
+        && !(Rate?.Epoch > epoch)
+            ? this with { Rate = new(rate, epoch) }
+            : this;
+
+    /// <summary>
+    /// Forgets a rate whose work has ended, and learns that of the hand-over under way. A rate that was chosen in
+    /// the same epoch stays, because it may be newer than the view.
+    /// </summary>
+    public HealingRecord FollowRate(HealingView view)
+    {
+        var record = Rate?.Epoch == view.Record.Configuration.Epoch ? this : WithRateOf(view.Record);
+        return record.Rate?.HasEnded(view, ToWishes()) == true ? record with { Rate = null } : record;
     }
 
     /// <summary>Adds a spare. If the list is full, the oldest entry makes room.</summary>

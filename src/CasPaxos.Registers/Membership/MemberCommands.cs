@@ -97,7 +97,10 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         }
     }
 
-    /// <summary>Records the rate of a change under way, so that all who work on it keep to it, silos too.</summary>
+    /// <summary>
+    /// Records the rate of a change under way, so that all who work on it keep to it, silos too. So do the further
+    /// hand-overs of the same growing or draining.
+    /// </summary>
     /// <param name="seen">Has the change. If that has ended since, no rate is set, and this is returned.</param>
     /// <param name="rate">The most registers in a second; null to leave it as it is.</param>
     /// <param name="cancellationToken">Stops waiting. The rate may still be recorded.</param>
@@ -105,7 +108,15 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     public async Task<ConfigurationRecord> SetRateAsync(
         ConfigurationRecord seen, int? rate, CancellationToken cancellationToken)
     {
-        if (rate is null || seen.Change is not { } change || change.RegistersPerSecond == rate)
+        if (rate is null || seen.Change is not { } change)
+        {
+            return seen;
+        }
+
+        // This comes first, because at a higher rate the change may end at once, and a silo then begins the next.
+        var wanted = seen with { Change = change with { RegistersPerSecond = rate } };
+        await HealingRecord.ChangeAsync(registers, healing => healing.WithRateOf(wanted), cancellationToken);
+        if (change.RegistersPerSecond == rate)
         {
             return seen;
         }

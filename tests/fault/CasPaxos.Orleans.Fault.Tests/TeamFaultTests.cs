@@ -224,6 +224,37 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
     [Theory]
     [Trait("Category", "Slow")]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_hand_over_that_the_silos_take_back_and_begin_anew_has_the_rate_of_the_last_command(int rate)
+    {
+        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
+        await CreateAsync(nodes, members: 3);
+        await nodes.StartAsync(6);
+        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
+        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+        await using (nodes.StartCommand("cluster grow --to 6 --rate 1"))
+        {
+            await Eventually.ReachedAsync(ReadChangeAsync, static change => change?.RegistersPerSecond == 1);
+        }
+
+        await nodes.Silos[4].KillAsync();
+        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster history")).Contains("taken back"));
+        if (rate != 1)
+        {
+            await nodes.RunAsync($"cluster grow --to 6 --wait 0 --rate {rate}", exitCode: 9);
+        }
+
+        await nodes.Silos[4].RestartAsync();
+
+        var next = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
+        Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
+
+        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
+    }
+
+    [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("replace --slot 2 --with NODE3", "grow --to 6", 1)]
     [InlineData("drain NODE2", "drain NODE2", 2)]
     public async Task A_rate_applies_to_a_replacement_under_way_only_if_it_drains_a_node(
