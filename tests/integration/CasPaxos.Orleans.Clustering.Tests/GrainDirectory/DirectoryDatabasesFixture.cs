@@ -7,9 +7,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 
-// The tests kill servers and silos, and the machine may have only two cores. So they run one at a time.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
-
 namespace CasPaxos.Orleans.GrainDirectory.Tests;
 
 /// <summary>
@@ -56,7 +53,7 @@ public sealed class DirectoryDatabasesFixture : IAsyncLifetime
 [CollectionDefinition(Name)]
 public sealed class DatabasesCollection : ICollectionFixture<DirectoryDatabasesFixture>
 {
-    public const string Name = "databases";
+    public const string Name = "databases of the directory";
 }
 
 /// <summary>Makes what the tests of the directory need.</summary>
