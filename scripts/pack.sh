@@ -6,6 +6,6 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 project=${1:-CasPaxos.Orleans.sln}
-scripts/build.sh "$project"
+scripts/build.sh "$project" -p:CasPaxosStamp=true
 rm -rf artifacts/packages
 dotnet pack "$project" -c Release --no-build -o artifacts/packages
