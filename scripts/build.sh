@@ -16,4 +16,7 @@ trap 'dotnet "$compiler" "-pipename:$server" -shutdown >/dev/null || true' EXIT
 
 # With a young generation of 256 MiB, the compiler seldom collects garbage.
 export DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000
-dotnet build "$1" -c Release --no-restore -p:UseSharedCompilation=true "-p:SharedCompilationId=$server" "${@:2}"
+
+# Nine tenths of the output are the same libraries again. MSBuild copies a file if it cannot link it.
+dotnet build "$1" -c Release --no-restore -p:UseSharedCompilation=true "-p:SharedCompilationId=$server" \
+    -p:CreateHardLinksForCopyLocalIfPossible=true "${@:2}"
