@@ -5,20 +5,22 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 usage() {
     cat <<'END'
-Usage: ./test.sh [--all | --slow | --timing] [--no-build] [SUITE...]
+Usage: ./test.sh [--all | --slow | --timing] [--quick | --no-build] [--resume] [SUITE...]
 
   (no option)  all tests that are not marked as slow, and a sample of seeds and mutants
   --all        also the slow tests, all mutants, the model and 10,000 seeds
   --slow       only what --all adds
   --timing     the tests with limits on elapsed time, one after the other; needs an idle machine
+  --quick      builds without analyzers; the next build with them compiles everything again
   --no-build   uses the last build
-  SUITE        runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
+  --resume     leaves out the suites that have passed with the same binaries, programs, input files and options
+  SUITE        builds and runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
 
   SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
   JOBS         how many suites run at the same time (default: the cores, and one more without an option)
   TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 10800; 0: no limit)
 
-The last line is: N passed, N failed, N skipped.
+The last line is: N passed, N failed, N skipped. The logs, results and times stay in artifacts/tests.
 END
 }
 
@@ -29,6 +31,8 @@ refuse() {
 
 mode=default
 build=true
+quick=false
+resume=false
 chosen=()
 for argument; do
     case $argument in
@@ -36,12 +40,18 @@ for argument; do
             [[ $mode == default || $mode == "${argument#--}" ]] || refuse "Choose either --$mode or $argument."
             mode=${argument#--}
             ;;
+        --quick) quick=true ;;
         --no-build) build=false ;;
+        --resume) resume=true ;;
         -h | --help) usage && exit ;;
-        -*) refuse "There is no option $argument. There are --all, --slow, --timing and --no-build." ;;
+        -*) refuse "There is no option $argument." ;;
         *) chosen+=("$(basename "$argument")") ;;
     esac
 done
+$build || ! $quick || refuse "Choose either --quick or --no-build."
+if [ -n "${CI:-}" ] && { $quick || $resume; }; then
+    refuse "CI is set, and such a run must check everything. Leave out --quick and --resume, or unset CI."
+fi
 
 seeds=10000 limit=10800 jobs=$(nproc) filter=
 unset CASPAXOS_TIMING
@@ -58,20 +68,23 @@ limit=${TIME_LIMIT:-$((limit + SEEDS / 50))}
 
 solution=CasPaxos.Orleans.sln
 built=bin/Release/net10.0
-results=$(mktemp -d)
+results=$PWD/artifacts/tests/$mode
+mkdir -p "$results"
+scratch=$(mktemp -d)
 source scripts/test-jobs.sh
-trap 'end_jobs; rm -rf "$results"' EXIT
+source scripts/test-resume.sh
+trap 'end_jobs; rm -rf "$scratch"' EXIT
 
 # The suites of the solution. The short ones run last, so that no core is idle at the end.
-short='unit/CasPaxos\.(Tests|Tidy|Checker|Registers)|Coordination|GrainDirectory|EndToEnd|Grpc|Sqlite'
+short='unit/CasPaxos\.(Tests|Tidy|Checker|Registers)|Coordination|EndToEnd|Grpc|Sqlite'
 [ "$mode" != default ] || short+='|fault/'
 projects=$(tr "\\\\" / <"$solution" | grep -oE '[^"]*\.Tests\.csproj' | LC_ALL=C sort)
-declare -A suite_files
+declare -A folders # The project of each suite and program.
 suites=()
 for project in $(grep -vE "$short" <<<"$projects") $(grep -E "$short" <<<"$projects"); do
     name=$(basename "$project" .csproj)
     suites+=("$name")
-    suite_files[$name]=$(dirname "$project")/$built/$name.dll
+    folders[$name]=$(dirname "$project")
 done
 
 # Programs that count as one test each. The simulations have a virtual clock, so they run with a low priority.
@@ -103,6 +116,11 @@ declare -A commands=(
 )
 every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
 every_simulation+=(evictions weights weighted-cuts weighted-teams)
+for name in "${every_simulation[@]}"; do
+    folders[$name]=tests/tools/CasPaxos.Simulation
+done
+folders+=([bank]=samples/Bank.Check [locks]=tests/tools/CasPaxos.Orleans.Chaos)
+folders+=([events]=tests/tools/CasPaxos.Orleans.Chaos [audit]=)
 case $mode in
     default) programs=(bank audit) simulations=(mutants seeds coordination weights) && commands[mutants]+=" --sample" ;;
     all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
@@ -128,7 +146,7 @@ prepare() {
     local began=$SECONDS
     echo "== $1"
     "${@:2}" </dev/null || { fail "$1" && finish; }
-    printf '%5d s  %s\n' $((SECONDS - began)) "$1" | tee -a "$results/times"
+    printf '%5d s  %s\n' $((SECONDS - began)) "$1" | tee -a "$scratch/times"
 }
 
 # shellcheck disable=SC2317 # Called by prepare, like the next one.
@@ -153,21 +171,54 @@ install_programs() {
     [ -z "${CI:-}" ] && echo "The tests that need these programs will be skipped."
 }
 
+# Prints the projects that the chosen suites run: their own, and those that they start or pack from the checkout.
+# shellcheck disable=SC2317
+chosen_projects() {
+    local name
+    for name in "${chosen[@]}"; do
+        echo "${folders[$name]}"
+        case $name in
+            *.Docs.Tests | *.Fault.Tests) printf '%s\n' src/* client silo ;;
+            *.Packages.Tests) printf '%s\n' src/* ;;
+        esac
+    done | grep . | sort -u
+}
+
+# shellcheck disable=SC2317
+build_projects() {
+    local options=() target=$solution files
+    ! $quick || options+=(-p:RunAnalyzers=false)
+    if [ ${#chosen[@]} -gt 0 ]; then
+        files=$(chosen_projects | xargs -r -I{} find {} -maxdepth 1 -name '*.csproj' -printf '"%p"\n' | paste -sd ,)
+        [ -n "$files" ] || return 0
+        target=$scratch/chosen.slnf
+        echo "{\"solution\": {\"path\": \"$PWD/$solution\", \"projects\": [$files]}}" >"$target"
+        # The projects that these refer to are not in the filter, and would be built in Debug.
+        options+=(-p:ShouldUnsetParentConfigurationAndPlatform=false)
+    fi
+    scripts/build.sh "$target" "${options[@]}"
+}
+
 # shellcheck disable=SC2317
 precompile() {
-    scripts/precompile.sh || echo "Some libraries were not precompiled. The suites only take longer."
+    local projects
+    mapfile -t projects < <(chosen_projects | grep -v ^src/)
+    [[ ${#chosen[@]} -gt 0 && ${#projects[@]} -eq 0 ]] ||
+        scripts/precompile.sh "${projects[@]}" ||
+        echo "Some libraries were not precompiled. The suites only take longer."
 }
 
 run_suite() {
     local settings=(xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=300) # Names a test that hangs.
     [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
-    run "$1" dotnet test "${suite_files[$1]}" ${filter:+--filter "$filter"} --results-directory "$results" \
+    local binaries=${folders[$1]}/$built
+    run "$1" "$binaries" dotnet test "$binaries/$1.dll" ${filter:+--filter "$filter"} --results-directory "$results" \
         --logger "trx;LogFileName=$1.trx" -- "${settings[@]}"
 }
 
 run_program() {
     # shellcheck disable=SC2086 # The shell must split the command into words.
-    run "$1" ${commands[$1]}
+    run "$1" "${folders[$1]:+${folders[$1]}/$built}" ${commands[$1]}
 }
 
 # Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
@@ -179,9 +230,10 @@ export PGGSSENCMODE=disable
 
 prepare "install" install_programs
 if $build; then
-    prepare "restore and build" scripts/build.sh "$solution"
+    prepare "restore and build" build_projects
     prepare "precompile" precompile
 fi
+take_inventory
 
 echo "== suites"
 for name in $(included "${simulations[@]}"); do
@@ -199,10 +251,10 @@ done
 wait
 
 for name in $(included "${suites[@]}"); do
-    count_suite "$name"
+    ! has_run "$name" || count_suite "$name"
 done
 for name in $(included "${programs[@]}" "${simulations[@]}"); do
-    count_program "$name"
+    ! has_run "$name" || count_program "$name"
 done
 if [ "$mode" = default ]; then
     left_out="The tests that are marked as slow were left out, and so were the model, two campaigns, and most"

@@ -1,14 +1,36 @@
 #!/usr/bin/env bash
 # Replaces the libraries of the built suites and programs with ReadyToRun copies. The suites start hundreds of silos and
 # clients, and each would otherwise compile the same code again. The next build restores the original files.
+#
+#   scripts/precompile.sh [PROJECT...]      the folders of these projects; default: all that tests run
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+shopt -s nullglob
+
+[ $# -gt 0 ] || set -- silo client samples/* tests/{unit,fault,integration}/* tests/tools/*.{Chaos,Simulation}
+folders=()
+for project; do
+    [ ! -d "$project/bin/Release/net10.0" ] || folders+=("$project/bin/Release/net10.0")
+done
+[ ${#folders[@]} -gt 0 ] || exit 0
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# The compiler is a package. The SDK knows which version fits its runtime.
-cat >"$work/compiler.csproj" <<'END'
+# The compiler is a package. The SDK knows which version fits its runtime, but takes seconds to say so.
+properties=obj/precompiled/sdk-$(dotnet --version).json
+property() { sed -n "s/^ *\"$1\": \"\(.*\)\",\?$/\1/p" "$properties"; }
+crossgen() {
+    local package
+    package=microsoft.netcore.app.crossgen2.$(property NETCoreSdkPortableRuntimeIdentifier)
+    echo "$(property NuGetPackageRoot)/$package/$(property BundledNETCoreAppPackageVersion)/tools/crossgen2"
+}
+
+# Most libraries are the same in the next run. Copies that no run has used for two days are removed.
+mkdir -p obj/precompiled
+find obj/precompiled -type f -mtime +1 -delete
+if [ ! -s "$properties" ] || [ ! -x "$(crossgen)" ]; then
+    cat >"$work/compiler.csproj" <<'END'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <TargetFramework>net10.0</TargetFramework>
@@ -21,19 +43,19 @@ cat >"$work/compiler.csproj" <<'END'
   </ItemGroup>
 </Project>
 END
-dotnet restore "$work" >/dev/null
-properties=$(dotnet msbuild "$work" \
-    -getProperty:BundledNETCoreAppPackageVersion,NuGetPackageRoot,NETCoreSdkPortableRuntimeIdentifier,NetCoreRoot)
-property() { sed -n "s/^ *\"$1\": \"\(.*\)\",\?$/\1/p" <<<"$properties"; }
+    dotnet restore "$work" >/dev/null
+    dotnet msbuild "$work" -getProperty:BundledNETCoreAppPackageVersion,NETCoreSdkPortableRuntimeIdentifier \
+        -getProperty:NuGetPackageRoot,NetCoreRoot,MSBuildToolsPath >"$properties"
+fi
 version=$(property BundledNETCoreAppPackageVersion)
-package=$(property NuGetPackageRoot)/microsoft.netcore.app.crossgen2.$(property NETCoreSdkPortableRuntimeIdentifier)
+crossgen=$(crossgen)
 shared=$(property NetCoreRoot)/shared
-
-# Most libraries are the same in the next run. Copies that no run has used for two days are removed.
 cache=obj/precompiled/$version
 mkdir -p "$cache"
-find obj/precompiled -type f -mtime +1 -delete
-export version package shared cache
+export version crossgen shared cache
+
+# Never writes into the file that it replaces, which can be a hard link into NuGet's cache.
+replace() { ln -f "$1" "$2" 2>/dev/null || cp --remove-destination "$1" "$2"; }
 
 # Takes a list of files with the same content. A file that cannot be compiled stays as it is.
 compile() {
@@ -41,24 +63,37 @@ compile() {
     read -r file <"$1"
     compiled=$cache/$(basename "$1" .list)
     if [ ! -e "$compiled" ]; then
-        "$package/$version/tools/crossgen2" "$file" -O -o "$1.dll" -r "$(dirname "$file")/*.dll" \
+        "$crossgen" "$file" -O -o "$1.dll" -r "$(dirname "$file")/*.dll" \
             -r "$shared/Microsoft.NETCore.App/$version/*.dll" \
             -r "$shared/Microsoft.AspNetCore.App/$version/*.dll" >/dev/null 2>&1 || return 1
         cp "$1.dll" "$compiled.part" && mv "$compiled.part" "$compiled" || return 1
     fi
     touch "$compiled"
     while read -r file; do
-        cp --remove-destination "$compiled" "$file"
+        replace "$compiled" "$file"
     done <"$1"
 }
-export -f compile
+export -f compile replace
+
+# Mutants and examples need the C# compiler, and the SDK has a precompiled one. The tests of compatibility keep theirs,
+# which is that of the oldest SDK.
+roslyn=$(property MSBuildToolsPath)/Roslyn/bincore
+for folder in "${folders[@]}"; do
+    if [[ $folder == tests/* && $folder != *.Compatibility.Tests/* && -e $folder/Microsoft.CodeAnalysis.CSharp.dll ]]
+    then
+        replace "$roslyn/Microsoft.CodeAnalysis.dll" "$folder/Microsoft.CodeAnalysis.dll"
+        replace "$roslyn/Microsoft.CodeAnalysis.CSharp.dll" "$folder/Microsoft.CodeAnalysis.CSharp.dll"
+    fi
+done
 
 # Libraries that only one or two processes load gain less than it costs to compile them.
-find {silo,client,samples/*,tests/{fault,integration}/*,tests/tools/*.Chaos}/bin/Release/net10.0 -maxdepth 1 |
+find "${folders[@]}" -maxdepth 1 |
     grep -iE '/(CasPaxos|Orleans|Npgsql|Grpc|Google|Microsoft\.(Data|Extensions)|System\.CommandLine)[^/]*\.dll$' |
-    grep -vE '(Tests|Redis|\.AI\.\w+|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' | xargs cksum |
+    grep -vE '(Tests|Simulation|Redis|\.AI\.\w+|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' |
+    xargs -r cksum |
     while read -r sum size file; do
         echo "$file" >>"$work/$sum-$size-${file##*/}.list"
-    done
-# shellcheck disable=SC2016 # The inner shell expands the argument.
-printf '%s\0' "$work"/*.list | xargs -0 -n 1 -P "$(nproc)" bash -c 'compile "$1"' compile
+    done || true
+for list in "$work"/*.list; do
+    printf '%s\0' "$list"
+done | xargs -0 -r -n 1 -P "$(nproc)" bash -c 'compile "$1"' compile

@@ -1,16 +1,17 @@
 # shellcheck shell=bash disable=SC2154
-# The part of test.sh that runs suites side by side and counts their results. It needs three variables: results (a
-# folder), limit (seconds for one suite) and JOBS.
+# The part of test.sh that runs suites side by side and counts their results. It needs these variables: results (a
+# folder that lasts), scratch (a folder of this run), limit (seconds for one suite), resume and JOBS.
 
 passed=0
 failed=0
 skipped=0
 left_out=
 running=()
+reports=()
 
 fail() {
     failed=$((failed + 1))
-    echo "$1" >>"$results/failures"
+    echo "$1" >>"$scratch/failures"
 }
 
 # Runs a command in the background, as soon as fewer than JOBS others are running.
@@ -26,24 +27,41 @@ start() {
     running[$!]=1
 }
 
-# run NAME COMMAND...: keeps the output and the exit status of the command, and prints its time.
+# run NAME FOLDER COMMAND...: keeps the output, the exit status and the time of the command, and prints the time.
+# FOLDER has its binaries. A command without a folder asks the outside world, so its result is never used again.
 run() {
-    local name=$1 began=$SECONDS status note=
+    local name=$1 folder=$2 command=("${@:3}") began=$SECONDS status note=
+    if $resume && has_passed "$name" "${command[@]}"; then
+        printf '%5d s  %s\n' "$(cat "$results/$name.seconds")" "$name" >>"$scratch/passed earlier"
+        return
+    fi
+
+    rm -rf "${results:?}/$name".{passed,trx,status,seconds,inputs}
+    mkdir "$results/$name.inputs"
+    echo "$folder" >"$results/$name.inputs/binaries"
     # timeout makes a process group, and ends all of it: the silos and servers of the suite too.
-    timeout --kill-after=20 "$limit" "${@:2}" >"$results/$name.log" 2>&1 </dev/null &
-    echo $! >"$results/$name.id"
+    CASPAXOS_INPUTS=$results/$name.inputs \
+        timeout --kill-after=20 "$limit" "${command[@]}" >"$results/$name.log" 2>&1 </dev/null &
+    echo $! >"$scratch/$name.id"
     wait $!
     status=$?
-    rm "$results/$name.id"
+    rm "$scratch/$name.id"
     echo "$status" >"$results/$name.status"
+    echo $((SECONDS - began)) >"$results/$name.seconds"
+    [[ $status != 0 || -z $folder ]] || fingerprint "$name" "${command[@]}" >"$results/$name.passed"
     [[ $status == 0 || $name:$status == audit:3 ]] || note="  FAILED"
-    printf '%5d s  %s%s\n' $((SECONDS - began)) "$name" "$note" | tee -a "$results/times"
+    printf '%5d s  %s%s\n' $((SECONDS - began)) "$name" "$note" | tee -a "$scratch/times"
+}
+
+# True unless --resume has left this suite out.
+has_run() {
+    ! grep -qs " s  $1\$" "$scratch/passed earlier"
 }
 
 # Ends what still runs when the script is interrupted. Ctrl-C does not reach the process groups of the suites.
 end_jobs() {
     local id
-    for id in $(jobs -p) $(cat "$results"/*.id 2>/dev/null); do
+    for id in $(jobs -p) $(cat "$scratch"/*.id 2>/dev/null); do
         kill "$id" 2>/dev/null
     done
 }
@@ -52,24 +70,26 @@ end_jobs() {
 fail_whole() {
     local status
     status=$(cat "$results/$1.status")
+    rm -f "$results/$1.passed"
     if [ "$status" = 124 ]; then
         fail "$1 was ended after its time limit of $limit seconds (TIME_LIMIT). Its last output:"
     else
         fail "$1 ended with status $status. Its last output:"
     fi
-    tail -n 30 "$results/$1.log" | sed 's/^/    /' >>"$results/failures"
+    tail -n 30 "$results/$1.log" | sed 's/^/    /' >>"$scratch/failures"
 }
 
 count_suite() {
     local file=$results/$1.trx counters bad=0
     count() { grep -o " $1=\"[0-9]*\"" <<<"$counters" | grep -o '[0-9]*'; }
     if counters=$(grep -so '<Counters [^>]*' "$file"); then
+        reports+=("$file")
         bad=$(($(count failed) + $(count error) + $(count timeout) + $(count aborted)))
         passed=$((passed + $(count passed)))
         failed=$((failed + bad))
         skipped=$((skipped + $(count total) - $(count executed)))
-        scripts/failed-tests.sh "$file" >>"$results/failures"
-        scripts/failed-tests.sh "$file" NotExecuted >>"$results/skipped"
+        scripts/failed-tests.sh "$file" >>"$scratch/failures"
+        scripts/failed-tests.sh "$file" NotExecuted >>"$scratch/skipped"
     fi
     [[ $bad -gt 0 || ($(cat "$results/$1.status") == 0 && -n $counters) ]] || fail_whole "$1"
 }
@@ -81,7 +101,7 @@ count_program() {
         *:0) passed=$((passed + 1)) ;;
         audit:3) # No package source offers advisories.
             skipped=$((skipped + 1))
-            { echo audit && sed 's/^/    /' "$results/audit.log"; } >>"$results/skipped"
+            { echo audit && sed 's/^/    /' "$results/audit.log"; } >>"$scratch/skipped"
             ;;
         *) fail_whole "$1" ;;
     esac
@@ -89,7 +109,7 @@ count_program() {
 
 # Prints the tests that took longest, so that a slow test without its mark shows.
 slowest_tests() {
-    grep -sho '<UnitTestResult [^>]*' "$results"/*.trx |
+    grep -sho '<UnitTestResult [^>]*' /dev/null "${reports[@]}" |
         sed -E 's/.* testName="([^"(]*)[^"]*".* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/' |
         awk '{ sum[$1] += $2 * 3600 + $3 * 60 + $4 } END { for (name in sum) printf "%5d s  %s\n", sum[name], name }' |
         sort -rn | awk 'NR <= 20 && $1 >= 2'
@@ -98,15 +118,18 @@ slowest_tests() {
 # The failures come last, because readers of a long log look there first.
 finish() {
     local part
-    printf '%5d s  in all\n' "$SECONDS" >>"$results/times"
-    slowest_tests >"$results/slowest"
-    for part in slowest times skipped failures; do
-        if [ -s "$results/$part" ]; then
-            echo "== $part"
-            cat "$results/$part"
-        fi
-    done
-    [ -z "$left_out" ] || echo "$left_out"
-    echo "$passed passed, $failed failed, $skipped skipped"
+    printf '%5d s  in all\n' "$SECONDS" >>"$scratch/times"
+    slowest_tests >"$scratch/slowest"
+    {
+        for part in slowest "passed earlier" times skipped failures; do
+            if [ -s "$scratch/$part" ]; then
+                echo "== $part"
+                cat "$scratch/$part"
+            fi
+        done
+        [ -z "$left_out" ] || echo "$left_out"
+        [ ! -s "$scratch/passed earlier" ] || echo "The suites that passed earlier did not run, and are not counted."
+        echo "$passed passed, $failed failed, $skipped skipped"
+    } | tee "$results/summary.txt"
     exit $((failed > 0))
 }

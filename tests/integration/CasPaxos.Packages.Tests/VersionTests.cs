@@ -16,6 +16,9 @@ public sealed class VersionTests : IDisposable
         </Project>
         """;
 
+    private static readonly string[] BuildFiles =
+        ["Directory.Build.props", "Directory.Build.targets", "Version.targets"];
+
     private readonly TemporaryFolder _folder = new("caspaxos-versions-");
 
     public void Dispose() => _folder.Dispose();
@@ -50,6 +53,28 @@ public sealed class VersionTests : IDisposable
         Assert.Equal(["0.4.1", "0.4.2", "0.4.0.60", "0.4.0.60", "0.4.0"], printed);
     }
 
+    /// <summary>An assembly that names its commit would be compiled again after every commit.</summary>
+    [Fact]
+    public async Task Only_an_assembly_that_is_packed_or_published_names_its_commit()
+    {
+        var printed = await ShellAsync(
+            $$"""
+            cp {{string.Join(' ', BuildFiles.Select(static file => $"'{Checkout.PathOf(file)}'"))}} .
+            mkdir -p src/One && echo '<Project Sdk="Microsoft.NET.Sdk" />' >src/One/One.csproj
+            git init -q -b main
+            git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q --allow-empty -m test
+            git rev-parse HEAD
+            for property in Configuration=Release _IsPacking=true _IsPublishing=true; do
+                dotnet msbuild src/One -nodeReuse:false -t:GetAssemblyAttributes -getProperty:InformationalVersion \
+                    -p:$property
+            done
+            """);
+
+        Assert.Matches(@"^\d+\.\d+\.0$", printed[1]);
+        Assert.All(printed[2..], version => Assert.Equal($"{printed[1][..^1]}1+{printed[0]}", version));
+        Assert.Equal(4, printed.Length);
+    }
+
     [Fact]
     [Trait("Category", "Slow")]
     public async Task An_application_whose_cache_has_the_old_packages_gets_the_new_ones()
@@ -57,11 +82,11 @@ public sealed class VersionTests : IDisposable
         var printed = await ShellAsync(
             $$"""
             export NUGET_PACKAGES=$PWD/cache MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
-            checkout='{{Checkout.PathOf()}}'
+            released='{{Checkout.PathOf("compatibility", "released")}}' source='{{Checkout.PathOf("src")}}'
             quietly() { "$@" >output 2>&1 || { cat output && exit 1; }; }
             mkdir feed
             for name in CasPaxos CasPaxos.Registers; do
-                cp "$checkout/compatibility/released/5e1264c/$name.nupkg" "feed/$name.0.1.0.nupkg"
+                cp "$released/5e1264c/$name.nupkg" "feed/$name.0.1.0.nupkg"
             done
             quietly dotnet new console -o Shop --no-restore
             echo 'Console.WriteLine(typeof(CasPaxos.Ballot).Assembly.GetName().Version);' >Shop/Program.cs
@@ -69,7 +94,7 @@ public sealed class VersionTests : IDisposable
             ls cache/caspaxos.registers
 
             for name in CasPaxos CasPaxos.Registers; do
-                quietly env -u NUGET_PACKAGES dotnet pack "$checkout/src/$name" -c Release --no-build -o feed
+                quietly env -u NUGET_PACKAGES dotnet pack "$source/$name" -c Release --no-build -o feed
             done
             quietly dotnet add Shop package CasPaxos.Registers --source "$PWD/feed"
             ls cache/caspaxos.registers | tail -1
@@ -83,13 +108,5 @@ public sealed class VersionTests : IDisposable
         Assert.Equal(Version.Parse(printed[1]).ToString(2) + ".0.0", printed[3]);
     }
 
-    private async Task<string[]> ShellAsync(string script)
-    {
-        await using var shell = new LoggedProcess(
-            _folder.PathOf("shell.log"),
-            ["env", "-u", "CasPaxosBuildNumber", "-C", _folder.PathOf(), "bash", "-euc", script]);
-        shell.Start();
-        Assert.True(await shell.WaitForExitAsync(TimeSpan.FromMinutes(10)) == 0, shell.ReadLog());
-        return shell.ReadLog().Trim().Split('\n');
-    }
+    private Task<string[]> ShellAsync(string script) => Shell.RunAsync(_folder, script);
 }

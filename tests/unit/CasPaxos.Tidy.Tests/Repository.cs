@@ -1,11 +1,12 @@
 using System.IO.Enumeration;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Tidy.Tests;
 
 /// <summary>The checkout from which the tests were built.</summary>
 internal static class Repository
 {
-    public static string Root { get; } = FindRoot(AppContext.BaseDirectory);
+    public static string Root { get; } = Checkout.Root;
 
     /// <summary>Listed once, and without entering the folders of a build, which hold most of the files.</summary>
     private static readonly string[] Sources = [.. FilesBelow(Root).Order(StringComparer.Ordinal)];
@@ -18,10 +19,4 @@ internal static class Repository
     private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateDirectories(folder)
         .Where(inner => Path.GetFileName(inner) is not ("bin" or "obj" or ".git" or "artifacts"))
         .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(folder));
-
-    private static string FindRoot(string folder) =>
-        File.Exists(Path.Combine(folder, "CasPaxos.Orleans.sln"))
-            ? folder
-            : FindRoot(Path.GetDirectoryName(folder)
-                ?? throw new InvalidOperationException("The tests do not run inside a checkout."));
 }

@@ -1,0 +1,124 @@
+using CasPaxos.Testing;
+
+namespace CasPaxos.Packages.Tests;
+
+/// <summary><c>./test.sh --resume</c>, in a checkout whose two suites are shell scripts.</summary>
+public sealed class ResumeTests : IDisposable
+{
+    /// <summary>The function <c>run</c> prints the suites that have run, and the last line of the run.</summary>
+    private const string SetUp =
+        """
+        unset CI CASPAXOS_INPUTS SEEDS TIME_LIMIT
+        export PATH=$PWD/programs:$PATH JOBS=1 RAN=$PWD/ran
+        mkdir -p programs checkout/{scripts,docs} checkout/{Code,Pages}/bin/Release/net10.0
+        cat >programs/dotnet <<'END'
+        #!/usr/bin/env bash
+        [ "$1" = test ] || exit 0
+        name=$(basename "$2" .dll)
+        echo "${name%.Tests}" >>"$RAN"
+        bash "$2" || exit
+        echo '<Counters total="1" executed="1" passed="1" failed="0" error="0" timeout="0" aborted="0" />' \
+            >"$(dirname "$CASPAXOS_INPUTS")/$name.trx"
+        END
+        cd checkout
+        cp "$runner" . && cp "$scripts"/{test-jobs,test-resume,failed-tests}.sh scripts
+        echo true | tee scripts/{install,postgres-available}.sh docs/page.md >/dev/null
+        chmod +x ../programs/dotnet scripts/*.sh
+        printf '"%s"\n' Code/Code.Tests.csproj Pages/Pages.Tests.csproj >CasPaxos.Orleans.sln
+        code=Code/bin/Release/net10.0/Code.Tests.dll pages=Pages/bin/Release/net10.0/Pages.Tests.dll
+        echo true >$code
+        echo 'echo docs >"$CASPAXOS_INPUTS/1"' >$pages
+        run() {
+            : >"$RAN"
+            ./test.sh --no-build Code.Tests Pages.Tests "$@" >../output 2>&1 || true
+            echo "[$(paste -sd ' ' "$RAN")] $(tail -n 1 ../output)"
+        }
+
+        """;
+
+    private const string Both = "[Code Pages] 2 passed, 0 failed, 0 skipped";
+    private const string Code = "[Code] 1 passed, 0 failed, 0 skipped";
+    private const string Pages = "[Pages] 1 passed, 0 failed, 0 skipped";
+    private const string Neither = "[] 0 passed, 0 failed, 0 skipped";
+
+    private readonly TemporaryFolder _folder = new("caspaxos-resume-");
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task A_suite_runs_again_only_if_something_that_it_depends_on_has_changed()
+    {
+        var printed = await ShellAsync(
+            """
+            run --resume
+            run --resume
+            grep -A 2 '== passed earlier' artifacts/tests/default/summary.txt | grep -o '\w*\.Tests' | paste -sd ' '
+            echo more >>docs/page.md && run --resume
+            echo new >docs/new.md && run --resume
+            echo true >>$code && run --resume
+            echo true >>scripts/install.sh && run --resume
+            touch ../programs/psql && run --resume
+            CASPAXOS_SEED=7 run --resume
+            run --resume --timing
+            run
+            """);
+
+        Assert.Equal(
+            [Both, Neither, "Code.Tests Pages.Tests", Pages, Pages, Code, Both, Both, Both, Both, Both], printed);
+    }
+
+    [Fact]
+    public async Task An_interrupted_run_continues_with_the_suite_that_had_not_ended()
+    {
+        var printed = await ShellAsync(
+            """
+            echo '[ -e ../interrupted ] || { touch ../interrupted && sleep 600; }' >>$pages
+            ./test.sh --no-build Code.Tests Pages.Tests >../output 2>&1 &
+            until [ -e ../interrupted ]; do sleep 0.1; done
+            kill $! && { wait $! || true; } 2>/dev/null
+            run --resume
+            """);
+
+        Assert.Equal([Pages], printed);
+    }
+
+    [Fact]
+    public async Task Neither_a_failure_nor_an_edit_during_the_run_counts_as_passed()
+    {
+        var printed = await ShellAsync(
+            """
+            echo '[ ! -e ../broken ]' >>$code
+            echo '[ ! -e ../broken ] || echo edited >>docs/page.md' >>$pages
+            run
+            touch ../broken && run
+            rm ../broken && run --resume
+            """);
+
+        Assert.Equal([Both, "[Code Pages] 1 passed, 1 failed, 0 skipped", Both], printed);
+    }
+
+    [Theory]
+    [InlineData("--resume")]
+    [InlineData("--quick")]
+    public async Task CI_takes_no_shortcut(string option)
+    {
+        var printed = await ShellAsync($"CI=true ./test.sh {option} || echo $?");
+
+        Assert.StartsWith("CI is set", printed[0], StringComparison.Ordinal);
+        Assert.Equal("2", printed[1]);
+    }
+
+    [SkippableFact]
+    public void A_path_that_a_test_asks_for_is_noted_as_an_input()
+    {
+        var inputs = Environment.GetEnvironmentVariable("CASPAXOS_INPUTS");
+        Skip.If(inputs is null, "Only ./test.sh notes inputs.");
+
+        Checkout.PathOf("sql", "..", "LICENSE");
+
+        Assert.Contains("LICENSE", File.ReadAllLines(Path.Combine(inputs!, $"{Environment.ProcessId}")));
+    }
+
+    private Task<string[]> ShellAsync(string script) => Shell.RunAsync(
+        _folder, $"runner='{Checkout.PathOf("test.sh")}' scripts='{Checkout.PathOf("scripts")}'\n{SetUp}{script}");
+}
