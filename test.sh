@@ -53,11 +53,11 @@ if [ -n "${CI:-}" ] && { $quick || $resume; }; then
     refuse "CI is set, and such a run must check everything. Leave out --quick and --resume, or unset CI."
 fi
 
-seeds=10000 limit=10800 jobs=$(nproc) filter=
+seeds=10000 limit=10800 jobs=$(nproc) filter='Category!=Campaign'
 unset CASPAXOS_TIMING
 case $mode in
     default) filter='Category!=Slow' seeds=500 limit=900 jobs=$((jobs + 1)) ;;
-    slow) filter='Category=Slow' ;;
+    slow) filter+='&Category=Slow' ;;
     timing) filter='Category=Timing' && export CASPAXOS_TIMING=1 ;;
 esac
 [[ ${SEEDS:=$seeds} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "SEEDS is '$SEEDS', but must be a whole number above 0."
@@ -212,7 +212,7 @@ run_suite() {
     local settings=(xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=300) # Names a test that hangs.
     [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
     local binaries=${folders[$1]}/$built
-    run "$1" "$binaries" dotnet test "$binaries/$1.dll" ${filter:+--filter "$filter"} --results-directory "$results" \
+    run "$1" "$binaries" dotnet test "$binaries/$1.dll" --filter "$filter" --results-directory "$results" \
         --logger "trx;LogFileName=$1.trx" -- "${settings[@]}"
 }
 

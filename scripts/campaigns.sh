@@ -32,6 +32,7 @@ declare -A campaigns=(
     [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"
+    [machines-grow]="tests/fault/CasPaxos.Orleans.Fault.Tests --filter Category=Campaign"
     [deployments]="tests/tools/CasPaxos.Deployments"
     [queries]="tests/tools/CasPaxos.Shop queries"
     [transactions]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
@@ -53,6 +54,11 @@ read -r -a words <<<"${campaigns[$1]}"
 if [ "${words[0]}" != $simulator ]; then
     scripts/postgres-available.sh
     scripts/install.sh ip=iproute2 '/usr/lib/*/faketime/libfaketimeMT.so.1=libfaketime'
+fi
+
+if [ "${words[1]:-}" = --filter ]; then
+    scripts/build.sh CasPaxos.Orleans.sln # These tests pack the libraries and the tools.
+    exec dotnet test -c Release --no-build --logger 'console;verbosity=detailed' "${words[@]}"
 fi
 
 scripts/build.sh "${words[0]}"

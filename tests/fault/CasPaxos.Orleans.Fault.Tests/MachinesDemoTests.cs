@@ -23,6 +23,7 @@ public sealed class MachinesDemoTests(ITestOutputHelper output)
 
     [SkippableFact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Campaign")]
     public async Task An_application_from_the_packages_grows_to_nine_machines_and_back()
     {
         var reason = await SiloNetwork.SkipReasonAsync();
