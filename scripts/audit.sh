@@ -13,6 +13,10 @@ settings=(-p:NuGetAudit=true -p:NuGetAuditMode=all -p:NuGetAuditLevel=low -p:Res
     -p:TreatWarningsAsErrors=false -p:MSBuildProjectExtensionsPath=obj/audit/)
 if [ $# -gt 0 ]; then
     settings+=("-p:Projects=$(realpath "$1")")
+else
+    # One project shows in seconds that there are no advisories. All projects would take a minute to show the same.
+    first=$("$folder/audit.sh" "$folder/../src/CasPaxos/CasPaxos.csproj")
+    [ $? -ne 3 ] || { echo "$first" && exit 3; }
 fi
 
 log=$(mktemp)

@@ -39,6 +39,7 @@ run() {
     rm -rf "${results:?}/$name".{passed,trx,status,seconds,inputs}
     mkdir "$results/$name.inputs"
     echo "$folder" >"$results/$name.inputs/binaries"
+    times >"$scratch/$name.processor"
     # timeout makes a process group, and ends all of it: the silos and servers of the suite too.
     CASPAXOS_INPUTS=$results/$name.inputs \
         timeout --kill-after=20 "$limit" "${command[@]}" >"$results/$name.log" 2>&1 </dev/null &
@@ -46,11 +47,20 @@ run() {
     wait $!
     status=$?
     rm "$scratch/$name.id"
+    times >>"$scratch/$name.processor"
     echo "$status" >"$results/$name.status"
     echo $((SECONDS - began)) >"$results/$name.seconds"
     [[ $status != 0 || -z $folder ]] || fingerprint "$name" "${command[@]}" >"$results/$name.passed"
     [[ $status == 0 || $name:$status == audit:3 ]] || note="  FAILED"
-    printf '%5d s  %s%s\n' $((SECONDS - began)) "$name" "$note" | tee -a "$scratch/times"
+    printf '%5d s  %s (%d s of processor time)%s\n' $((SECONDS - began)) "$name" "$(processor_time "$name")" "$note" |
+        tee -a "$scratch/times"
+}
+
+# Suites share the cores, so this says more about the cost of one than its elapsed time. The even lines of the file have
+# the user and system time of all ended children, before and after the suite.
+processor_time() {
+    tr -c '0-9\n' ' ' <"$scratch/$1.processor" |
+        awk 'NR % 2 == 0 { used = 60 * ($1 + $4) + $2 + $5 - used } END { print used }'
 }
 
 # True unless --resume has left this suite out.

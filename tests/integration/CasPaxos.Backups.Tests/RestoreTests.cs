@@ -21,6 +21,7 @@ public sealed class RestoreTests : IDisposable
     private string Keys => _folder.PathOf("keys");
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_encrypted_backup_restores_a_chosen_moment_and_refuses_a_wrong_key_time_or_byte()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

@@ -12,13 +12,19 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
 {
     private const int SearchMax = 3000;
 
-    public static TheoryData<string> Mutants => [.. ForgetMutants.All.Skip(1).Select(static mutant => mutant.Name)];
+    public static TheoryData<string> Mutants => [.. ForgetMutants.All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_register_is_selected_exactly_if_its_grain_has_written_it()
+    [Trait("Category", "Slow")]
+    public void Many_grains_select_exactly_their_registers() =>
+        A_register_is_selected_exactly_if_its_grain_has_written_it(seeds: 3000);
+
+    [Theory]
+    [InlineData(200)]
+    public void A_register_is_selected_exactly_if_its_grain_has_written_it(int seeds)
     {
         var selected = 0;
-        foreach (var seed in Enumerable.Range(0, 3000))
+        foreach (var seed in Enumerable.Range(0, seeds))
         {
             var random = new SimulationRandom(seed);
             var meant = Names.Any(random);
@@ -34,7 +40,7 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
             }
         }
 
-        Assert.InRange(selected, 30_000, int.MaxValue);
+        Assert.InRange(selected, 10 * seeds, int.MaxValue);
 
         // With a service of this length, only states can be stored.
         static IEnumerable<Spot> StatesAndLogsOf(Identity owner) => ForgetWorld.SpotsOf(owner)
@@ -74,18 +80,20 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 100);
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 30);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Run(first: 100, count: 3000);
+    public void Many_seeds_have_no_violation() => Run(first: 30, count: 3000);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() =>
         Assert.All(Enumerable.Range(0, 10), static seed => Assert.Equal(ForgetRun.Run(seed), ForgetRun.Run(seed)));
 
     [Fact]
-    public void The_first_mutant_is_caught() => A_mutant_is_caught(ForgetMutants.All[0].Name);
+    public void Every_patch_fits_the_code() =>
+        Assert.All(ForgetMutants.All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
 
     [Theory]
     [MemberData(nameof(Mutants))]

@@ -9,21 +9,23 @@ public sealed class UndoSimulationTests(ITestOutputHelper output)
 {
     private const int SearchMax = 3000;
 
-    public static TheoryData<string> Mutants => [.. UndoMutants.All.Skip(1).Select(static mutant => mutant.Name)];
+    public static TheoryData<string> Mutants => [.. UndoMutants.All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 100);
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 30);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Run(first: 100, count: 2000);
+    public void Many_seeds_have_no_violation() => Run(first: 30, count: 2000);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() =>
         Assert.All(Enumerable.Range(0, 10), static seed => Assert.Equal(UndoRun.Run(seed), UndoRun.Run(seed)));
 
     [Fact]
-    public void The_first_mutant_is_caught() => A_mutant_is_caught(UndoMutants.All[0].Name);
+    public void Every_patch_fits_the_code() =>
+        Assert.All(UndoMutants.All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
 
     [Theory]
     [MemberData(nameof(Mutants))]

@@ -40,7 +40,7 @@ public sealed class UndoTests : IDisposable
             ["change\tledger/1, events", "delete\tledger/1, state note", "create\tledger/1, reminder <b>right</b>",
                 "delete\tledger/1, reminder wrong", "a large value of 2,000,", "Nothing was changed"],
             text => Assert.True(preview.Contains(text, StringComparison.Ordinal), preview));
-        Assert.Matches("ledger/1, events\n.*\n  0 .*<b>right</b>(.|\n)*[a-zA-Z0-9]{100000}", shown);
+        Assert.Matches("ledger/1, events\n.*\n  0 .*<b>right</b>(?s:.*?)[a-zA-Z0-9]{100000}", shown);
         Assert.Contains("&lt;b&gt;right", page, StringComparison.Ordinal);
         Assert.Contains("3 changed, 1 created, 2 deleted", applied, StringComparison.Ordinal);
         Assert.Contains(

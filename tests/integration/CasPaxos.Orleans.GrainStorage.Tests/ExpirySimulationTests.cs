@@ -9,21 +9,23 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
 {
     private const int SearchMax = 300;
 
-    public static TheoryData<string> Mutants => [.. ExpiryMutants.All.Skip(1).Select(static mutant => mutant.Name)];
+    public static TheoryData<string> Mutants => [.. ExpiryMutants.All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 20);
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 8);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Run(first: 20, count: 1000);
+    public void Many_seeds_have_no_violation() => Run(first: 8, count: 1000);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() =>
         Assert.All(Enumerable.Range(0, 3), static seed => Assert.Equal(ExpiryRun.Run(seed), ExpiryRun.Run(seed)));
 
     [Fact]
-    public void The_first_mutant_is_caught() => A_mutant_is_caught(ExpiryMutants.All[0].Name);
+    public void Every_patch_fits_the_code() =>
+        Assert.All(ExpiryMutants.All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
 
     [Theory]
     [MemberData(nameof(Mutants))]

@@ -28,6 +28,17 @@ public sealed class LocalFolderTests : IDisposable
     }
 
     [Fact]
+    public async Task A_new_folder_gets_a_cluster_and_its_marker()
+    {
+        await using var local = Start();
+        await local.WaitForLogAsync("Ctrl-C stops everything.");
+
+        Assert.Equal(0, await local.StopAsync());
+        Assert.NotEmpty(await File.ReadAllTextAsync(Path.Combine(Data, Marker)));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_folder_keeps_its_cluster_also_without_a_marker_and_is_not_initialised_again()
     {
         await using (var first = Start())

@@ -12,21 +12,21 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     private static readonly Mutant[] All = [.. JournalMutants.All, .. TrimMutants.All];
 
-    public static TheoryData<string> Mutants => [.. All.Skip(1).Select(static mutant => mutant.Name)];
+    public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 100);
-
-    [Fact]
-    [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Run(first: 100, count: 3000);
-
-    [Fact]
-    public void A_few_seeds_with_trims_have_no_violation() => Run(JournalRun.FirstTrimmingSeed, count: 100);
+    public void A_few_seeds_have_no_violation() => Run(first: 0, count: 30);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_with_trims_have_no_violation() => Run(JournalRun.FirstTrimmingSeed + 100, count: 3000);
+    public void Many_seeds_have_no_violation() => Run(first: 30, count: 3000);
+
+    [Fact]
+    public void A_few_seeds_with_trims_have_no_violation() => Run(JournalRun.FirstTrimmingSeed, count: 20);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Many_seeds_with_trims_have_no_violation() => Run(JournalRun.FirstTrimmingSeed + 20, count: 3000);
 
     [Fact]
     public void A_seed_always_gives_the_same_execution() => Assert.All(
@@ -34,7 +34,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
         static seed => Assert.Equal(JournalRun.Run(seed), JournalRun.Run(seed)));
 
     [Fact]
-    public void The_first_mutant_is_caught() => A_mutant_is_caught(JournalMutants.All[0].Name);
+    public void Every_patch_fits_the_code() =>
+        Assert.All(All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
 
     [Theory]
     [MemberData(nameof(Mutants))]

@@ -20,6 +20,7 @@ public sealed class MutantTests
 
     /// <summary>These folders hold only some files of a library, so a change elsewhere can break them.</summary>
     [Theory]
+    [Trait("Category", "Slow")]
     [InlineData("roots/")]
     [InlineData("slots/")]
     [InlineData("streams/")]
