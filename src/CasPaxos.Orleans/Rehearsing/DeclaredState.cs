@@ -3,11 +3,19 @@ using Orleans.Providers;
 
 namespace CasPaxos.Orleans.Rehearsing;
 
+internal enum StateKind
+{
+    Persistent,
+    Transactional,
+    Journal,
+}
+
 /// <summary>A state that a grain class keeps in a grain storage.</summary>
 /// <param name="Name">The name of the state.</param>
 /// <param name="Storage">The name of the storage.</param>
 /// <param name="Type">The class that Orleans passes to the storage; null if the grain does not show it.</param>
-internal sealed record DeclaredState(string Name, string Storage, Type? Type)
+/// <param name="Kind">Who keeps it: the grain itself, its transactions, or its provider of log consistency.</param>
+internal sealed record DeclaredState(string Name, string Storage, Type? Type, StateKind Kind)
 {
     // By name, because this library does not reference the packages of transactions and event sourcing.
     private const string Transactional = "Orleans.Transactions.Abstractions.TransactionalStateAttribute";
@@ -30,11 +38,11 @@ internal sealed record DeclaredState(string Name, string Storage, Type? Type)
             var definition = parent.IsGenericType ? parent.GetGenericTypeDefinition() : null;
             if (definition == typeof(Grain<>))
             {
-                yield return new("state", storage, parent.GenericTypeArguments[0]);
+                yield return new("state", storage, parent.GenericTypeArguments[0], StateKind.Persistent);
             }
             else if (definition?.FullName == Journaled)
             {
-                yield return new(grain.FullName!, storage, Type: null);
+                yield return new(grain.FullName!, storage, Type: null, StateKind.Journal);
             }
         }
     }
@@ -47,7 +55,7 @@ internal sealed record DeclaredState(string Name, string Storage, Type? Type)
         if (parameter.GetCustomAttribute<PersistentStateAttribute>() is { } state)
         {
             var name = string.IsNullOrEmpty(state.StateName) ? parameter.Name! : state.StateName;
-            return new(name, OrDefault(state.StorageName), type);
+            return new(name, OrDefault(state.StorageName), type, StateKind.Persistent);
         }
 
         return parameter.CustomAttributes.FirstOrDefault(static one => one.AttributeType.FullName == Transactional)
@@ -55,7 +63,8 @@ internal sealed record DeclaredState(string Name, string Storage, Type? Type)
             ? new(
                 stateName.Value as string ?? parameter.Name!,
                 OrDefault(storage.Value as string),
-                attribute.AttributeType.Assembly.GetType(TransactionalRecord)?.MakeGenericType(type))
+                attribute.AttributeType.Assembly.GetType(TransactionalRecord)?.MakeGenericType(type),
+                StateKind.Transactional)
             : null;
     }
 }

@@ -30,7 +30,7 @@ internal static class ExpiryMutants
         new(
             "expiry-marks-own-records",
             "The records of Orleans itself expire.",
-            new Patch(States, "!ExemptStates.IsRecordOfOrleans<T>()", "true")),
+            new Patch(States, "!exempt.IsRecordOfOrleans<T>(NameOf(type), state, rule)", "true")),
         new(
             "expiry-keeps-foreign-marks",
             "A reader without a setting leaves the mark, and never renews it.",

@@ -1,10 +1,13 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Rehearsing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
-using Orleans.Providers;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 
@@ -13,36 +16,33 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 /// data depends on them, however long they lie unused (rule E1). The type of a state's object shows them. So do the
 /// classes of the grains, because a wrapper of the storage may hide that type, and a sweep never sees it.
 /// </summary>
-internal sealed class ExemptStates
+internal sealed partial class ExemptStates(ILogger logger)
 {
-    // By name, because this library does not reference the packages of transactions and event sourcing.
-    private const string Transactional = "Orleans.Transactions.Abstractions.TransactionalStateAttribute";
-    private const string Journaled = "Orleans.EventSourcing.LogConsistentGrain`1";
-
-    /// <summary>Orleans' name for the state of a <see cref="Grain{TGrainState}"/>.</summary>
-    private const string InheritedState = "state";
+    /// <summary>A grain may make up any number of names for its states.</summary>
+    private const int WarningsMax = 1_000;
 
     /// <summary>The reasons. A null in place of a state stands for all states of the type.</summary>
     private readonly Dictionary<(string Type, string? State), string> _reasons = [];
 
-    /// <summary>The names of the states that this silo's grain classes declare, by grain type.</summary>
-    private readonly Dictionary<string, HashSet<string?>> _declared = [];
+    /// <summary>The states that this silo's grain classes declare, by grain type.</summary>
+    private readonly Dictionary<string, List<DeclaredState>> _declared = [];
 
-    /// <summary>The names of the ordinary ones among them, by grain type and storage.</summary>
-    private readonly Dictionary<(string Type, string Storage), List<string>> _stored = [];
+    private readonly ConcurrentDictionary<(string Type, string State), bool> _warned = [];
 
-    public static ExemptStates None { get; } = new();
+    public static ExemptStates None { get; } = new(NullLogger.Instance);
 
     public static ExemptStates Of(IServiceProvider services)
     {
         var resolver = services.GetService<GrainTypeResolver>();
         var classes = resolver is null ? null : services.GetService<IOptions<GrainTypeOptions>>()?.Value.Classes;
-        return Of((classes ?? []).Select(one => (ScannedState.NameOf(resolver!.GetGrainType(one).ToString()), one)));
+        return Of(
+            (classes ?? []).Select(one => (ScannedState.NameOf(resolver!.GetGrainType(one).ToString()), one)),
+            services.GetService<ILogger<ExpiryWatch>>());
     }
 
-    public static ExemptStates Of(IEnumerable<(string Type, Type Class)> grains)
+    public static ExemptStates Of(IEnumerable<(string Type, Type Class)> grains, ILogger? logger = null)
     {
-        var found = new ExemptStates();
+        var found = new ExemptStates(logger ?? NullLogger.Instance);
         foreach (var (type, grain) in grains)
         {
             found.Add(type, grain);
@@ -51,7 +51,31 @@ internal sealed class ExemptStates
         return found;
     }
 
-    public static bool IsRecordOfOrleans<T>() => Origin<T>.IsOrleans;
+    /// <summary>
+    /// True if the type of a state's object exempts it. A grain may keep any other type of Orleans in a persistent
+    /// state. If its class does not declare that state, it may be a record after all, and so it stays.
+    /// </summary>
+    /// <param name="type">The grain type.</param>
+    /// <param name="state">The name of the state.</param>
+    /// <param name="rule">The rule that covers it.</param>
+    public bool IsRecordOfOrleans<T>(string type, string state, AgeRule rule)
+    {
+        if (!Origin<T>.MayBeRecord || (!Origin<T>.IsRecord && IsPersistent(type, state)))
+        {
+            return false;
+        }
+
+        if (!Origin<T>.IsRecord)
+        {
+            Warn(type, state, Origin<T>.Doubt);
+        }
+        else if (rule.Type is not null || IsPersistent(type, state))
+        {
+            Warn(type, state, "is a record of Orleans, on which other data depends");
+        }
+
+        return true;
+    }
 
     /// <summary>Says why a state never expires; null if it may.</summary>
     public string? FindReason(string type, string? state) =>
@@ -61,17 +85,50 @@ internal sealed class ExemptStates
     public bool Knows(string type) => _declared.ContainsKey(type);
 
     /// <summary>True if this silo has the class of a grain type, and the class declares no such state.</summary>
-    public bool Lacks(string type, string state) => _declared.GetValueOrDefault(type)?.Contains(state) == false;
+    public bool Lacks(string type, string state) => Knows(type) && !StatesOf(type).Exists(one => one.Name == state);
 
     /// <summary>Returns the name of a state as the class writes it, if it differs only in case.</summary>
-    public string? Spell(string type, string? state) => _declared.GetValueOrDefault(type)
-        ?.Where(one => string.Equals(one, state, StringComparison.OrdinalIgnoreCase)).ToList() is [var declared]
+    public string? Spell(string type, string? state) => StatesOf(type).Select(static one => one.Name).Distinct()
+        .Where(one => string.Equals(one, state, StringComparison.OrdinalIgnoreCase)).ToList() is [var declared]
         ? declared
         : state;
 
     /// <summary>Returns the ordinary states that the class of a grain type keeps in a storage.</summary>
-    public IEnumerable<string> ListDeclared(string type, string storage) =>
-        _stored.GetValueOrDefault((type, storage)) ?? [];
+    public IEnumerable<string> ListDeclared(string type, string storage) => StatesOf(type)
+        .Where(one => one.Kind == StateKind.Persistent && one.Storage == storage).Select(static one => one.Name);
+
+    /// <summary>
+    /// Warns of the exempt states that the user may expect to expire: those of a type that a rule names, and persistent
+    /// ones that have the name of a record.
+    /// </summary>
+    public void WarnOfDeclared(ExpirySettings settings)
+    {
+        foreach (var ((type, name), reason) in _reasons)
+        {
+            if (name is null || settings.Find(type, name) is not { } rule)
+            {
+                continue;
+            }
+
+            if (ListDeclared(type, settings.Storage).Contains(name))
+            {
+                Warn(type, name, $"has the name of another state, which {reason}. Rename one of them");
+            }
+            else if (rule.Type is not null)
+            {
+                Warn(type, name, reason);
+            }
+        }
+    }
+
+    /// <summary>Says once why a state stays although a setting covers it.</summary>
+    public void Warn(string type, string state, string reason)
+    {
+        if (!_warned.ContainsKey((type, state)) && _warned.Count < WarningsMax && _warned.TryAdd((type, state), true))
+        {
+            LogKept(logger, state, type, reason);
+        }
+    }
 
     public static bool IsOfOrleans(Assembly assembly) => assembly.GetName().Name is { } name
         && (name is "CasPaxos.Orleans" or "CasPaxos.Orleans.Streams" or "CasPaxos.Orleans.EventSourcing"
@@ -80,54 +137,53 @@ internal sealed class ExemptStates
 
     private void Add(string type, Type grain)
     {
-        var parameters = grain.GetConstructors().SelectMany(static one => one.GetParameters()).ToList();
-        var declared = _declared[type] = _declared.GetValueOrDefault(type) ?? [];
-        foreach (var parameter in parameters)
-        {
-            if (parameter.GetCustomAttribute<PersistentStateAttribute>() is { } one)
-            {
-                Declare(type, string.IsNullOrEmpty(one.StateName) ? parameter.Name! : one.StateName, one.StorageName);
-            }
-        }
-
+        var states = DeclaredState.ListOf(grain).ToList();
+        _declared[type] = [.. _declared.GetValueOrDefault(type) ?? [], .. states];
         if (IsOfOrleans(grain.Assembly))
         {
             _reasons[(type, null)] = "belongs to Orleans itself";
         }
 
-        for (var parent = grain.BaseType; parent is not null; parent = parent.BaseType)
+        foreach (var state in states.Where(static one => one.Kind != StateKind.Persistent))
         {
-            var definition = parent.IsGenericType ? parent.GetGenericTypeDefinition() : null;
-            if (definition == typeof(Grain<>))
-            {
-                Declare(type, InheritedState, grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName);
-            }
-            else if (definition?.FullName == Journaled)
-            {
-                declared.Add(grain.FullName);
-                _reasons[(type, grain.FullName)] = "is the journal of a journaled grain";
-            }
-        }
-
-        var names = parameters.SelectMany(static parameter => parameter.CustomAttributes)
-            .Where(static attribute => attribute.AttributeType.FullName == Transactional)
-            .Select(static attribute => attribute.ConstructorArguments[0].Value).OfType<string>();
-        foreach (var name in names)
-        {
-            declared.Add(name);
-            _reasons[(type, name)] = "is transactional";
+            _reasons[(type, state.Name)] =
+                state.Kind == StateKind.Journal ? "is the journal of a journaled grain" : "is transactional";
         }
     }
 
-    private void Declare(string type, string state, string? storage)
+    private List<DeclaredState> StatesOf(string type) => _declared.GetValueOrDefault(type) ?? [];
+
+    private bool IsPersistent(string type, string state)
     {
-        storage = string.IsNullOrWhiteSpace(storage) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : storage;
-        _declared[type].Add(state);
-        _stored[(type, storage)] = [.. ListDeclared(type, storage), state];
+        foreach (var one in StatesOf(type))
+        {
+            if (one.Kind == StateKind.Persistent && one.Name == state)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
+
+    [LoggerMessage(4026, LogLevel.Warning,
+        "The state '{State}' of '{Type}' does not expire, although a setting covers it. It {Reason}.")]
+    private static partial void LogKept(ILogger logger, string state, string type, string reason);
 
     private static class Origin<T>
     {
-        public static readonly bool IsOrleans = IsOfOrleans(typeof(T).Assembly);
+        /// <summary>Only Orleans can use a class that is not public.</summary>
+        public static readonly bool IsRecord = MayBe(typeof(T)) && (!typeof(T).IsPublic
+            || typeof(T).Assembly.GetName().Name is "Orleans.Transactions" or "Orleans.EventSourcing");
+
+        public static readonly bool MayBeRecord = MayBe(typeof(T));
+
+        public static readonly string Doubt =
+            $"has Orleans' class {typeof(T).Name}, and the grain's class does not declare it. If it is a state of " +
+            "your own, add a rule with its StateName";
+
+        /// <summary>A record is a class that a storage can create. Ids, references and handles are none.</summary>
+        private static bool MayBe(Type type) => IsOfOrleans(type.Assembly) && type.Assembly != typeof(GrainId).Assembly
+            && type is { IsClass: true, IsAbstract: false, IsArray: false };
     }
 }

@@ -79,6 +79,7 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
         if (parts.Expiry.IsOn)
         {
             _expiry = parts.Expiry;
+            _expiry.WarnOfExempt();
             var watch = new ExpiryWatch(_expiry, TimeProvider.System, logger)
             {
                 Health = services.GetService<HealthSources>(),

@@ -18,6 +18,9 @@ internal sealed class StateExpiry(
 {
     private const int TriesMax = 8;
     private const int RenewalsAtOnce = 64;
+    private const string NoRoom =
+        "is just below the largest size of a value in one piece, so its mark has no room. A write of another size " +
+        "gives it one";
 
     private readonly ConcurrentDictionary<GrainType, string> _typeNames = [];
     private readonly Lazy<IFormatGate?> _formats = new(() => PartStore.Find(registers)?.Formats);
@@ -43,15 +46,19 @@ internal sealed class StateExpiry(
     /// type, because a sweep applies it without seeing the type.
     /// </summary>
     public CallExpiry ForCall<T>(GrainType type, string state) =>
-        IsOn && FindRule(type, state) is { } rule && (rule.NamesState || !ExemptStates.IsRecordOfOrleans<T>())
+        IsOn && FindRule(type, state) is { } rule
+            && (rule.NamesState || !exempt.IsRecordOfOrleans<T>(NameOf(type), state, rule))
             ? new(this, rule)
             : WithoutRule;
 
     public AgeRule? FindRule(GrainType type, string state)
     {
-        var name = _typeNames.GetOrAdd(type, static type => ScannedState.NameOf(type.ToString()));
+        var name = NameOf(type);
         return exempt.FindReason(name, state) is null ? keeper.Settings.Find(name, state) : null;
     }
+
+    /// <inheritdoc cref="ExemptStates.WarnOfDeclared"/>
+    public void WarnOfExempt() => exempt.WarnOfDeclared(keeper.Settings);
 
     /// <summary>Holds the states that a grain has brought along from another silo.</summary>
     /// <param name="grain">The grain.</param>
@@ -89,7 +96,13 @@ internal sealed class StateExpiry(
         GrainId grain, string state, AgeRule rule, int length, CancellationToken cancellationToken)
     {
         Held.Add(grain, new(state, rule, keeper.Last!.Now), keepsStamp: true);
-        return changes.HasRoom(length) && await AllSilosReadMarksAsync(cancellationToken)
+        if (!changes.HasRoom(length))
+        {
+            exempt.Warn(NameOf(grain.Type), state, NoRoom);
+            return default;
+        }
+
+        return await AllSilosReadMarksAsync(cancellationToken)
             ? ExpiryRules.MarkOf(keeper.Settings, rule, keeper.Estimate())
             : default;
     }
@@ -210,6 +223,9 @@ internal sealed class StateExpiry(
 
         return problem;
     }
+
+    private string NameOf(GrainType type) =>
+        _typeNames.GetOrAdd(type, static type => ScannedState.NameOf(type.ToString()));
 
     private RegisterKey KeyOf(GrainId grain, string state) =>
         GrainStateKey.Of(keeper.Settings.KeyPrefix, keeper.Settings.Service, grain, state).Register;
