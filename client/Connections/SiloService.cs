@@ -157,7 +157,10 @@ internal sealed class SiloService : IRegisterService
         }
         catch (AcceptorUnavailableException failure)
         {
-            throw new CommandFailedException(ExitCodes.Failed, CommandRunner.Sentence(failure));
+            var instead = failure.InnerException is NotSupportedException
+                ? " Without a client secret, use --gateway instead of --nodes, or --direct with the cluster secret."
+                : "";
+            throw new CommandFailedException(ExitCodes.Failed, $"{CommandRunner.Sentence(failure)}{instead}");
         }
     }
 

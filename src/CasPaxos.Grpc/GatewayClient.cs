@@ -1,6 +1,7 @@
 using CasPaxos.Grpc.Sessions;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers.Acceptors;
+using Grpc.Core;
 
 namespace CasPaxos.Grpc;
 
@@ -50,6 +51,7 @@ public sealed class GatewayClient : IDisposable
     {
         var failures = new List<string>();
         FoundGateways? none = null;
+        NotSupportedException? closed = null;
         await foreach (var asked in Task.WhenEach(_peers.Select(peer => AskAsync(peer, cluster, cancellationToken))))
         {
             try
@@ -65,11 +67,14 @@ public sealed class GatewayClient : IDisposable
             catch (AcceptorUnavailableException failure)
             {
                 failures.Add(failure.Message);
+                closed ??= failure.InnerException as NotSupportedException;
             }
         }
 
         return none ?? throw new AcceptorUnavailableException(
-            $"No node returned the gateways. {string.Join(". ", failures)}.", mayHaveTakenEffect: false);
+            $"No node returned the gateways. {string.Join(". ", failures)}. {closed?.Message}".TrimEnd(),
+            mayHaveTakenEffect: false,
+            closed);
     }
 
     /// <inheritdoc/>
@@ -97,12 +102,40 @@ public sealed class GatewayClient : IDisposable
         {
             ListGateways = new ListGateways { ServiceId = cluster.ServiceId, ClusterId = cluster.ClusterId },
         };
-        var replies = await peer.AskAsync(request, _options.AnswerTimeout, cancellationToken);
+        var replies = await SendAsync(peer, request, cancellationToken);
         var list = replies[0].Gateways ?? new GatewayList();
 
         // The given nodes stay, because this client may reach them only by these addresses.
         var members = list.Nodes.Where(node => _options.FindProblem(node) is null).Select(node => new Uri(node));
         Use(_given.Concat(members), list.Epoch);
         return new([.. list.Uris.Select(uri => new Uri(uri))], list.OwnClusterId);
+    }
+
+    /// <exception cref="AcceptorUnavailableException">
+    /// Its inner exception is a <see cref="NotSupportedException"/> if the node serves no clients.
+    /// </exception>
+    private async Task<IReadOnlyList<Reply>> SendAsync(Peer peer, Request request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await peer.AskAsync(request, _options.AnswerTimeout, cancellationToken);
+        }
+        catch (AcceptorUnavailableException failure)
+            when (failure.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
+        {
+            const string Remedy =
+                "A node tells clients the gateways only if it has a client secret. Set " +
+                "CasPaxos:Cluster:ClientSecrets on the nodes, restart them, and give that secret to the client.";
+            throw new AcceptorUnavailableException(
+                $"{peer.Place}: it serves no clients", mayHaveTakenEffect: false, new NotSupportedException(Remedy));
+        }
+        catch (AcceptorUnavailableException failure) when (_options.Security.Secrets is not null
+            && failure.InnerException is RpcException { StatusCode: StatusCode.Unauthenticated })
+        {
+            throw new AcceptorUnavailableException(
+                $"{failure.Message}. The secret must be one of the node's ClientSecrets, and not of its ClusterSecrets",
+                mayHaveTakenEffect: false,
+                failure.InnerException);
+        }
     }
 }
