@@ -119,7 +119,7 @@ internal sealed class GrowthRun(
 
             if (!_hasLeftRate)
             {
-                await LeaveRateAsync(_rate is { } rate ? new(rate, view.Record.Configuration.Epoch) : null);
+                await LeaveRateAsync(_rate, view.Record);
             }
 
             Observe(view.Record);
@@ -133,7 +133,7 @@ internal sealed class GrowthRun(
             switch (plan(view, healing))
             {
                 case null:
-                    await LeaveRateAsync(null);
+                    await LeaveRateAsync(null, view.Record);
                     return (true, null);
                 case HealingStep.Warn warn:
                     return (false, warn.Why);
@@ -141,6 +141,9 @@ internal sealed class GrowthRun(
                     return (false, first.Why);
                 case HealingStep.Replace replace:
                     await ReplaceAsync(replace, view.Record.Configuration.TeamOf(replace.Slot));
+                    return (false, null);
+                case HealingStep.Form form:
+                    await FormAsync(form, view);
                     return (false, null);
                 case var step:
                     Observe(await Commands.TakeAsync(step, view, stop));
@@ -155,10 +158,20 @@ internal sealed class GrowthRun(
     }
 
     /// <summary>Replaces the rate of an earlier command, for the silos that go on if this one is ended.</summary>
-    private async Task LeaveRateAsync(InheritedRate? rate)
+    private async Task LeaveRateAsync(int? rate, ConfigurationRecord now)
     {
-        await HealingRecord.ChangeAsync(cluster.Client, healing => healing with { Rate = rate }, stop);
+        var left = rate is null ? null : new InheritedRate(rate.Value, now.Configuration.Epoch);
+        await HealingRecord.ChangeAsync(cluster.Client, healing => healing with { Rate = left }, stop);
         _hasLeftRate = true;
+    }
+
+    /// <summary>Until the teams are formed, a silo finds nothing to move, and so forgets the rate.</summary>
+    private async Task FormAsync(HealingStep.Form form, HealingView view)
+    {
+        _hasLeftRate = false; // The teams may be formed although this step fails.
+        var formed = await Commands.TakeAsync(form, view, stop);
+        await LeaveRateAsync(_rate, formed);
+        Observe(formed);
     }
 
     /// <summary>

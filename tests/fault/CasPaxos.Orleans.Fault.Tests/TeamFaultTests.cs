@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using CasPaxos.Coordination;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Xunit.Abstractions;
@@ -207,19 +206,16 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
         await BeginSlowlyAsync(nodes, "cluster grow --to 6");
-        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
-        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+        using var changes = await ChangeWatch.OpenAsync(nodes);
 
         await using (nodes.StartCommand("cluster grow --to 6 --rate 2"))
         {
-            await Eventually.ReachedAsync(ReadChangeAsync, static change => change?.RegistersPerSecond == 2);
+            await changes.ReachedAsync(static change => change?.RegistersPerSecond == 2);
         }
 
-        var left = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
-        var later = await Eventually.ReachedAsync(ReadChangeAsync, change => change?.Rewritten > left!.Rewritten + 2);
+        var left = await changes.ReachedAsync(static change => change is not null);
+        var later = await changes.ReachedAsync(change => change?.Rewritten > left!.Rewritten + 2);
         Assert.Equal((left!.Id, 2), (later!.Id, later.RegistersPerSecond));
-
-        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
     }
 
     [Theory]
@@ -231,11 +227,10 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
         await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
-        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
-        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+        using var changes = await ChangeWatch.OpenAsync(nodes);
         await using (nodes.StartCommand("cluster grow --to 6 --rate 1"))
         {
-            await Eventually.ReachedAsync(ReadChangeAsync, static change => change?.RegistersPerSecond == 1);
+            await changes.ReachedAsync(static change => change?.RegistersPerSecond == 1);
         }
 
         await nodes.Silos[4].KillAsync();
@@ -247,10 +242,8 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
         await nodes.Silos[4].RestartAsync();
 
-        var next = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
+        var next = await changes.ReachedAsync(static change => change is not null);
         Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
-
-        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
     }
 
     [Theory]
@@ -266,18 +259,15 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await Eventually.HoldsAsync(
             async () => (await nodes.RunAsync("cluster grow", exitCode: 2)).Contains("1 spare"));
         await BeginSlowlyAsync(nodes, Command(first));
-        using var stores = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(static one => new Uri(one))]);
-        var registers = new RegisterClient(stores.Configuration, stores.Acceptors);
+        using var changes = await ChangeWatch.OpenAsync(nodes);
 
         await using var next = nodes.StartCommand($"{Command(second)} --rate 2");
         await Eventually.HoldsAsync(() => Task.FromResult(next.ReadLog().Contains("copied")));
-        var seen = await Eventually.ReachedAsync(ReadChangeAsync, static change => change is not null);
+        var seen = await changes.ReachedAsync(static change => change is not null);
 
         // The command reports the change before it sets the rate, so let some steps pass.
-        var later = await Eventually.ReachedAsync(ReadChangeAsync, change => change?.Rewritten > seen!.Rewritten + 4);
+        var later = await changes.ReachedAsync(change => change?.Rewritten > seen!.Rewritten + 4);
         Assert.Equal(rate, later!.RegistersPerSecond);
-
-        Task<ChangeProgress?> ReadChangeAsync() => HandOvers.ReadChangeAsync(registers);
 
         string Command(string text) =>
             $"cluster {text}".Replace("NODE2", nodes.Addresses[2]).Replace("NODE3", nodes.Addresses[3]);
