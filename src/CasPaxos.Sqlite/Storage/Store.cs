@@ -18,7 +18,6 @@ namespace CasPaxos.Sqlite.Storage;
 /// </summary>
 internal sealed class Store : IDisposable
 {
-    private const int SkippedRowsMax = 1_000;
     private const long ReaderCacheBytes = 2 * 1024 * 1024;
     private const int ReadersMax = 2;
 
@@ -225,34 +224,8 @@ internal sealed class Store : IDisposable
 
     /// <summary>Reads a page of rows. Only one scan runs at a time, so scans never delay other reads.</summary>
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
-    public async Task<ScanPage> ScanAsync(ScanRequest request)
-    {
-        for (var limit = request.Limit; ;)
-        {
-            var recent = Recent.View(request with { Limit = limit });
-            if (recent.State.Epoch != request.Epoch)
-            {
-                throw new StoreException($"its configuration epoch is {recent.State.Epoch}, not {request.Epoch}.");
-            }
-
-            var covered = request with { Limit = limit, Through = recent.End ?? request.Through };
-            var table = await ScanAsync(session => session.Registers.Scan(covered));
-            if (!Recent.IsCurrent(recent))
-            {
-                continue;
-            }
-
-            var page = recent.Merge(table, request);
-            if (page.Rows.Count > 0 || page.Complete)
-            {
-                return page;
-            }
-
-            // All rows of this page were erased recently. Many more may follow.
-            request = request with { After = table.Complete ? recent.End : table.Rows[^1].Key };
-            limit = Math.Max(request.Limit, Math.Min(8 * limit, SkippedRowsMax));
-        }
-    }
+    public Task<ScanPage> ScanAsync(ScanRequest request) =>
+        RecentScan.ReadAsync(Recent, request, covered => ScanAsync(session => session.Registers.Scan(covered)));
 
     /// <summary>
     /// Copies the registers into one table of a new file, without the identity. So the copy can never serve. It would

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.Loader;
 using System.Text;
@@ -25,19 +26,23 @@ internal static class MutantCompiler
 
     private static readonly Assembly Own = typeof(MutantCompiler).Assembly;
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
-    private static readonly Lazy<CSharpCompilation> Everything = new(CompileEverything);
+    private static readonly ConcurrentDictionary<string, CSharpCompilation> Folders = [];
 
     /// <summary>The paths of the framework and of all libraries that this process can load.</summary>
     public static string[] Libraries =>
         ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
 
-    /// <summary>Compiles all embedded files, and returns the broken copy of a type.</summary>
+    /// <summary>
+    /// Compiles the embedded files in the folder of the mutant's first patch, or those without a folder. Returns the
+    /// broken copy of a type.
+    /// </summary>
     /// <param name="mutant">The mutant.</param>
     /// <param name="type">A type whose source is embedded.</param>
     /// <param name="replaced">The libraries whose whole source is embedded.</param>
     public static Type Build(Mutant mutant, Type type, params Assembly[] replaced)
     {
-        var compilation = Everything.Value.RemoveReferences(Everything.Value.References.Where(
+        var whole = Folders.GetOrAdd(FolderOf(mutant.Patches[0].File), CompileFolder);
+        var compilation = whole.RemoveReferences(whole.References.Where(
             reference => Array.Exists(replaced, library => library.Location == reference.Display)));
         return Load(mutant, compilation, new AssemblyLoadContext(mutant.Name)).GetType(type.FullName!)!;
     }
@@ -95,10 +100,13 @@ internal static class MutantCompiler
     public static SyntaxTree Parse(string file, string source) =>
         CSharpSyntaxTree.ParseText(source, new CSharpParseOptions(LanguageVersion.CSharp14), file, Encoding.UTF8);
 
+    private static string FolderOf(string file) => file[..(file.IndexOf('/', StringComparison.Ordinal) + 1)];
+
     /// <summary>It has the name of this assembly, so it sees the same internals of the libraries below.</summary>
-    private static CSharpCompilation CompileEverything()
+    private static CSharpCompilation CompileFolder(string folder)
     {
-        var compilation = Prepare(Libraries.Except([Own.Location]), "").WithAssemblyName(Own.GetName().Name);
+        string[] files = [.. Sources.Keys.Where(file => FolderOf(file) == folder)];
+        var compilation = Prepare(Libraries.Except([Own.Location]), files).WithAssemblyName(Own.GetName().Name);
         return Libraries.Any(static path => Path.GetFileName(path) == "Orleans.Core.Abstractions.dll")
             ? compilation.AddSyntaxTrees(Parse("orleans.cs", "global using Orleans; global using Orleans.Runtime;"))
             : compilation;

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Coordinating;
 using CasPaxos.Simulation.Copies;
+using CasPaxos.Simulation.Damage;
 using CasPaxos.Simulation.Evictions;
 using CasPaxos.Simulation.Growing;
 using CasPaxos.Simulation.Healing;
@@ -34,6 +35,8 @@ internal sealed class SeedReport(Type simulation, string option, params string[]
         new(typeof(HealingRun), "--healing", "members replaced", "stores set aside");
 
     public static readonly SeedReport Evictions = new(typeof(EvictionRun), "--evictions", "evictions", "refused");
+
+    public static readonly SeedReport Damage = new(typeof(DamageRun), "--damage", "registers unreadable");
 
     public static readonly SeedReport Backups = new(typeof(ChainRun), "--backups", "increments", "files deleted");
 

@@ -96,6 +96,11 @@ internal static class SimulationCommand
         Description = "Simulate the guard that decides about evictions of silos. Also with --seed and --mutants.",
     };
 
+    private static readonly Option<bool> Damage = new("--damage")
+    {
+        Description = "Simulate attempts on a register with several damaged copies. Also with --seed and --mutants.",
+    };
+
     private static readonly Option<bool> Backups = new("--backups")
     {
         Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
@@ -120,7 +125,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing, Evictions, Backups, Teams, Growth,
+            Parts, Streams, Copies, Healing, Evictions, Damage, Backups, Teams, Growth,
         };
         command.Validators.Add(static result =>
         {
@@ -132,11 +137,12 @@ internal static class SimulationCommand
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
                     || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)
-                    || result.GetValue(Evictions) || result.GetValue(Backups) || result.GetValue(Growth)))
+                    || result.GetValue(Evictions) || result.GetValue(Backups) || result.GetValue(Growth)
+                    || result.GetValue(Damage)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --copies, --healing, --evictions, --backups and --growth.");
+                    "--streams, --copies, --healing, --evictions, --damage, --backups and --growth.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -171,6 +177,7 @@ internal static class SimulationCommand
             (Copies, CopyMutants.All, SeedReport.Copies.Run),
             (Healing, HealingMutants.All, SeedReport.Healing.Run),
             (Evictions, EvictionMutants.All, SeedReport.Evictions.Run),
+            (Damage, DamageMutants.All, SeedReport.Damage.Run),
             (Backups, ChainMutants.All, SeedReport.Backups.Run),
             (Growth, GrowthMutants.All, GrowthReport.Run),
         ];

@@ -10,6 +10,7 @@ internal static class MutantCatalog
         .. CutMutants.All, .. CatchUpMutants.All, .. LoadMutants.All, .. LogMutants.All,
         .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All, .. ChainMutants.All,
         .. TeamMutants.All, .. GrowthMutants.All, .. WeightMutants.All, .. EvictionMutants.All,
+        .. DamageMutants.All,
     ];
 
     /// <summary>Mutants that are caught soon, for the default test run.</summary>

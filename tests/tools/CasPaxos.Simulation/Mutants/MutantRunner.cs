@@ -26,44 +26,17 @@ internal static class MutantRunner
     /// <summary>Looks for a seed that catches a mutant.</summary>
     public static MutantResult Run(Mutant mutant, long first)
     {
-        if (CoordinationMutants.All.Contains(mutant))
+        (Mutant[] Mutants, SeedReport Report)[] features =
+        [
+            (CoordinationMutants.All, SeedReport.Coordination), (LogMutants.All, SeedReport.Logs),
+            (QueueMutants.All, SeedReport.Streams), (PartMutants.All, SeedReport.Parts),
+            (CopyMutants.All, SeedReport.Copies), (HealingMutants.All, SeedReport.Healing),
+            (EvictionMutants.All, SeedReport.Evictions), (ChainMutants.All, SeedReport.Backups),
+            (DamageMutants.All, SeedReport.Damage),
+        ];
+        if (Array.Find(features, one => one.Mutants.Contains(mutant)).Report is { } report)
         {
-            return SeedReport.Coordination.Hunt(mutant, first);
-        }
-
-        if (LogMutants.All.Contains(mutant))
-        {
-            return SeedReport.Logs.Hunt(mutant, first);
-        }
-
-        if (QueueMutants.All.Contains(mutant))
-        {
-            return SeedReport.Streams.Hunt(mutant, first);
-        }
-
-        if (PartMutants.All.Contains(mutant))
-        {
-            return SeedReport.Parts.Hunt(mutant, first);
-        }
-
-        if (CopyMutants.All.Contains(mutant))
-        {
-            return SeedReport.Copies.Hunt(mutant, first);
-        }
-
-        if (HealingMutants.All.Contains(mutant))
-        {
-            return SeedReport.Healing.Hunt(mutant, first);
-        }
-
-        if (EvictionMutants.All.Contains(mutant))
-        {
-            return SeedReport.Evictions.Hunt(mutant, first);
-        }
-
-        if (ChainMutants.All.Contains(mutant))
-        {
-            return SeedReport.Backups.Hunt(mutant, first);
+            return report.Hunt(mutant, first);
         }
 
         if (GrowthMutants.All.Contains(mutant))
