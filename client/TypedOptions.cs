@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 
@@ -51,7 +52,8 @@ internal static class TypedOptions
         }
     }
 
-    private static bool IsPath(string name) => name.ToUpperInvariant() is "FILE" or "DIRECTORY" or "FOLDER" or "PLACE";
+    private static bool IsPath(string name) =>
+        name.ToUpperInvariant() is "FILE" or "DIRECTORY" or "FOLDER" or "PLACE" or "BACKUP";
 
     private static TimeSpan? UnitOf(Option option) =>
         option.HelpName == "SECONDS" || option.Name == "--seconds" ? TimeSpan.FromSeconds(1)

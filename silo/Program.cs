@@ -35,7 +35,7 @@ var store = new Option<string>("--store")
     DefaultValueFactory = _ => Embedded,
 };
 store.AcceptOnlyFromAmong(Embedded, Postgres);
-var data = new Option<DirectoryInfo?>("--data")
+var data = new Option<string?>("--data")
 {
     Description = "Keeps the data in this folder, and continues with data that is there. Default: a temporary folder.",
 };

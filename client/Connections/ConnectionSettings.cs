@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 

@@ -112,7 +112,7 @@ internal static class ExportCommand
         {
             foreach (var source in sources)
             {
-                stores.Add(await OpenAsync(source, context.Token));
+                stores.Add(await OpenAsync(PathText.Read(source), context.Token));
             }
 
             var salvage = new Salvage(stores);

@@ -40,7 +40,7 @@ internal static class ExportSource
     {
         var source = new BackupSource(location ?? context.Get(Argument))
         {
-            At = MomentText.Read(context.Get(At) ?? "latest", TimeProvider.System.GetUtcNow(), TimeZoneInfo.Local),
+            At = MomentText.Read(context.Get(At) ?? "latest", TimeProvider.System.GetUtcNow(), LocalZone.Current),
             KeyFile = context.Get(KeyFile) ?? Environment.GetEnvironmentVariable(KeyVariable),
         };
         return new(source, context.Printer.Note)
@@ -52,7 +52,7 @@ internal static class ExportSource
 
     /// <summary>Says what a file is.</summary>
     public static string Describe(ExportHeader file) => file is { Link: not null, Moment: { } moment }
-        ? $"The backup of cluster {file.ClusterId} shows {MomentText.Describe(moment, TimeZoneInfo.Local)}."
+        ? $"The backup of cluster {file.ClusterId} shows {MomentText.Describe(moment, LocalZone.Current)}."
         : $"The {Job.NameOf(file.Kind)} of cluster {file.ClusterId} began at {file.Began:u}.";
 
     /// <summary>Returns the option with which a repetition reads the same moment; null for a file.</summary>

@@ -1,13 +1,14 @@
 using CasPaxos.Grpc.Development;
 using CasPaxos.Orleans;
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
 /// <summary><c>local</c>: runs a whole development cluster on this machine until it is stopped.</summary>
 internal static class LocalCommand
 {
-    public static async Task<int> RunAsync(DirectoryInfo? data, bool inPostgres)
+    public static async Task<int> RunAsync(string? folder, bool inPostgres)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -23,6 +24,18 @@ internal static class LocalCommand
                 ExitCodes.NotStarted);
         }
 
+        folder = PathText.Read(folder);
+        if (folder is "")
+        {
+            return ConsoleText.Complain("--data is empty, but must name a folder.", ExitCodes.NotStarted);
+        }
+
+        if (PathText.FindDoubt("--data", folder ?? "") is { } doubt)
+        {
+            await Console.Error.WriteLineAsync($"Warning: {doubt}");
+        }
+
+        var data = folder is null ? null : new DirectoryInfo(folder);
         var others = inPostgres ? "node-0" : "postgres-0";
         if (data is not null && Directory.Exists(Path.Combine(data.FullName, others)))
         {

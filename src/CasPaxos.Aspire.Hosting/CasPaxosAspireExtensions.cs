@@ -1,5 +1,6 @@
 using System.Globalization;
 using Aspire.Hosting.ApplicationModel;
+using CasPaxos.Registers.Maintenance;
 
 namespace Aspire.Hosting;
 
@@ -144,9 +145,9 @@ public static class CasPaxosAspireExtensions
         List<IResourceBuilder<ProjectResource>> nodes,
         CasPaxosAspireOptions options)
     {
+        var appHost = cluster.ApplicationBuilder.AppHostDirectory;
         var folder = Path.GetFullPath(
-            options.DataDirectory ?? Path.Combine("data", cluster.Resource.Name),
-            cluster.ApplicationBuilder.AppHostDirectory);
+            PathText.Read(options.DataDirectory, appHost) ?? Path.Combine("data", cluster.Resource.Name), appHost);
         var addresses = new List<Uri>();
         foreach (var (number, node) in nodes.Index())
         {

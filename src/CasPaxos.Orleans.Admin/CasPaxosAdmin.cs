@@ -35,7 +35,7 @@ public sealed class CasPaxosAdmin
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
         return RunAsync(
-            (cluster, stop) => new BackupAdmin(cluster.Client).BackupAsync(path, request ?? new(), stop),
+            (cluster, stop) => new BackupAdmin(cluster.Client).BackupAsync(PathText.Read(path), request ?? new(), stop),
             cancellationToken);
     }
 

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
@@ -18,7 +19,7 @@ public sealed class UndoRequest : AdminRequest
     public bool DryRun { get; init; }
 
     /// <summary>The folder or new file for the present values. Default: the current or the temporary folder.</summary>
-    public string? SaveTo { get; init; }
+    public string? SaveTo { get; init => field = PathText.Read(value); }
 
     /// <summary>True to accept the backup of a cluster from which this one was not restored.</summary>
     public bool AcceptOtherCluster { get; init; }

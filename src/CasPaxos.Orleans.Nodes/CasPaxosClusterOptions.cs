@@ -127,10 +127,10 @@ public sealed class CasPaxosClusterOptions
     /// </summary>
     public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
-    /// <summary>The store of this node.</summary>
+    /// <summary>The store of this node. Its path is full, so that a folder named ~ is not expanded later.</summary>
     internal SqliteAcceptorOptions Store => new()
     {
-        Path = Path.Combine(DataDirectory!, SqliteAcceptorOptions.FileOfNode),
+        Path = Path.GetFullPath(Path.Combine(DataDirectory!, SqliteAcceptorOptions.FileOfNode)),
         AllowAnyFileSystem = AllowAnyFileSystem,
         ConfirmedCopy = ConfirmedCopy,
     };

@@ -3,6 +3,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Snapshots;
@@ -181,6 +182,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
     public Task CopyAsync(string path, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
+        path = PathText.Read(path);
         return _who.ExplainAsync(async () =>
         {
             var store = await AdmitAsync().WaitAsync(cancellationToken);

@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Storage;
 
@@ -16,7 +17,7 @@ public sealed record SqliteAcceptorOptions
     /// The path of the store's file, such as <c>/var/lib/app/registers.db</c>. The store keeps five more files beside
     /// it, whose names go on with <c>-wal</c>, <c>-shm</c>, <c>.lock</c>, <c>.reserve</c> and <c>.origin</c>. Required.
     /// </summary>
-    public required string Path { get; init; }
+    public required string Path { get; init => field = PathText.Read(value); }
 
     /// <summary>
     /// True to accept any file system. If false, the store accepts only local file systems that are known to keep

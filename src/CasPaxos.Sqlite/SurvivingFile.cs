@@ -40,7 +40,7 @@ internal sealed class SurvivingFile : ISurvivingStore
         try
         {
             file = new SurvivingFile();
-            await Task.Run(() => file.Read(path, cancellationToken), cancellationToken);
+            await Task.Run(() => file.Read(PathText.Read(path), cancellationToken), cancellationToken);
             return file;
         }
         catch (Exception failure)

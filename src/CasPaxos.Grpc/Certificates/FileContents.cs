@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Grpc.Certificates;
 
@@ -148,6 +149,7 @@ internal sealed class FileContents
         {
             try
             {
+                path = PathText.Read(path);
                 return string.IsNullOrWhiteSpace(path) ? null : new(setting, path, File.ReadAllBytes(path), null);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Validation;
 

@@ -31,6 +31,7 @@ internal static class ProviderOptions
             .Any(known => known.Name == name))
         {
             services.AddSingleton<OptionsCheck>(new OptionsCheck<TOptions, TValidator>(name));
+            services.PostConfigure<TOptions>(name, SettingPaths.ReadAll);
             services.TryAddEnumerable(
                 ServiceDescriptor.Singleton<IConfigurationValidator, ProviderOptionsValidator>());
             if (name.Length == 0)

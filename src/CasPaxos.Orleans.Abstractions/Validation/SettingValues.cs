@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
+using CasPaxos.Registers;
 using Microsoft.Extensions.Configuration;
 
 namespace CasPaxos.Orleans.Validation;
@@ -37,7 +38,7 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
         var type = Nullable.GetUnderlyingType(setting.PropertyType) ?? setting.PropertyType;
         if (!type.IsValueType)
         {
-            return type == typeof(string) && PathName().IsMatch(setting.Name) ? ReadPath(key, setting) : key.Value;
+            return SettingPaths.IsPath(setting) ? SettingPaths.Read(setting, key.Value!, warn) : key.Value;
         }
 
         var text = TypedText.Plain(key.Value!);
@@ -116,20 +117,6 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
         _ => Refuse(key, "true or false"),
     };
 
-    /// <summary>A store must be where every release looks for it, also while its folder is missing.</summary>
-    private string ReadPath(IConfigurationSection key, PropertyInfo setting)
-    {
-        var path = setting.Name == "DataDirectory" ? key.Value! : PathText.Read(key.Value!);
-        if (PathText.Expand(path) is [_, ..] meant && meant != path)
-        {
-            warn(
-                $"{key.Path} is taken exactly as it is written, '{path.ReplaceLineEndings(@"\n")}', because data " +
-                $"may be there. If you mean '{meant}', move the files there and write that path.");
-        }
-
-        return path;
-    }
-
     private void WarnOfMeaning(IConfigurationSection key, string text, TimeSpan time) => warn(
         $"{key.Path} is '{text}', which means {DurationText.Describe(time)}. Write the time with its unit, such as " +
         "30s, 20m, 6h or 7d.");
@@ -153,9 +140,6 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
             return false;
         }
     }
-
-    [GeneratedRegex("(Directory|Path|File|^ContinuousBackup)$")]
-    private static partial Regex PathName();
 
     /// <summary>Other programs take 6M for six months.</summary>
     [GeneratedRegex(@"^[0-9.,]+\s*M$")]

@@ -1,4 +1,6 @@
 using System.Reflection;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Configuration;
 
 namespace CasPaxos.Orleans.Validation;
@@ -12,8 +14,8 @@ internal static class SettingsText
     private const int FileLengthMax = 64 * 1024;
 
     /// <summary>
-    /// Addresses and the like. Ids and <c>DataDirectory</c> keep their white space: trimmed, they would name other
-    /// data than the one that is stored.
+    /// Addresses and the like. Ids keep their white space: trimmed, they would name other data than the one that is
+    /// stored.
     /// </summary>
     private static readonly HashSet<string> Trimmed =
     [

@@ -9,10 +9,10 @@ internal static partial class MomentText
 {
     /// <param name="text">The text.</param>
     /// <param name="now">The present.</param>
-    /// <param name="zone">The zone of a time that names none.</param>
+    /// <param name="zone">The zone of a time that names none; null if the local one is not known.</param>
     /// <returns>Null for "now" and "latest".</returns>
-    /// <exception cref="ArgumentException">The text is no time, or means two times.</exception>
-    public static DateTimeOffset? Read(string text, DateTimeOffset now, TimeZoneInfo zone)
+    /// <exception cref="ArgumentException">The text is no time, or means two times, or needs the zone.</exception>
+    public static DateTimeOffset? Read(string text, DateTimeOffset now, TimeZoneInfo? zone)
     {
         var plain = Blanks().Replace(text, " ").Trim(' ', '"', '\'').ToUpperInvariant();
         if (plain is "NOW" or "LATEST")
@@ -35,14 +35,22 @@ internal static partial class MomentText
         }
     }
 
-    /// <summary>Writes a moment in UTC and in local time.</summary>
-    public static string Describe(DateTimeOffset moment, TimeZoneInfo zone) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{moment.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff} UTC, which is " +
-        $"{TimeZoneInfo.ConvertTime(moment, zone):yyyy-MM-dd HH:mm:ss.fff zzz} in local time");
-
-    private static DateTimeOffset ReadWritten(GroupCollection parts, DateTimeOffset now, TimeZoneInfo zone, string text)
+    /// <summary>Writes a moment in UTC and in local time if its zone is known.</summary>
+    public static string Describe(DateTimeOffset moment, TimeZoneInfo? zone)
     {
+        var utc = string.Create(CultureInfo.InvariantCulture, $"{moment.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff} UTC");
+        return zone is null ? utc : string.Create(
+            CultureInfo.InvariantCulture,
+            $"{utc}, which is {TimeZoneInfo.ConvertTime(moment, zone):yyyy-MM-dd HH:mm:ss.fff zzz} in local time");
+    }
+
+    private static DateTimeOffset ReadWritten(
+        GroupCollection parts, DateTimeOffset now, TimeZoneInfo? zone, string text)
+    {
+        zone ??= parts["zone"].Success ? TimeZoneInfo.Utc : throw new ArgumentException(
+            $"'{text.Trim()}' is a local time, but the variable TZ is '{LocalZone.Variable}', and this machine knows " +
+            "no such time zone. Add an offset to the time, such as +01:00 or Z, or set TZ to a name such as " +
+            "Europe/Berlin. Names need the package tzdata.");
         TimeSpan? offset = !parts["zone"].Success ? null
             : (parts["sign"].Value is "-" ? -1 : 1) * new TimeSpan(Number("zoneHours"), Number("zoneMinutes"), 0);
         var today = (offset is { } given ? now.ToOffset(given) : TimeZoneInfo.ConvertTime(now, zone)).Date;

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -37,7 +38,7 @@ public static class CasPaxosLocalhostExtensions
         ArgumentOutOfRangeException.ThrowIfNegative(gatewayPort);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(gatewayPort, IPEndPoint.MaxPort);
         ArgumentOutOfRangeException.ThrowIfEqual(gatewayPort, siloPort);
-        var settings = new LocalhostSettings(Path.GetFullPath(dataDirectory), builder.Configuration);
+        var settings = new LocalhostSettings(Path.GetFullPath(PathText.Read(dataDirectory)), builder.Configuration);
         builder.Services.AddHostedService<LocalhostStart>();
         return builder
             .ConfigureEndpoints(IPAddress.Loopback, siloPort, gatewayPort)

@@ -96,7 +96,7 @@ internal static partial class RehearsalCommand
         switch (name)
         {
             case "--at":
-                options.At = MomentText.Read(takeValue(), TimeProvider.System.GetUtcNow(), TimeZoneInfo.Local);
+                options.At = MomentText.Read(takeValue(), TimeProvider.System.GetUtcNow(), LocalZone.Current);
                 break;
             case "--backup-key-file":
                 options.BackupKeyFile = takeValue();

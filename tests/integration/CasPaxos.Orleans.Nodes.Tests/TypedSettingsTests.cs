@@ -86,22 +86,6 @@ public sealed class TypedSettingsTests
     }
 
     [Fact]
-    public void A_path_is_expanded_unless_data_may_be_under_its_very_text()
-    {
-        var folder = Directory.CreateTempSubdirectory("caspaxos-typed-");
-        var odd = Directory.CreateDirectory(Path.Combine(folder.FullName, "data ")).FullName;
-        using var silo = Silo(
-            "CasPaxos:BackupDirectory=~/none", "CasPaxos:Cluster:Node=http://127.0.0.1:7070",
-            "CasPaxos:Cluster:DataDirectory=~/none");
-
-        Assert.Equal(odd, PathText.Read(odd));
-        Assert.True(Path.IsPathRooted(silo.Get<CasPaxosOptions>().BackupDirectory));
-        Assert.Equal("~/none", silo.Get<CasPaxosClusterOptions>().DataDirectory);
-        Assert.Contains("DataDirectory is taken exactly as it is written", Assert.Single(silo.Validate()));
-        folder.Delete(recursive: true);
-    }
-
-    [Fact]
     public void The_readers_take_what_is_written_and_survive_noise()
     {
         string[] pieces = ["9999999999", "1", "0", "000", ".", ",", ":", "59", " ", "e", "w", "ms", "TiB", "'", "_"];

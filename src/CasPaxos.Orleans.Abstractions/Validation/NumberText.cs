@@ -1,20 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Validation;
-
-/// <summary>
-/// What the readers of typed values share. Settings, flags and the console use the same reader for each kind of value.
-/// </summary>
-internal static class TypedText
-{
-    /// <summary>Removes white space and a byte order mark.</summary>
-    public static string Trim(string text) => text.Trim().Trim('\uFEFF').Trim();
-
-    /// <summary>Also removes a pair of quotes, which files of environment variables often pass on.</summary>
-    public static string Plain(string text) =>
-        Trim(text) is var trimmed && trimmed is ['"', .., '"'] or ['\'', .., '\''] ? Trim(trimmed[1..^1]) : trimmed;
-}
 
 /// <summary>Reads a whole number, such as 10000, 10_000, "10,000", or 1e+06 as Helm writes it.</summary>
 internal static partial class NumberText
@@ -51,23 +39,4 @@ internal static partial class SizeText
 
     [GeneratedRegex(@"^([0-9]{1,15}(?:[.,][0-9]{1,2})?)\s*(?:([KMGTkmgt])(?:([iI])[bB]?|[bB])|[bB](?:ytes?)?)\z")]
     private static partial Regex Size();
-}
-
-/// <summary>Reads a path that no shell has seen: it may have quotes, or begin with ~ for the home folder.</summary>
-internal static class PathText
-{
-    /// <summary>A file or folder that exists under the very text wins, because it may hold data.</summary>
-    public static string Read(string text) =>
-        Path.Exists(text) ? text
-        : Path.Exists(TypedText.Trim(text)) ? TypedText.Trim(text)
-        : Expand(text);
-
-    /// <summary>Returns the path that was probably meant.</summary>
-    public static string Expand(string text)
-    {
-        var path = TypedText.Plain(text);
-        var home = Environment.GetFolderPath(
-            Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
-        return path is "~" or ['~', '/' or '\\', ..] && home.Length > 0 ? home + path[1..] : path;
-    }
 }
