@@ -44,12 +44,13 @@ internal static partial class PathText
         var taken = $"{name} is taken exactly as it is written, '{path.ReplaceLineEndings(@"\n")}'";
         return path.Contains("://", StringComparison.Ordinal) ? null
             : Expand(path) is [_, ..] meant && meant != path
-                ? $"{taken}, because data may be there. If you mean '{meant}', move the files there and write that " +
-                    "full path."
+                ? $"{taken}, because data may be there. " + (Path.Exists(meant) && !IsEmptyFolder(meant)
+                    ? $"'{meant}' has data too, and is not used. Write the full path of the right one."
+                    : $"If you mean '{meant}', move the files there and write that full path.")
             : Placeholder().Match(path) is { Success: true, Value: var part }
                 ? $"{taken}, so a folder or file has the name '{part}'. Only ~ or a variable that holds a full path " +
-                    "is expanded, and only at the beginning. If you mean another place, move the files there and " +
-                    "write its full path."
+                    "is expanded, and only at the beginning. If you mean another place, write its full path. Move " +
+                    "the files there only if it is empty."
             : null;
     }
 

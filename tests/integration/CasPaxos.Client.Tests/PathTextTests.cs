@@ -62,6 +62,16 @@ public sealed class PathTextTests : IDisposable
     }
 
     [Fact]
+    public void Nobody_is_told_to_move_files_over_other_data()
+    {
+        var quoted = $"'{_folder.PathOf()}'";
+        Assert.Contains("move the files there", PathText.FindDoubt("Setting", quoted));
+
+        File.WriteAllText(_folder.PathOf("registers.db"), "");
+        Assert.EndsWith("Write the full path of the right one.", PathText.FindDoubt("Setting", quoted));
+    }
+
+    [Fact]
     public void An_empty_folder_does_not_hide_the_one_that_was_meant()
     {
         Directory.CreateDirectory(_folder.PathOf("data "));
