@@ -136,8 +136,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         }
 
         var record = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(stop);
-        if (!record.History.Any(one => one.What.StartsWith("finished: restore", StringComparison.Ordinal)
-            && one.What.Contains($"{file.ClusterId}", StringComparison.Ordinal)))
+        if (!RestoreState.ListOrigins(record).Contains(file.ClusterId))
         {
             throw AdminException.Refuse(
                 $"The backup is of cluster {file.ClusterId}, but this is cluster {record.Configuration.ClusterId}, " +

@@ -40,8 +40,7 @@ internal sealed class Importer
     {
         (_registers, _history, _file, _options) = (registers, new(registers, new MembershipOptions()), file, options);
         (_survey, Summary) = (survey, new(survey.Header, options.DryRun));
-        _name = $"{(options.IsRestore ? "restore" : "import")} of file {survey.Trailer.Sha256[..16]} from " +
-            $"cluster {survey.Header.ClusterId}{(options.Purpose is { } purpose ? $", {purpose}" : "")}";
+        _name = RestoreState.NameOf(options.IsRestore, survey.Trailer, survey.Header.ClusterId, options.Purpose);
         _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
@@ -54,9 +53,7 @@ internal sealed class Importer
     /// <summary>True if the file is from this cluster, whose versions have only risen since.</summary>
     private bool IsOwn => Summary.File.ClusterId == _registers.Configuration.ClusterId;
 
-    private string Begun => $"begun: {_name}{(_options.IsRestore ? RestoreState.SilosWait : "")}";
-
-    private string Finished => $"finished: {_name}";
+    private string Begun => RestoreState.Begun(_name, silosWait: _options.IsRestore);
 
     /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
     /// <param name="registers">The cluster.</param>
@@ -115,7 +112,7 @@ internal sealed class Importer
         }
 
         await StepAsync(roots => roots.EndAsync(cancellationToken));
-        await RecordAsync(Finished, cancellationToken);
+        await RecordAsync(RestoreState.Finished(_name), cancellationToken);
 
         Task<ImportResult> WriteAsync(ExportLine line) =>
             pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken);
@@ -149,10 +146,11 @@ internal sealed class Importer
         }
 
         const string Instead = "Restore into a new cluster, or use import.";
+        var runs = RestoreState.ListImports(record).Where(one => one.Name == _name).ToList();
         return !_options.IsRestore ? null
             : IsOwn ? $"The file is from this cluster. {Instead}"
-            : record.History.Any(one => one.What == Finished) ? $"The file was already restored here. {Instead}"
-            : record.History.Any(one => one.What.StartsWith($"begun: {_name}", StringComparison.Ordinal)) ? null
+            : runs.Exists(static one => one.IsFinished) ? $"The file was already restored here. {Instead}"
+            : runs.Count > 0 ? null
             : await FindDataAsync(cancellationToken) is { } key ? $"The cluster has already used '{key}'. {Instead}"
             : null;
     }

@@ -1,23 +1,34 @@
+using System.Text.RegularExpressions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Registers.Maintenance;
 
+/// <summary>An event of the history that begins or finishes an import, a restore or an undo.</summary>
+/// <param name="Event">The event.</param>
+/// <param name="Name">The same for all runs with one file; it has the checksum of that file.</param>
+/// <param name="Cluster">The cluster that the file is from.</param>
+internal sealed record ImportEvent(ConfigurationEvent Event, string Name, Guid Cluster)
+{
+    public bool IsRestore { get; init; }
+
+    public bool IsFinished { get; init; }
+
+    /// <summary>True for the beginning of a restore, unless its release let silos run.</summary>
+    public bool SilosWait { get; init; }
+}
+
 /// <summary>
-/// Tells whether a cluster awaits the end of a restore. Silos must not join before it: their grains would find some
-/// states missing, and write new ones.
+/// Writes and reads the sentences of the history by which code decides. Their text is a stored format, which all
+/// releases share. So it tells whether a cluster awaits the end of a restore. Silos must not join before that: their
+/// grains would find some states missing, and write new ones.
 /// </summary>
 /// <remarks>
 /// The history of the configuration register records the beginning and the end of a restore. But silos join as soon as
 /// the init ends, before anything can be written. So a cluster that is made for a restore shows this in its id, which
 /// every kind of store gets with the init.
 /// </remarks>
-internal static class RestoreState
+internal static partial class RestoreState
 {
-    /// <summary>Ends the event that begins a restore. Earlier releases let silos run, and did not write it.</summary>
-    public const string SilosWait = "; silos wait";
-
-    private const string Finished = "finished: restore ";
-
     /// <summary>The version of UUIDs with a meaning of their own. Other cluster ids have version 4.</summary>
     private const int IdVersion = 8;
 
@@ -33,25 +44,56 @@ internal static class RestoreState
     public static bool MayBePending(Configuration configuration) =>
         configuration.ClusterId.Version == IdVersion || configuration.Floors.Version > 0;
 
-    /// <summary>Returns the cluster from whose backup this one was restored; null if the history shows none.</summary>
-    public static Guid? FindOrigin(ConfigurationRecord record) =>
-        record.History.LastOrDefault(static one => one.What.StartsWith(Finished, StringComparison.Ordinal))
-            ?.What.Split(" from cluster ") is [_, var rest] && Guid.TryParse(rest.Split(',')[0], out var origin)
-            ? origin
-            : null;
+    /// <summary>Names the import of a file by its checksum. See <see cref="ImportOptions.Purpose"/>.</summary>
+    public static string NameOf(bool isRestore, ExportTrailer file, Guid cluster, string? purpose = null) =>
+        $"{(isRestore ? "restore" : "import")} of file {file.Sha256[..16]} from cluster {cluster}" +
+        (purpose is null ? "" : $", {purpose}");
+
+    public static string Begun(string name, bool silosWait = false) =>
+        $"begun: {name}{(silosWait ? "; silos wait" : "")}";
+
+    public static string Finished(string name) => $"finished: {name}";
+
+    /// <summary>Names a slot that joins or leaves.</summary>
+    public static string NameSlot(int slot, string? address) => $"slot {slot} ({address})";
+
+    /// <summary>True if an event has begun a change in which the slot joins or leaves.</summary>
+    public static bool Names(ConfigurationEvent begun, int slot) =>
+        begun.What.Contains($"slot {slot} (", StringComparison.Ordinal);
+
+    /// <summary>Returns the events of imports, restores and undos, the oldest first.</summary>
+    public static IEnumerable<ImportEvent> ListImports(ConfigurationRecord record) =>
+        from one in record.History
+        let match = ImportSentence().Match(one.What)
+        where match.Success
+        select new ImportEvent(one, match.Groups["name"].Value, Guid.Parse(match.Groups["cluster"].ValueSpan))
+        {
+            IsRestore = match.Groups["restore"].Success,
+            IsFinished = match.Groups["finished"].Success,
+            SilosWait = match.Groups["wait"].Success,
+        };
+
+    /// <summary>Returns the clusters from whose backups this one was restored, the latest last.</summary>
+    public static IEnumerable<Guid> ListOrigins(ConfigurationRecord record) =>
+        from one in ListImports(record) where one is { IsRestore: true, IsFinished: true } select one.Cluster;
+
+    /// <summary>Returns the last of <see cref="ListOrigins"/>; null if the history shows none.</summary>
+    public static Guid? FindOrigin(ConfigurationRecord record) => ListOrigins(record).Cast<Guid?>().LastOrDefault();
 
     /// <summary>Says why silos must wait; null if they need not.</summary>
-    public static string? FindPending(ConfigurationRecord record)
-    {
-        var last = record.History.LastOrDefault(static one =>
-            one.What.EndsWith(SilosWait, StringComparison.Ordinal)
-            || one.What.StartsWith(Finished, StringComparison.Ordinal));
-        return last is null
-            ? record.Configuration is { ClusterId.Version: IdVersion, Floors.Version: 0 }
-                ? "The cluster was made for a restore, which has not begun. Repeat 'caspaxos restore' if it has ended."
-                : null
-            : last.What.EndsWith(SilosWait, StringComparison.Ordinal)
-                ? $"{last.By} has begun a restore at {last.At:u}. Repeat 'caspaxos restore' if it was interrupted."
-                : null;
-    }
+    public static string? FindPending(ConfigurationRecord record) =>
+        ListImports(record).LastOrDefault(static one => one.IsRestore && (one.SilosWait || one.IsFinished)) switch
+        {
+            null when record.Configuration is { ClusterId.Version: IdVersion, Floors.Version: 0 } =>
+                "The cluster was made for a restore, which has not begun. Repeat 'caspaxos restore' if it has ended.",
+            { IsFinished: false, Event: var last } =>
+                $"{last.By} has begun a restore at {last.At:u}. Repeat 'caspaxos restore' if it was interrupted.",
+            _ => null,
+        };
+
+    [GeneratedRegex(
+        @"\A(begun|(?<finished>finished)): (?<name>(import|(?<restore>restore)) of file [0-9a-f]+ from cluster "
+        + @"(?<cluster>[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}).*?)(?<wait>; silos wait)?\z",
+        RegexOptions.Singleline | RegexOptions.ExplicitCapture)]
+    private static partial Regex ImportSentence();
 }

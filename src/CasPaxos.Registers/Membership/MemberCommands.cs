@@ -83,7 +83,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
                 record =>
                 {
                     CheckEpoch(record, now.Configuration.Epoch); // The checks were made for these members.
-                    return Note(record, planned, change.By, $"begun: {Describe(planned)}", change.Reason);
+                    return Note(record, planned, change.By, RestoreState.Begun(Describe(planned)), change.Reason);
                 },
                 cancellationToken);
         }
@@ -192,7 +192,8 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
 
         var (cluster, team) = (ClusterMembers.Of(record), record.Configuration.Changing);
         return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
-            .Select(member => $"slot {member.Slot} ({member.Address}) {member.State.ToString().ToLowerInvariant()}")
+            .Select(member =>
+                $"{RestoreState.NameSlot(member.Slot, member.Address)} {member.State.ToString().ToLowerInvariant()}")
             .Concat(team.ListWeights() is not null ? [$"weights {WeightText.Of(team.Halves[^1])}"] : [])
             .Append($"prepare needs {team.PrepareQuorum}, accept {team.AcceptQuorum}"));
 
@@ -222,8 +223,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             == (now.PrepareQuorum, now.AcceptQuorum)
         && now.Members.Any(member => member.Since == now.Epoch - 1 && member.Address == added)
         && added is not null && change.Removed is { } removed && !now.All.Contains(removed)
-        && record.History.Any(one => one.Epoch == now.Epoch - 1
-            && one.What.Contains($"slot {removed} (", StringComparison.Ordinal));
+        && record.History.Any(one => one.Epoch == now.Epoch - 1 && RestoreState.Names(one, removed));
 
     private static void CheckEpoch(ConfigurationRecord record, long expected)
     {

@@ -3,6 +3,7 @@ using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 
@@ -95,7 +96,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
     {
         var next = new ConfigurationRecord(
             now.BeginHandOver(step.Takers), new ChangeProgress(Guid.NewGuid(), by) { RegistersPerSecond = Rate });
-        return WriteAsync(now, next, $"begun: {MemberCommands.Describe(next)}", stop);
+        return WriteAsync(now, next, RestoreState.Begun(MemberCommands.Describe(next)), stop);
     }
 
     private async Task<ConfigurationRecord> CleanAsync(Configuration now, CancellationToken stop)

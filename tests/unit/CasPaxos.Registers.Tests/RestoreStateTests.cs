@@ -1,3 +1,4 @@
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using static CasPaxos.Registers.Tests.Imports;
@@ -47,6 +48,48 @@ public sealed class RestoreStateTests
         Assert.False(await WaitAsync(target));
         Assert.Equal("1 Created, 1 Unchanged", await ImportAsync(target, file, Restore));
     }
+
+    [Fact]
+    public void The_stored_sentences_stay_as_the_releases_have_written_them()
+    {
+        var cluster = Guid.Parse("a423b273-0000-4000-8000-00000000000f");
+        var file = new ExportTrailer(0, 0, new string('c', 64));
+        const string Of = "of file cccccccccccccccc from cluster a423b273-0000-4000-8000-00000000000f";
+
+        Assert.Equal(
+            $"begun: restore {Of}; silos wait", RestoreState.Begun(RestoreState.NameOf(true, file, cluster), true));
+        Assert.Equal(
+            $"finished: import {Of}, to undo k",
+            RestoreState.Finished(RestoreState.NameOf(false, file, cluster, "to undo k")));
+        Assert.True(RestoreState.Names(EventOf("begun: slot 12 (http://a) leaves"), slot: 12));
+        Assert.False(RestoreState.Names(EventOf($"begun: {RestoreState.NameSlot(12, "http://a")} leaves"), slot: 1));
+    }
+
+    [Fact]
+    public void A_sentence_is_read_as_it_was_written_whatever_key_it_names_and_a_damaged_one_never_crashes()
+    {
+        var (random, members) = (new Random(1), NewCluster().Configuration);
+        string[] pieces = ["\n", ", ", "; silos wait", " from cluster ", "finished: restore ", "é", $"{Guid.Empty}"];
+        for (var i = 0; i < 2000; i++)
+        {
+            var (isRestore, isFinished, cluster) = (random.Next(2) == 0, random.Next(2) == 0, members.ClusterId);
+            var purpose = isRestore ? null : $"to undo {string.Concat(random.GetItems(pieces, 3))} to 14:05";
+            var name = RestoreState.NameOf(isRestore, new(0, 0, random.GetHexString(64, true)), cluster, purpose);
+            var text = isFinished ? RestoreState.Finished(name) : RestoreState.Begun(name, isRestore);
+
+            var read = Assert.Single(Read(text));
+
+            Assert.Equal(
+                (name, cluster, isRestore, isFinished, isRestore && !isFinished),
+                (read.Name, read.Cluster, read.IsRestore, read.IsFinished, read.SilosWait));
+            Assert.All(Read(text.Remove(random.Next(text.Length), 1)), one => Assert.Equal(cluster, one.Cluster));
+        }
+
+        IEnumerable<ImportEvent> Read(string text) =>
+            RestoreState.ListImports(new(members) { History = [EventOf(text)] });
+    }
+
+    private static ConfigurationEvent EventOf(string text) => new(1, DateTimeOffset.UnixEpoch, "a test", text);
 
     private static async Task<bool> WaitAsync(RegisterClient cluster) =>
         RestoreState.MayBePending(cluster.Configuration)
