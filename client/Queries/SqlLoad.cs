@@ -6,7 +6,7 @@ namespace CasPaxos.Client;
 
 /// <summary>
 /// Fills the tables from the lines of a backup. The parts of large values come before their roots, and wait in a
-/// temporary table, so that memory does not grow with the data.
+/// temporary file, so that memory does not grow with the data.
 /// </summary>
 internal sealed class SqlLoad(Connection connection, SqlTables tables, string prefix, Action<string> note)
 {
@@ -17,9 +17,8 @@ internal sealed class SqlLoad(Connection connection, SqlTables tables, string pr
 
     public async Task RunAsync(IEnumerable<ExportLine> lines, Pace pace, CancellationToken stop)
     {
-        connection.Execute("CREATE TEMP TABLE parts (key BLOB PRIMARY KEY, value BLOB); BEGIN");
-        var addPart = connection.Prepare("INSERT OR REPLACE INTO parts VALUES (?, ?)");
-        var findPart = connection.Prepare("SELECT value FROM parts WHERE key = ?");
+        using var spool = new PartSpool();
+        connection.Execute("BEGIN");
         foreach (var (index, line) in lines.Index())
         {
             stop.ThrowIfCancellationRequested();
@@ -35,9 +34,9 @@ internal sealed class SqlLoad(Connection connection, SqlTables tables, string pr
 
             if (line.Part is { } part)
             {
-                addPart.Bind(1, new RegisterKey(line.Key!).ToUtf8()).Bind(2, part.Span).Run();
+                spool.Add(new RegisterKey(line.Key!), part);
             }
-            else if (!line.IsOfPart && (line.Unreadable ?? TryAdd(line, findPart)) is { } problem
+            else if (!line.IsOfPart && (line.Unreadable ?? await TryAddAsync(line, spool, stop)) is { } problem
                 && Unreadable++ < NamedMax)
             {
                 note($"Unreadable: {ShellText.Escape(line.Key!)}: {ShellText.Escape(problem)}");
@@ -47,26 +46,25 @@ internal sealed class SqlLoad(Connection connection, SqlTables tables, string pr
         connection.Execute("COMMIT");
     }
 
-    private static byte[] Assemble(RegisterKey root, Manifest manifest, Statement findPart)
+    private static async Task<byte[]> DownloadAsync(
+        RegisterKey key, Manifest manifest, PartSpool spool, CancellationToken stop)
     {
-        var value = new byte[manifest.Length];
-        foreach (var (id, offset, length) in Enumerable.Range(0, manifest.Count).Select(manifest.Chunk))
+        byte[]? value;
+        try
         {
-            var part = findPart.Bind(1, PartKeys.Of(root, id).ToUtf8()).Step() ? findPart.Bytes(0).ToArray() : null;
-            findPart.Reset();
-            if (part is null || !PartKeys.Unwrap(root, part).TryCopyTo(value.AsMemory(offset, length)))
-            {
-                throw new InvalidDataException("The backup lacks some of its parts.");
-            }
+            value = await new RegisterCopy(key, value: default, spool).Parts.DownloadAsync(key, manifest, stop);
+        }
+        catch (InvalidDataException damage)
+        {
+            // Its own message advises a restore, which does not fit a query.
+            throw new InvalidDataException("Its parts do not match their checksum.", damage);
         }
 
-        return Manifest.Of(manifest.Id, manifest.First, value) == manifest
-            ? value
-            : throw new InvalidDataException("Its parts do not match their checksum.");
+        return value ?? throw new InvalidDataException("The backup lacks some of its parts.");
     }
 
     /// <returns>Why the register cannot be read; null if it can.</returns>
-    private string? TryAdd(ExportLine line, Statement findPart)
+    private async ValueTask<string?> TryAddAsync(ExportLine line, PartSpool spool, CancellationToken stop)
     {
         try
         {
@@ -74,7 +72,7 @@ internal sealed class SqlLoad(Connection connection, SqlTables tables, string pr
             {
                 var key = new RegisterKey(line.Key!);
                 var value = RootImport.ManifestOf(stored) is { } manifest
-                    ? Assemble(key, manifest, findPart)
+                    ? await DownloadAsync(key, manifest, spool, stop)
                     : ExpiryMark.SkipHead(stored);
                 tables.Add(key, line.Version!.Value, value);
             }

@@ -1,11 +1,7 @@
-using CasPaxos.Changes;
 using CasPaxos.Logs;
 using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
-using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.PointInTime;
@@ -57,27 +53,22 @@ internal static class PastRegisters
         }
     }
 
-    /// <summary>Reads a few registers whole, from a cluster in memory that has only these lines.</summary>
+    /// <summary>Reads a few registers whole.</summary>
     /// <param name="lines">The result of <see cref="Select"/>.</param>
     /// <param name="entriesMax">How many of the last entries of each log.</param>
     /// <param name="stop">Stops the work.</param>
     public static async Task<List<PastRegister>> ReadAsync(
         IEnumerable<ExportLine> lines, long entriesMax, CancellationToken stop)
     {
-        var incarnation = Guid.NewGuid();
-        var memory = new RegisterClient(
-            Configuration.Majority(Guid.NewGuid(), epoch: 1, [incarnation]),
-            [new MemoryAcceptor(incarnation)],
-            new ChangeCatalog(64 * 1024 * 1024),
-            new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+        using var spool = new PartSpool(buckets: 1024);
         var (roots, found) = (new List<ExportLine>(), new List<PastRegister>());
         foreach (var line in lines)
         {
             stop.ThrowIfCancellationRequested();
             roots.AddRange(line.IsOfPart || line is { Value: null, Unreadable: null } ? [] : [line]);
-            if ((line.Part ?? line.Value) is { } value)
+            if (line.Part is { } part)
             {
-                await memory.Slots.ExecuteOrThrowAsync(new RegisterKey(line.Key!), new Change.Put(value), stop);
+                spool.Add(new RegisterKey(line.Key!), part);
             }
         }
 
@@ -87,7 +78,7 @@ internal static class PastRegisters
                 line.Key!,
                 GrainOwner.Of(line.Key!, line.Value ?? default),
                 line.Value is { } value
-                    ? await ReadAsync(memory, new RegisterKey(line.Key!), value, entriesMax, stop)
+                    ? await ReadAsync(spool, new RegisterKey(line.Key!), value, entriesMax, stop)
                     : [$"(unreadable: {line.Unreadable})"]));
         }
 
@@ -95,16 +86,21 @@ internal static class PastRegisters
     }
 
     private static async Task<List<string>> ReadAsync(
-        RegisterClient memory, RegisterKey key, ReadOnlyMemory<byte> value, long entriesMax, CancellationToken stop)
+        PartSpool spool, RegisterKey key, ReadOnlyMemory<byte> value, long entriesMax, CancellationToken stop)
     {
+        var copy = new RegisterCopy(key, value, spool);
+        if (!Root.IsRoot(value.Span))
+        {
+            return [Summarize(key.Text, value)];
+        }
+
         if (!RootImport.IsLog(value))
         {
-            var (root, _) = await memory.Slots.ExecuteOrThrowAsync(key, new Change.Read(), stop);
-            var whole = Root.IsRoot(value.Span) ? await LargeValues.ReadAsync(memory, key, root, stop) : root;
+            var whole = await copy.ReadWholeAsync(stop);
             return [whole.Exists ? Summarize(key.Text, whole.Payload) : "(no value)"];
         }
 
-        await using var logs = new LogClient(memory);
+        await using var logs = new LogClient(copy);
         var (stored, content) = (LogRootFormat.Decode(value), new List<string> { Summarize(key.Text, value) });
         var isEvents = key.Text.StartsWith(GrainOwner.Events, StringComparison.Ordinal);
         await foreach (var entry in logs.GetLog(stored.Name)

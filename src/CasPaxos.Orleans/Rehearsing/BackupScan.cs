@@ -7,9 +7,6 @@ namespace CasPaxos.Orleans.Rehearsing;
 /// <summary>Reads a backup file, or one moment of a continuous backup, for a rehearsal.</summary>
 internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, Action<string> warn)
 {
-    /// <summary>They take 8 MiB, and keep the chains short up to many millions of logs.</summary>
-    private const int Buckets = 1 << 20;
-
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
@@ -62,7 +59,7 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
             warn($"The file has only the keys that begin with '{header.Prefix}'. No other data was checked.");
         }
 
-        using var spool = new PartSpool(Buckets);
+        using var spool = new PartSpool();
         await Parallel.ForEachAsync(
             SetPartsAside(lines, spool, stop), stop, (line, token) => check.RunAsync(line, spool, token));
         return $"the backup of cluster {header.ClusterId} from {header.Moment ?? header.Began:u}";

@@ -3,6 +3,7 @@ using System.Reflection;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;

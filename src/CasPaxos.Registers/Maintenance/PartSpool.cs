@@ -1,8 +1,7 @@
 using System.Runtime.InteropServices;
-using CasPaxos.Registers.Maintenance;
 using CasPaxos.Roots;
 
-namespace CasPaxos.Orleans.Rehearsing;
+namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>
 /// Keeps the parts of logs and large states in a temporary file until their roots arrive. A backup may have all its
@@ -12,8 +11,11 @@ namespace CasPaxos.Orleans.Rehearsing;
 /// The file is a hash table with chaining: each part points to the one before it in its root's bucket. Only the start
 /// of each chain is in memory.
 /// </remarks>
-internal sealed class PartSpool(int buckets) : IDisposable
+internal sealed class PartSpool(int buckets = PartSpool.BucketsOfBackup) : IDisposable
 {
+    /// <summary>They take 8 MiB, and keep the chains short up to many millions of logs.</summary>
+    private const int BucketsOfBackup = 1 << 20;
+
     private const int HeadBytes = sizeof(long) + (2 * sizeof(int));
 
     private readonly Lock _gate = new();
@@ -83,7 +85,7 @@ internal sealed class PartSpool(int buckets) : IDisposable
         var bytes = new byte[length];
         return RandomAccess.Read(_file.Value.SafeFileHandle, bytes, offset) == length
             ? bytes
-            : throw new EndOfStreamException("The temporary file of the rehearsal is cut short.");
+            : throw new EndOfStreamException("The temporary file of the parts is cut short.");
     }
 
     internal readonly record struct Part(RegisterKey Key, long Offset, int Length);

@@ -1,7 +1,6 @@
-using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 
-namespace CasPaxos.Orleans.Rehearsing;
+namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>
 /// A copy of one register and its parts, as a client that only reads. The providers' code gets nothing else during a
@@ -34,7 +33,7 @@ internal sealed class RegisterCopy(RegisterKey root, ReadOnlyMemory<byte> value,
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
         operation.Change.IsRead
             ? ReadPossiblyStaleAsync(key, cancellationToken)
-            : throw new InvalidOperationException($"A rehearsal changes nothing, also not the register '{key}'.");
+            : throw new InvalidOperationException($"A copy changes nothing, also not the register '{key}'.");
 
     public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
