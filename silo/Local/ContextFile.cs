@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Local;
 
@@ -68,18 +69,12 @@ internal static class ContextFile
     [UnsupportedOSPlatform("windows")]
     public static void Write(string path, LocalContext context)
     {
-        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var unfinished = $"{path}.{Guid.NewGuid():n}";
         try
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!, Owner | UnixFileMode.UserExecute);
-            var options = new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = Owner,
-            };
-            using (var file = new FileStream(unfinished, options))
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!, Owner);
+            using (var file = PrivateFile.OpenNew(unfinished))
             {
                 JsonSerializer.Serialize(file, context, Format);
             }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.Versioning;
+using CasPaxos.Registers.Maintenance;
 using Npgsql;
 
 namespace CasPaxos.Silo;
@@ -84,13 +85,7 @@ internal sealed class LocalPostgres
         var password = Path.Combine(_folder, "password");
         try
         {
-            var forOwner = new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite, // So no other user can ever read it.
-            };
-            await using (var file = new StreamWriter(password, forOwner))
+            await using (var file = new StreamWriter(PrivateFile.OpenNew(password)))
             {
                 await file.WriteAsync(_password.AsMemory(), cancellationToken);
             }

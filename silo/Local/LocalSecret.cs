@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using System.Security.Cryptography;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
@@ -12,13 +13,7 @@ internal static class LocalSecret
     {
         if (!File.Exists(file))
         {
-            await using var created = new FileStream(file, new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            });
-            await using var writer = new StreamWriter(created);
+            await using var writer = new StreamWriter(PrivateFile.OpenNew(file));
             await writer.WriteAsync(RandomNumberGenerator.GetHexString(64, lowercase: true));
         }
 

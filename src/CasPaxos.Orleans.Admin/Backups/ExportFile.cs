@@ -79,22 +79,13 @@ internal sealed class ExportFile : IDisposable
         }
     }
 
-    private static FileStream Open(string path)
+    private static FileStream Open(string path) => UserFiles.Open(path, PrivateFile.ForOwner(new()
     {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.OpenOrCreate,
-            Access = FileAccess.ReadWrite,
-            Share = FileShare.None,
-            BufferSize = 0, // Otherwise a full disk would fail again when the file is closed.
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return UserFiles.Open(path, options);
-    }
+        Mode = FileMode.OpenOrCreate,
+        Access = FileAccess.ReadWrite,
+        Share = FileShare.None,
+        BufferSize = 0, // Otherwise a full disk would fail again when the file is closed.
+    }));
 
     /// <summary>Reads the valid lines of the earlier run; null if they are damaged.</summary>
     private ExportReader? ReadEarlier(ExportHeader header)

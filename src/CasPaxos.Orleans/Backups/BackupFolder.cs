@@ -47,7 +47,7 @@ internal sealed class BackupFolder(string folder, Guid cluster)
         var partial = PartialOf(run);
         try
         {
-            await using var file = Create(partial);
+            await using var file = PrivateFile.OpenNew(partial, FileAccess.ReadWrite);
             await PackAsync(file, write);
             return await Task.Factory.StartNew(
                 () => Publish(file, cancellationToken),
@@ -103,17 +103,6 @@ internal sealed class BackupFolder(string folder, Guid cluster)
     public List<string> FindPartial() => Directory.Exists(folder) ? [.. Find(@"[0-9a-f]{32}\.partial")] : [];
 
     public string PartialOf(Guid run) => Path.Combine(folder, $"{_prefix}{run:n}.partial");
-
-    private static FileStream Create(string path)
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
-    }
 
     private static async Task PackAsync(FileStream file, Func<ExportWriter, Task> write)
     {

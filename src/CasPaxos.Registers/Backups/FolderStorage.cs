@@ -89,15 +89,9 @@ internal sealed class FolderStorage(string root) : IBackupStorage
 
     private static void Copy(Stream content, string partial, string path)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
         try
         {
-            using var file = new FileStream(partial, options);
+            using var file = PrivateFile.OpenNew(partial, bufferSize: 0);
             content.CopyTo(file);
             DiskSync.Publish(file, path);
         }

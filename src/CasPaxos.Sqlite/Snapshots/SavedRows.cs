@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Storage;
 
 namespace CasPaxos.Sqlite.Snapshots;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;

@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Text;
 using System.Text.RegularExpressions;
 using CasPaxos.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;
