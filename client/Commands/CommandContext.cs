@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Client;
 
@@ -47,22 +48,9 @@ internal sealed class CommandContext(
     /// Connects to the stores themselves: those of --direct, or those of the cluster on this machine.
     /// </summary>
     /// <param name="catalog">The limits of changes; null for the defaults.</param>
-    public Task<DirectService> ConnectDirectAsync(ChangeCatalog? catalog = null) => DirectService.OpenAsync(
-        Settings switch
-        {
-            ConnectionSettings.Direct direct => direct,
-            { Origin: ConnectionOrigin.Context { Cluster.Slots: var (stores, secret) } } => new(
-                stores,
-                secret is null ? null : NodeAccess.Read(stores, secret, tls: null, Settings.Patience),
-                AllowSharedServer: true,
-                Settings.Origin,
-                Settings.Timeout),
-            _ => throw CommandFailedException.Usage(
-                "This command talks to the stores themselves. Name one or more of them with --direct: the address of " +
-                "a node, or the connection string of a database."),
-        },
-        Token,
-        catalog);
+    /// <param name="remedies">Null for those of most commands.</param>
+    public Task<DirectService> ConnectDirectAsync(ChangeCatalog? catalog = null, Remedies? remedies = null) =>
+        DirectService.OpenAsync(FindStores(), Token, catalog, remedies);
 
     /// <summary>Connects to the service, or fails within a few seconds.</summary>
     public async Task<IRegisterService> ConnectAsync()
@@ -83,4 +71,18 @@ internal sealed class CommandContext(
 
         return service;
     }
+
+    private ConnectionSettings.Direct FindStores() => Settings switch
+    {
+        ConnectionSettings.Direct direct => direct,
+        { Origin: ConnectionOrigin.Context { Cluster.Slots: var (stores, secret) } } => new(
+            stores,
+            secret is null ? null : NodeAccess.Read(stores, secret, tls: null, Settings.Patience),
+            AllowSharedServer: true,
+            Settings.Origin,
+            Settings.Timeout),
+        _ => throw CommandFailedException.Usage(
+            "This command talks to the stores themselves. Name one or more of them with --direct: the address of " +
+            "a node, or the connection string of a database."),
+    };
 }

@@ -45,8 +45,6 @@ internal static partial class CommandRunner
 #pragma warning restore CA1031
         {
             var (exitCode, message) = Explain(failure, interruption.Happened);
-            message = message.Replace(
-                "set the option AllowSharedServer", "add --allow-shared-server", StringComparison.Ordinal);
             printer.Note(message); // First, because the failure may be that of standard output.
             if (printer.Json)
             {

@@ -102,7 +102,8 @@ internal static class InitCommand
     private static async Task<(Configuration Made, string[] Warnings)> MakeAsync(
         CommandContext context, ConnectionSettings.Direct settings, ClusterInit init, int seconds, string resume)
     {
-        init = init with { Teams = context.Get(Teams) ?? 1 };
+        var remedies = DirectService.Remedies with { Resume = resume };
+        init = init with { Teams = context.Get(Teams) ?? 1, Remedies = remedies };
         if (init.Teams == 1 && settings.Slots.Count > Configuration.SlotsMax)
         {
             throw CommandFailedException.Usage(
@@ -126,7 +127,7 @@ internal static class InitCommand
         }
         catch (ClusterException refused)
         {
-            throw Explain(refused, resume);
+            throw Explain(refused);
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested)
         {
@@ -166,14 +167,10 @@ internal static class InitCommand
         .. warnings.Select(static warning => $"Warning: {warning}"),
     ];
 
-    private static CommandFailedException Explain(ClusterException refused, string resume)
+    private static CommandFailedException Explain(ClusterException refused) => refused switch
     {
-        var message = refused.Message.Replace(" with the option Resume", resume, StringComparison.Ordinal);
-        return refused switch
-        {
-            { AwaitsSlot: true } => new(ExitCodes.Unavailable, $"Unavailable, nothing was changed. {message}"),
-            { MayPass: true } => new(ExitCodes.Failed, message),
-            _ => new(ExitCodes.Refused, $"Refused. {message}"),
-        };
-    }
+        { AwaitsSlot: true } => new(ExitCodes.Unavailable, $"Unavailable, nothing was changed. {refused.Message}"),
+        { MayPass: true } => new(ExitCodes.Failed, refused.Message),
+        _ => new(ExitCodes.Refused, $"Refused. {refused.Message}"),
+    };
 }

@@ -26,6 +26,9 @@ internal sealed class DirectService : IRegisterService
         _registers = Admin.Client;
     }
 
+    /// <summary>How the command line names the remedies for its slots.</summary>
+    public static Remedies Remedies { get; } = new() { AllowSharedServer = $"add {GlobalOptions.SharedServer.Name}" };
+
     public AdminCluster Admin { get; }
 
     public IRegisterClient Registers => _registers;
@@ -54,9 +57,13 @@ internal sealed class DirectService : IRegisterService
     /// <param name="settings">The slots.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <param name="catalog">The allowed changes and their limits; null for the defaults.</param>
+    /// <param name="remedies">Null for <see cref="Remedies"/>.</param>
     /// <exception cref="CommandFailedException">No majority answers, or the slots are not one cluster.</exception>
     public static async Task<DirectService> OpenAsync(
-        ConnectionSettings.Direct settings, CancellationToken cancellationToken, ChangeCatalog? catalog = null)
+        ConnectionSettings.Direct settings,
+        CancellationToken cancellationToken,
+        ChangeCatalog? catalog = null,
+        Remedies? remedies = null)
     {
         try
         {
@@ -68,7 +75,8 @@ internal sealed class DirectService : IRegisterService
                 settings.AllowSharedServer,
                 cancellationToken,
                 settings.ClusterId,
-                ConnectPatience.Stragglers);
+                ConnectPatience.Stragglers,
+                remedies ?? Remedies);
             return new DirectService(cluster, settings, catalog);
         }
         catch (ClusterException failure)

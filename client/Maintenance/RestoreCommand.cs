@@ -108,20 +108,10 @@ internal static class RestoreCommand
     }
 
     /// <summary>The usual advice for empty slots would let silos start before the restore.</summary>
-    private static async Task<DirectService> ConnectAsync(CommandContext context, ChangeCatalog limits, bool isRestore)
-    {
-        const string Advice = "initialise it once with 'caspaxos init'";
-        try
-        {
-            return await context.ConnectDirectAsync(limits);
-        }
-        catch (CommandFailedException empty) when (isRestore)
-        {
-            throw new CommandFailedException(
-                empty.ExitCode,
-                empty.Message.Replace(Advice, "add --init, and name all its slots", StringComparison.Ordinal));
-        }
-    }
+    private static Task<DirectService> ConnectAsync(CommandContext context, ChangeCatalog limits, bool isRestore) =>
+        context.ConnectDirectAsync(
+            limits,
+            isRestore ? DirectService.Remedies with { Initialize = $"add {Init.Name}, and name all its slots" } : null);
 
     private static ImportOptions ReadOptions(CommandContext context, bool isRestore) =>
         context.Get(Init) && context.Get(DryRun)

@@ -92,7 +92,8 @@ internal static class MigrateCommand
 
         if (databases.Exists(static database => database.IsPending))
         {
-            ClusterDecisions.FindSharedServers(databases.Select(static one => one.Facts), settings.AllowSharedServer);
+            ClusterDecisions.FindSharedServers(
+                databases.Select(static one => one.Facts), settings.AllowSharedServer, DirectService.Remedies);
         }
 
         foreach (var database in databases.Where(database => database.IsPending && !context.Get(DryRun)))

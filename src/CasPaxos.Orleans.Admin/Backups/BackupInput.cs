@@ -6,11 +6,14 @@ namespace CasPaxos.Orleans.Admin;
 
 /// <summary>Reads a file of export, backup or salvage, or one moment of a continuous backup.</summary>
 /// <param name="source">What to read.</param>
-/// <param name="note">Learns which moment is read, and gets warnings.</param>
+/// <param name="note">Learns which moment is read.</param>
 internal sealed class BackupInput(BackupSource source, Action<string> note)
 {
     /// <summary>Begins the message for a damaged file.</summary>
     public string Refusal { get; init; } = AdminException.Refused;
+
+    /// <summary>Gets the warnings. By default, they are notes.</summary>
+    public Action<string> Warn { get; init; } = warning => note($"Warning: {warning}");
 
     /// <summary>Opens a pipe in place of the file; null for none.</summary>
     public Func<Stream>? OpenPipe { get; init; }
@@ -126,7 +129,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         foreach (var warning in choice.Warnings.Concat(
             isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
         {
-            note($"Warning: {warning}");
+            Warn(warning);
         }
 
         return await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);

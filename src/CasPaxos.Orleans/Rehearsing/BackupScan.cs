@@ -17,8 +17,13 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
         };
         try
         {
-            return await new BackupInput(source, Note) { Refusal = "The backup cannot be used." }
-                .ReadAsync(own: null, (header, lines) => CheckAsync(header, lines, stop), stop);
+            // The notes name the moment, which the report does itself.
+            var input = new BackupInput(source, static _ => { })
+            {
+                Refusal = "The backup cannot be used.",
+                Warn = warn,
+            };
+            return await input.ReadAsync(own: null, (header, lines) => CheckAsync(header, lines, stop), stop);
         }
         catch (AdminException failure)
         {
@@ -40,15 +45,6 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
             {
                 spool.Add(new RegisterKey(line.Key!), part);
             }
-        }
-    }
-
-    /// <summary>The other notes name the moment, which the report does itself.</summary>
-    private void Note(string note)
-    {
-        if (note.Split("Warning: ", 2) is ["", var warning])
-        {
-            warn(warning);
         }
     }
 

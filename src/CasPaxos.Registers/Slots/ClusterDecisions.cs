@@ -36,11 +36,12 @@ internal static class ClusterDecisions
     /// <summary>Returns the configuration of an interrupted init; null if there was none.</summary>
     /// <param name="slots">All slots.</param>
     /// <param name="wanted">True to finish such an init.</param>
+    /// <param name="remedies">Null for those in code.</param>
     /// <exception cref="ClusterException">
     /// A slot cannot be initialised, or already is. Or an earlier init was interrupted, and cannot or must not be
     /// finished.
     /// </exception>
-    public static Configuration? Resume(ImmutableArray<SlotFacts> slots, bool wanted)
+    public static Configuration? Resume(ImmutableArray<SlotFacts> slots, bool wanted, Remedies? remedies = null)
     {
         // A problem that needs an operator comes first, so that nobody waits for another slot in vain.
         if (slots.Where(slot => (slot.Problem ?? slot.Identity?.Unreadable) is not null).OrderBy(IsAbsent)
@@ -82,7 +83,8 @@ internal static class ClusterDecisions
         if (!wanted)
         {
             throw new ClusterException(
-                $"An earlier init was interrupted: {places}. Run the init again with the option Resume.");
+                $"An earlier init was interrupted: {places}. Run the init again" +
+                $"{(remedies ?? Remedies.InCode).Resume}.");
         }
 
         return found[0].Identity!.Configuration is { } configuration
@@ -106,11 +108,15 @@ internal static class ClusterDecisions
     /// <param name="listed">
     /// The addresses in the options. Of clusters with equally many stores, the one with more of them is meant.
     /// </param>
+    /// <param name="remedies">Null for those in code.</param>
     /// <exception cref="ClusterException">
     /// No store knows one, or two of them contradict each other.
     /// </exception>
     public static Configuration FindNewest(
-        IReadOnlyList<SlotFacts> stores, Guid? clusterId = null, IReadOnlyList<string>? listed = null)
+        IReadOnlyList<SlotFacts> stores,
+        Guid? clusterId = null,
+        IReadOnlyList<string>? listed = null,
+        Remedies? remedies = null)
     {
         var known = stores.Select(store => store.Identity)
             .Where(identity => identity is { Complete: true, Unreadable: null })
@@ -123,7 +129,7 @@ internal static class ClusterDecisions
 
             // A slot that could not be asked may well belong to a cluster.
             var advice = stores.Any(store => store.Problem is null) && !stores.Any(store => store.IsRefusing)
-                ? " If the cluster is new, initialise it once with 'caspaxos init'. Slots in grain storage need " +
+                ? $" If the cluster is new, {(remedies ?? Remedies.InCode).Initialize}. Slots in grain storage need " +
                     "InitializeCasPaxosAsync on a silo's host."
                 : "";
             throw new ClusterException(
@@ -228,18 +234,19 @@ internal static class ClusterDecisions
         slot => members.Members[slot].Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) != true));
 
     /// <summary>Finds slots of one team that share a server.</summary>
-    /// <inheritdoc cref="FindSharedServers(IEnumerable{SlotFacts}, bool)"/>
+    /// <inheritdoc cref="FindSharedServers(IEnumerable{SlotFacts}, bool, Remedies)"/>
     public static IReadOnlyList<string> FindSharedServers(
-        Configuration configuration, IEnumerable<SlotFacts> slots, bool allowed) =>
+        Configuration configuration, IEnumerable<SlotFacts> slots, bool allowed, Remedies? remedies = null) =>
         [.. slots.GroupBy(slot => configuration.TeamOf(slot.Slot))
-            .SelectMany(team => FindSharedServers(team, allowed))];
+            .SelectMany(team => FindSharedServers(team, allowed, remedies))];
 
     /// <summary>Finds slots that share a server.</summary>
     /// <returns>One warning for each pair, if sharing is allowed.</returns>
     /// <exception cref="ClusterException">
     /// Sharing is not allowed, or two slots use the same store, which is never allowed.
     /// </exception>
-    public static IReadOnlyList<string> FindSharedServers(IEnumerable<SlotFacts> slots, bool allowed)
+    public static IReadOnlyList<string> FindSharedServers(
+        IEnumerable<SlotFacts> slots, bool allowed, Remedies? remedies = null)
     {
         var warnings = new List<string>();
         var seen = new List<SlotFacts>();
@@ -257,7 +264,8 @@ internal static class ClusterDecisions
                 var fact =
                     $"Slots {twin.Slot} and {slot.Slot} are on one server ({slot.Server}): one failure stops both.";
                 warnings.Add(allowed ? fact : throw new ClusterException(
-                    $"{fact} Give each slot a server of its own. For development, set the option AllowSharedServer."));
+                    $"{fact} Give each slot a server of its own. For development, " +
+                    $"{(remedies ?? Remedies.InCode).AllowSharedServer}."));
             }
 
             seen.Add(slot);

@@ -27,6 +27,8 @@ internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool R
 
     /// <summary>Gets the losses that each team with weights will survive, before anything is written.</summary>
     public Action<Losses>? ShowLosses { get; init; }
+
+    public Remedies Remedies { get; init; } = Remedies.InCode;
 }
 
 /// <summary>
@@ -50,18 +52,18 @@ internal static class ClusterSlots
             : ClusterDecisions.PlanTeams(stores, init.Teams, init.ClusterId);
         planned = init.Weights is { } weights ? FirstWeights.Apply(planned, weights) : planned;
         var slots = await ProbeAsync(stores, cancellationToken);
-        var warnings = ClusterDecisions.FindSharedServers(planned, slots, init.AllowSharedServer);
-        var configuration = ClusterDecisions.Resume(slots, init.Resume) ?? planned;
+        var warnings = ClusterDecisions.FindSharedServers(planned, slots, init.AllowSharedServer, init.Remedies);
+        var configuration = ClusterDecisions.Resume(slots, init.Resume, init.Remedies) ?? planned;
         CheckWeights(configuration, planned, slots, init);
         foreach (var slot in slots.Where(slot => slot.Identity is null))
         {
             var identity = StoredIdentity.OfFirst(configuration, slot.Slot);
-            await StepAsync(() => stores[slot.Slot].CreateAsync(identity, cancellationToken), cancellationToken);
+            await StepAsync(() => stores[slot.Slot].CreateAsync(identity, cancellationToken), init, cancellationToken);
         }
 
         foreach (var store in stores)
         {
-            await StepAsync(() => store.CompleteAsync(configuration, cancellationToken), cancellationToken);
+            await StepAsync(() => store.CompleteAsync(configuration, cancellationToken), init, cancellationToken);
         }
 
         return (configuration, [.. warnings]);
@@ -77,6 +79,7 @@ internal static class ClusterSlots
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <param name="clusterId">The cluster that is meant; null for that of most stores.</param>
     /// <param name="stragglersMax">See <see cref="FoundStores.StragglersMax"/>.</param>
+    /// <param name="remedies">Null for those in code.</param>
     /// <exception cref="ClusterException">
     /// See <see cref="ClusterDecisions"/>: no store knows a configuration, too few members can be used, or two slots
     /// share a server.
@@ -87,12 +90,13 @@ internal static class ClusterSlots
         bool allowSharedServer,
         CancellationToken cancellationToken,
         Guid? clusterId = null,
-        TimeSpan? stragglersMax = null)
+        TimeSpan? stragglersMax = null,
+        Remedies? remedies = null)
     {
         var found = new FoundStores(stores, find) { StragglersMax = stragglersMax };
         try
         {
-            return await FindAsync(found, allowSharedServer, clusterId, cancellationToken);
+            return await FindAsync(found, allowSharedServer, clusterId, remedies, cancellationToken);
         }
         catch
         {
@@ -122,14 +126,18 @@ internal static class ClusterSlots
     }
 
     private static async Task<OpenedCluster> FindAsync(
-        FoundStores stores, bool allowSharedServer, Guid? clusterId, CancellationToken cancellationToken)
+        FoundStores stores,
+        bool allowSharedServer,
+        Guid? clusterId,
+        Remedies? remedies,
+        CancellationToken cancellationToken)
     {
         Configuration configuration;
         Dictionary<int, SlotFacts> members;
         do
         {
             await stores.ProbeAsync(cancellationToken);
-            configuration = ClusterDecisions.FindNewest(stores.Facts, clusterId, stores.Listed);
+            configuration = ClusterDecisions.FindNewest(stores.Facts, clusterId, stores.Listed, remedies);
             members = stores.FindMembers(configuration);
         }
         while (stores.HasNew); // A store that was found by its address may know a newer configuration.
@@ -138,8 +146,8 @@ internal static class ClusterSlots
 
         // Stores that cannot be used now may be on any server.
         var usable = members.Where(member => ProblemOf(member) is null).Select(member => member.Value).ToList();
-        var shared = ClusterDecisions.FindSharedServers(configuration, usable, allowSharedServer);
-        var servers = new SlotServers(allowSharedServer);
+        var shared = ClusterDecisions.FindSharedServers(configuration, usable, allowSharedServer, remedies);
+        var servers = new SlotServers(allowSharedServer, remedies);
         if (configuration.Map is not null)
         {
             servers.Use(configuration); // Members of different teams may share a server.
@@ -174,7 +182,7 @@ internal static class ClusterSlots
         return [.. slots];
     }
 
-    private static async Task StepAsync(Func<Task> step, CancellationToken cancellationToken)
+    private static async Task StepAsync(Func<Task> step, ClusterInit init, CancellationToken cancellationToken)
     {
         try
         {
@@ -184,7 +192,7 @@ internal static class ClusterSlots
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw new ClusterException(
-                $"{failure.Message} The init was interrupted. Run it again with the option Resume.",
+                $"{failure.Message} The init was interrupted. Run it again{init.Remedies.Resume}.",
                 mayPass: true,
                 failure);
         }

@@ -8,7 +8,7 @@ namespace CasPaxos.Registers.Slots;
 /// to ask a slot whether another one was restored to an earlier state. All slots share one instance, so that a slot
 /// which returns late is checked too.
 /// </summary>
-internal sealed class SlotServers(bool sharingAllowed)
+internal sealed class SlotServers(bool sharingAllowed, Remedies? remedies = null)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<int, string> _servers = [];
@@ -102,7 +102,8 @@ internal sealed class SlotServers(bool sharingAllowed)
                 if (other != slot && its == server && !sharingAllowed && DecideTogether(planned, slot, other))
                 {
                     return $"slot {other} is on the same server ({server}), so one failure would stop both. Give " +
-                        "each slot a server of its own. For development, set the option AllowSharedServer.";
+                        "each slot a server of its own. For development, " +
+                        $"{(remedies ?? Remedies.InCode).AllowSharedServer}.";
                 }
             }
 
