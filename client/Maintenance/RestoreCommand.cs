@@ -68,6 +68,12 @@ internal static class RestoreCommand
             ? new ChangeCatalog(bytes)
             : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
         var input = ExportSource.Read(context);
+        if (input.IsContinuous)
+        {
+            options = options with { Request = MomentRequest.Of(context.Get(ExportSource.At), options) };
+            input.Repetition = await FindRepetitionAsync(context, options);
+        }
+
         await using var file = await input.OpenAsync(context.Token);
         var survey = input.Survey(file, options.Wants, context.Token);
         if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
@@ -105,6 +111,20 @@ internal static class RestoreCommand
 
         FileImport.ListWarnings(summary, options).ToList().ForEach(context.Printer.Note);
         return Report(context, summary);
+    }
+
+    /// <returns>Null if there is no cluster yet. Any other problem is reported after the check of the backup.</returns>
+    private static async Task<Repetition?> FindRepetitionAsync(CommandContext context, ImportOptions options)
+    {
+        try
+        {
+            await using var service = await context.ConnectDirectAsync();
+            return await Repetition.ReadAsync(service.Client, options.Request!, options.IsRestore, context.Token);
+        }
+        catch (CommandFailedException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The usual advice for empty slots would let silos start before the restore.</summary>

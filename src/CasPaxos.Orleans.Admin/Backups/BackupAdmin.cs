@@ -1,4 +1,5 @@
 using CasPaxos.Registers;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 
@@ -57,6 +58,13 @@ internal sealed class BackupAdmin(RegisterClient registers)
             IgnoreFileTime = request.IgnoreFileTime,
         };
         var input = new BackupInput(source, request.Note);
+        if (input.IsContinuous)
+        {
+            var asked = MomentRequest.Of(source.At is { } at ? BackupCatalog.Format(at) : null, options);
+            options = options with { Request = asked };
+            input.Repetition = await Repetition.ReadAsync(registers, asked, isRestore, stop);
+        }
+
         await using var file = await input.OpenAsync(stop);
         var survey = input.Survey(file, options.Wants, stop);
         var importer = await FileImport.CheckAsync(registers, file, survey, options, stop);

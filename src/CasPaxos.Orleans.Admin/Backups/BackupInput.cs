@@ -18,6 +18,12 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     /// <summary>Opens a pipe in place of the file; null for none.</summary>
     public Func<Stream>? OpenPipe { get; init; }
 
+    /// <summary>Set it if the moment is written into a cluster, where an earlier run may have begun.</summary>
+    public Repetition? Repetition { get; set; }
+
+    /// <summary>False for a file, which has only one moment.</summary>
+    public bool IsContinuous => IsPlace(source.Location);
+
     /// <summary>True unless the text names a file or standard input.</summary>
     public static bool IsPlace(string text) => BackupPlace.IsAddress(text) || Directory.Exists(text.Trim());
 
@@ -120,8 +126,13 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     private async Task<ChainReader> OpenMomentAsync(
         ChainStore store, BackupPlace place, Guid? own, CancellationToken stop)
     {
-        var catalog = new BackupCatalog(place, await store.ListAsync("", stop));
-        var choice = await catalog.ChooseAsync(store, source.At, own, stop);
+        var (files, at) = (await store.ListAsync("", stop), source.At);
+        if (Repetition is not null)
+        {
+            (files, at) = await Repetition.ChooseAsync(store, files, at, note, stop);
+        }
+
+        var choice = await new BackupCatalog(place, files).ChooseAsync(store, at, own, stop);
         var increments = choice.Chain.Count == 2 ? "1 increment" : $"{choice.Chain.Count - 1:N0} increments";
         note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {increments}, " +
             $"{choice.Chain.Sum(static file => file.Bytes):N0} bytes.");

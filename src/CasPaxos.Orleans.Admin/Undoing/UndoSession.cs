@@ -22,6 +22,9 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     /// <summary>True to accept the backup of a cluster from which this one was not restored.</summary>
     public bool AcceptsOtherCluster { get; init; }
 
+    /// <summary>Lets a repetition keep to the moment of this run. An exact time needs none.</summary>
+    public MomentRequest? Request { get; init; }
+
     public UndoPlan Plan { get; } = new(registers, target);
 
     /// <summary>The answers to the last deactivation; null if there was none.</summary>
@@ -39,6 +42,8 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     public async Task<ExportHeader> PlanAsync(BackupInput backup, bool applies, CancellationToken stop)
     {
         await Plan.SurveyAsync(stop);
+        var request = backup.IsContinuous ? Request : null;
+        backup.Repetition = request is null ? null : await Repetition.ReadAsync(registers, request, false, stop);
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
         var survey = backup.Survey(_past, wants: null, stop);
         _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop));
@@ -55,6 +60,8 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         {
             Overwrite = true,
             Insists = true,
+            Request = request,
+            LeavesUnfinished = true, // The deletions follow.
             Purpose = $"to undo {Plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
         };
         _importer = applies ? await FileImport.CheckAsync(registers, _past, survey, options, stop) : null;
@@ -99,11 +106,16 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     }
 
     /// <summary>Needs a plan that was made to be applied.</summary>
-    public Task ApplyAsync(CancellationToken stop) => _steps!.ApplyAsync(
-        async () => Conflicts.AddRange(await _importer!.RunAsync(pace, stop).SelectMany(static page => page)
-            .Where(static one => one.Result == ImportResult.Conflict).Select(static one => one.Key).ToListAsync(stop)),
-        pace,
-        stop);
+    public async Task ApplyAsync(CancellationToken stop)
+    {
+        await _steps!.ApplyAsync(ImportAsync, pace, stop);
+        await _importer!.FinishAsync(stop);
+
+        async Task ImportAsync() => Conflicts.AddRange(
+            await _importer!.RunAsync(pace, stop).SelectMany(static page => page)
+                .Where(static one => one.Result == ImportResult.Conflict).Select(static one => one.Key)
+                .ToListAsync(stop));
+    }
 
     public void Dispose() => _past?.Dispose();
 

@@ -27,6 +27,12 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>Says in the history of the cluster what the import is for; null for nothing.</summary>
     public string? Purpose { get; init; }
 
+    /// <summary>What has led to the file, if it is a moment of a continuous backup. The history records it.</summary>
+    public MomentRequest? Request { get; init; }
+
+    /// <summary>True if the caller has further steps, after which it records the end itself.</summary>
+    public bool LeavesUnfinished { get; init; }
+
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 

@@ -55,6 +55,10 @@ internal sealed class Importer
 
     private string Begun => RestoreState.Begun(_name, silosWait: _options.IsRestore);
 
+    private string? Reason => _options.Request is { } request && Summary.File.Moment is { } moment
+        ? RestoreState.ReasonOf(moment, request)
+        : null;
+
     /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
     /// <param name="registers">The cluster.</param>
     /// <param name="file">A stream that can seek. It must stay open and unchanged until the import has ended.</param>
@@ -78,7 +82,7 @@ internal sealed class Importer
         Pace pace, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var raising = new Lazy<Task<VersionRaiser>>(() => RaiseVersionsAsync(pace, cancellationToken));
-        await (IsOwn || _options.DryRun ? RecordAsync(Begun, cancellationToken) : raising.Value);
+        await (IsOwn || _options.DryRun ? RecordAsync(Begun, Reason, cancellationToken) : raising.Value);
         pace.Expect(_survey.Wanted);
         await StepAsync(roots => roots.BeginAsync(Summary.File.Kind == ExportKind.Salvage, cancellationToken));
         using var reader = new ExportReader(_file);
@@ -112,7 +116,7 @@ internal sealed class Importer
         }
 
         await StepAsync(roots => roots.EndAsync(cancellationToken));
-        await RecordAsync(RestoreState.Finished(_name), cancellationToken);
+        await (_options.LeavesUnfinished ? Task.CompletedTask : FinishAsync(cancellationToken));
 
         Task<ImportResult> WriteAsync(ExportLine line) =>
             pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken);
@@ -120,6 +124,10 @@ internal sealed class Importer
         Task StepAsync(Func<RootImport, Task> step) =>
             _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
     }
+
+    /// <summary>Records the end. See <see cref="ImportOptions.LeavesUnfinished"/>.</summary>
+    public Task FinishAsync(CancellationToken cancellationToken) =>
+        RecordAsync(RestoreState.Finished(_name), reason: null, cancellationToken);
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
     {
@@ -145,32 +153,10 @@ internal sealed class Importer
             return small;
         }
 
-        const string Instead = "Restore into a new cluster, or use import.";
-        var runs = RestoreState.ListImports(record).Where(one => one.Name == _name).ToList();
-        return !_options.IsRestore ? null
-            : IsOwn ? $"The file is from this cluster. {Instead}"
-            : runs.Exists(static one => one.IsFinished) ? $"The file was already restored here. {Instead}"
-            : runs.Count > 0 ? null
-            : await FindDataAsync(cancellationToken) is { } key ? $"The cluster has already used '{key}'. {Instead}"
+        return _options.IsRestore
+            ? await new RestoreCheck(_registers, _options)
+                .FindRefusalAsync(record, Summary.File, _name, cancellationToken)
             : null;
-    }
-
-    /// <summary>Finds a register. A deleted one counts too, because it shows that the cluster is in use.</summary>
-    private async Task<RegisterKey?> FindDataAsync(CancellationToken cancellationToken)
-    {
-        for (var query = new ListQuery(""); ;)
-        {
-            var page = await _registers.Lister.ScanAsync(
-                query, _registers.Configuration.All, isPatient: false, cancellationToken);
-            var used = page.Rows.FirstOrDefault(
-                rows => _options.Wants(rows.Key) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
-            if (used is not null || page.Next is null)
-            {
-                return used?.Key;
-            }
-
-            query = query with { After = page.Next };
-        }
     }
 
     private long? FindFloor(DateTimeOffset now) =>
@@ -204,16 +190,17 @@ internal sealed class Importer
             record => new((before = record.Configuration).RaiseVersionFloor(floor!.Value)),
             _options.By,
             Begun,
-            cancellationToken);
+            cancellationToken,
+            Reason);
         _load = _options.IsRestore ? FirstLoad.Claim(before, raised.Configuration) : null;
         var raiser = new VersionRaiser(_registers, raised.Configuration.Floors.Version);
         await raiser.RaiseRowsAsync(_options, pace, cancellationToken);
         return raiser;
     }
 
-    private Task RecordAsync(string what, CancellationToken cancellation) => _options.DryRun
+    private Task RecordAsync(string what, string? reason, CancellationToken cancellation) => _options.DryRun
         ? Task.CompletedTask
-        : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation);
+        : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation, reason);
 
     /// <summary>Begins the load of each page, if there is a load.</summary>
     /// <param name="pages">The pages.</param>

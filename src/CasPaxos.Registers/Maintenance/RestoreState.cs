@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Registers.Backups;
 
 namespace CasPaxos.Registers.Maintenance;
 
@@ -13,8 +15,17 @@ internal sealed record ImportEvent(ConfigurationEvent Event, string Name, Guid C
 
     public bool IsFinished { get; init; }
 
+    /// <summary>Null unless the event is that of an undo.</summary>
+    public string? Purpose { get; init; }
+
     /// <summary>True for the beginning of a restore, unless its release let silos run.</summary>
     public bool SilosWait { get; init; }
+
+    /// <summary>The moment of a continuous backup that a run has begun with. Releases up to 0.5 do not say.</summary>
+    public DateTimeOffset? Moment { get; init; }
+
+    /// <summary>What has led to that <see cref="Moment"/>.</summary>
+    public MomentRequest? Request { get; init; }
 }
 
 /// <summary>
@@ -54,6 +65,10 @@ internal static partial class RestoreState
 
     public static string Finished(string name) => $"finished: {name}";
 
+    /// <summary>Returns the reason of an event that begins with a moment. No earlier release decides by it.</summary>
+    public static string ReasonOf(DateTimeOffset moment, MomentRequest request) =>
+        $"moment {BackupCatalog.Format(moment)}, asked for as '{request.Time}', scope {request.Scope}";
+
     /// <summary>Names a slot that joins or leaves.</summary>
     public static string NameSlot(int slot, string? address) => $"slot {slot} ({address})";
 
@@ -66,12 +81,27 @@ internal static partial class RestoreState
         from one in record.History
         let match = ImportSentence().Match(one.What)
         where match.Success
+        let reason = MomentSentence().Match(one.Reason ?? "")
         select new ImportEvent(one, match.Groups["name"].Value, Guid.Parse(match.Groups["cluster"].ValueSpan))
         {
             IsRestore = match.Groups["restore"].Success,
             IsFinished = match.Groups["finished"].Success,
+            Purpose = match.Groups["purpose"] is { Success: true } purpose ? purpose.Value : null,
             SilosWait = match.Groups["wait"].Success,
+            Moment = ReadMoment(reason.Groups["moment"].Value),
+            Request = reason.Success ? new(reason.Groups["time"].Value, reason.Groups["scope"].Value) : null,
         };
+
+    /// <summary>
+    /// Finds the last run that matches. Returns it with all others of its file since that was last finished, the oldest
+    /// first; none if it is finished.
+    /// </summary>
+    public static List<ImportEvent> ListUnfinished(ConfigurationRecord record, Func<ImportEvent, bool> matches)
+    {
+        var events = ListImports(record).ToList();
+        var name = events.FindLast(one => !one.IsFinished && matches(one))?.Name;
+        return [.. events.Where(one => one.Name == name).Reverse().TakeWhile(static one => !one.IsFinished).Reverse()];
+    }
 
     /// <summary>Returns the clusters from whose backups this one was restored, the latest last.</summary>
     public static IEnumerable<Guid> ListOrigins(ConfigurationRecord record) =>
@@ -91,9 +121,17 @@ internal static partial class RestoreState
             _ => null,
         };
 
+    private static DateTimeOffset? ReadMoment(string text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var moment) ? moment : null;
+
     [GeneratedRegex(
         @"\A(begun|(?<finished>finished)): (?<name>(import|(?<restore>restore)) of file [0-9a-f]+ from cluster "
-        + @"(?<cluster>[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}).*?)(?<wait>; silos wait)?\z",
+        + @"(?<cluster>[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})(, (?<purpose>.*?))?)(?<wait>; silos wait)?\z",
         RegexOptions.Singleline | RegexOptions.ExplicitCapture)]
     private static partial Regex ImportSentence();
+
+    [GeneratedRegex(
+        @"\Amoment (?<moment>\S+), asked for as '(?<time>.*)', scope (?<scope>[0-9a-f]{12})\z",
+        RegexOptions.Singleline)]
+    private static partial Regex MomentSentence();
 }

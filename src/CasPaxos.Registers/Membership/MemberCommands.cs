@@ -177,8 +177,12 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
     /// <summary>Changes the configuration register, and adds an event to its history.</summary>
     /// <inheritdoc cref="MembershipChanges.WriteAsync" path="/exception"/>
     public Task<ConfigurationRecord> RecordAsync(
-        Func<ConfigurationRecord, ConfigurationRecord> next, string? by, string what, CancellationToken cancellation) =>
-        changes.WriteAsync(record => Note(record, next(record), by, what), cancellation);
+        Func<ConfigurationRecord, ConfigurationRecord> next,
+        string? by,
+        string what,
+        CancellationToken cancellation,
+        string? reason = null) =>
+        changes.WriteAsync(record => Note(record, next(record), by, what, reason), cancellation);
 
     /// <summary>Says what the change under way does.</summary>
     public static string Describe(ConfigurationRecord record)

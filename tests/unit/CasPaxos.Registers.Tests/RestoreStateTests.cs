@@ -80,8 +80,8 @@ public sealed class RestoreStateTests
             var read = Assert.Single(Read(text));
 
             Assert.Equal(
-                (name, cluster, isRestore, isFinished, isRestore && !isFinished),
-                (read.Name, read.Cluster, read.IsRestore, read.IsFinished, read.SilosWait));
+                (name, cluster, purpose, isRestore, isFinished, isRestore && !isFinished),
+                (read.Name, read.Cluster, read.Purpose, read.IsRestore, read.IsFinished, read.SilosWait));
             Assert.All(Read(text.Remove(random.Next(text.Length), 1)), one => Assert.Equal(cluster, one.Cluster));
         }
 
