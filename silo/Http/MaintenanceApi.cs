@@ -1,6 +1,7 @@
 using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -146,10 +147,10 @@ internal sealed partial class MaintenanceApi(
         var (request, stop) = (context.Request, context.RequestAborted);
         string[] common = ["rate", "dryRun", "acceptLoss"];
         QueryReader.Allow(request, isRestore ? common : [.. common, "prefix", "after", "overwrite"]);
-        var options = new ImportOptions(HttpAccess.CallerOf(context).Name ?? "HTTP", ReservedKeys.OfProcesses)
+        var options = FileImport.NewOptions() with
         {
+            By = HttpAccess.CallerOf(context).Name ?? "HTTP",
             IsRestore = isRestore,
-            Keep = new RestoredMembership().Keep,
             Prefix = Admit(context, AccessRights.Write),
             After = ReadKey(context, "after"),
             Overwrite = QueryReader.Flag(request, "overwrite"),

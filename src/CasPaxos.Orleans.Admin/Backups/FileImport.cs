@@ -7,8 +7,11 @@ namespace CasPaxos.Orleans.Admin;
 /// <summary>What an import, a restore and an undo must know about the registers of Orleans.</summary>
 internal static class FileImport
 {
-    public static ImportOptions NewOptions() =>
-        new(AdminCluster.Operator, ReservedKeys.OfProcesses) { Keep = new RestoredMembership().Keep };
+    public static ImportOptions NewOptions() => new(AdminCluster.Operator, ReservedKeys.OfProcesses)
+    {
+        Keep = new RestoredMembership().Keep,
+        Silos = new SiloWrites(),
+    };
 
     /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
     /// <exception cref="AdminException">It may not.</exception>

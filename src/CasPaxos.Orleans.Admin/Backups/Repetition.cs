@@ -42,6 +42,13 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     public async Task<(List<ChainFile> Files, DateTimeOffset? At)> ChooseAsync(
         ChainStore store, List<ChainFile> files, DateTimeOffset? at, Action<string> note, CancellationToken stop)
     {
+        // The silos of a new cluster may already back it up into the same place. That is never what it gets.
+        var own = ChainFile.FolderOf(record.Configuration.ClusterId);
+        if (isRestore && files.Exists(file => file.Folder != own))
+        {
+            files = files.FindAll(file => file.Folder != own);
+        }
+
         if (FindFirstRun() is not { } first
             || files.FindAll(file => file.Folder is "" || file.Folder == ChainFile.FolderOf(first.Cluster))
                 is not [_, ..] same)

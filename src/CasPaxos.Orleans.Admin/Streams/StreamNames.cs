@@ -7,6 +7,8 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
 {
     public const string AllQueues = "orleans/streams/queues/";
     public const string AllLetters = "orleans/streams/dead/";
+    public const string AllTurns = "orleans/streams/turns/";
+    public const string AllGrowths = "orleans/streams/growths/";
 
     public string QueuePrefix => AllQueues + Path;
 
@@ -15,7 +17,7 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
     public string NewSubscriptionPrefix => "orleans/streams/new/" + Path;
 
     /// <summary>The log whose metadata names the cluster that delivers.</summary>
-    public string TurnLog => $"orleans/streams/turns/{Path}cluster";
+    public string TurnLog => $"{AllTurns}{Path}cluster";
 
     private string Path => $"{Uri.EscapeDataString(ServiceId)}/{Uri.EscapeDataString(Name)}/";
 
@@ -23,7 +25,7 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
         new(Uri.UnescapeDataString(serviceId), Uri.UnescapeDataString(name));
 
     /// <summary>The log whose metadata has the number of queues that has followed this one.</summary>
-    public string GrowthLog(int queues) => FormattableString.Invariant($"orleans/streams/growths/{Path}{queues:D3}");
+    public string GrowthLog(int queues) => FormattableString.Invariant($"{AllGrowths}{Path}{queues:D3}");
 }
 
 /// <summary>A queue of a provider.</summary>

@@ -87,6 +87,7 @@ public static class CasPaxosJournalExtensions
         var pulses = $"{ReservedKeys.Membership}{Uri.EscapeDataString(service)}/$jobs/{Uri.EscapeDataString(name)}/";
         var others = new OtherClusters(
             new ClusterPulse(registers, pulses, clusterId, options.TimeLimit),
+            new RestoreWatch(registers),
             services,
             services.GetRequiredService<ILogger<OtherClusters>>());
         others.Participate(services.GetRequiredService<ISiloLifecycle>());

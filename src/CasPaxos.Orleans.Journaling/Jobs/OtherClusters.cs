@@ -7,9 +7,10 @@ namespace CasPaxos.Orleans.Jobs;
 
 /// <summary>
 /// Watches the other clusters of this service while the silo runs jobs, and makes Orleans take their shards when they
-/// have ended.
+/// have ended, or when a restore has brought them.
 /// </summary>
-internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider services, ILogger logger) : IDisposable
+internal sealed partial class OtherClusters(
+    ClusterPulse pulse, RestoreWatch restores, IServiceProvider services, ILogger logger) : IDisposable
 {
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
 
@@ -106,6 +107,11 @@ internal sealed partial class OtherClusters(ClusterPulse pulse, IServiceProvider
         }
 
         if (_older.Value is { } older && await older.LookAsync(stop))
+        {
+            SearchAgain();
+        }
+
+        if (await restores.HasEndedAsync(stop))
         {
             SearchAgain();
         }

@@ -48,6 +48,13 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// </summary>
     public Func<RegisterKey, ReadOnlyMemory<byte>, IEnumerable<(RegisterKey Key, byte[] Value)>>? Keep { get; init; }
 
+    /// <summary>Null if no silo can run on the cluster. Only a restore asks it.</summary>
+    public ISiloWrites? Silos { get; init; }
+
+    /// <inheritdoc cref="ISiloWrites.IsPlaceholder"/>
+    public bool IsPlaceholder(RegisterKey key, Snapshot present) =>
+        IsRestore && Silos?.IsPlaceholder(key, present) == true;
+
     /// <summary>True if the options include a register.</summary>
     public bool Wants(RegisterKey key) => !(key <= After)
         && !SystemKeys.Contains(key)

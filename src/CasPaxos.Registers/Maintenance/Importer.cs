@@ -27,6 +27,7 @@ internal sealed class Importer
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
     private readonly Dictionary<RegisterKey, byte[]> _kept = [];
+    private readonly List<ExportLine> _last = [];
     private readonly Stream _file;
     private readonly ImportOptions _options;
     private readonly ExportSurvey _survey;
@@ -97,7 +98,7 @@ internal sealed class Importer
                     one.Item.Key!, loaded[one.Index] ? ImportResult.Created : await WriteAsync(one.Item))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
             Summary.Parts += page.Count - results.Length;
-            Summary.After = page.FindLast(static line => !line.IsOfPart)?.Key ?? Summary.After;
+            Summary.After = page.FindLast(line => !line.IsOfPart && !ComesLast(line))?.Key ?? Summary.After;
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);
             await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), cancellationToken);
@@ -105,6 +106,14 @@ internal sealed class Importer
             {
                 await _room.RequireAsync(_registers.Configuration, _registers.Configuration.All, cancellationToken);
             }
+        }
+
+        if (_options is { DryRun: false, Silos: { } silos })
+        {
+            var surplus = new SurplusPlaceholders(_registers, silos);
+            await pace.RetryAsync(
+                () => surplus.DeleteAsync([.. _last.Select(static line => line.Key!)], cancellationToken),
+                cancellationToken);
         }
 
         foreach (var (key, part) in _kept)
@@ -243,6 +252,12 @@ internal sealed class Importer
                 continue;
             }
 
+            if (ComesLast(line))
+            {
+                _last.Add(line);
+                continue;
+            }
+
             page.Add(line.Packed());
             bytes += line.Bytes;
             if (page.Count == size || bytes >= PageBytesMax)
@@ -256,7 +271,15 @@ internal sealed class Importer
         {
             yield return page;
         }
+
+        foreach (var logs in _last.Chunk(size))
+        {
+            yield return [.. logs];
+        }
     }
+
+    /// <summary>Otherwise running silos would deliver events and jobs to grains that still lack states.</summary>
+    private bool ComesLast(ExportLine line) => _options.IsRestore && _options.Silos?.StartsWork(line.Key!) == true;
 
     private void Keep(ExportLine line)
     {

@@ -97,10 +97,11 @@ internal sealed class RegisterImport(
         }
 
         // If the file's log has a gap, the one in the cluster may be whole.
-        var mayReplace = content is null || (options.Overwrite && !wanted.HasGap);
+        var isEmpty = content is null || options.IsPlaceholder(wanted.Key, current);
+        var mayReplace = isEmpty || (options.Overwrite && !wanted.HasGap);
         var replacement = RootImport.IsLog(value) ? Renew(value, newId()) : value;
         return mayReplace && replacement is { } next
-            ? (content is null ? ImportResult.Created : ImportResult.Overwritten,
+            ? (isEmpty ? ImportResult.Created : ImportResult.Overwritten,
                 new Change.CompareAndSwap(current.ETag, next))
             : (ImportResult.Conflict, null);
     }

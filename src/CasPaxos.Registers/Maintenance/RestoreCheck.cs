@@ -46,14 +46,29 @@ internal sealed class RestoreCheck(RegisterClient registers, ImportOptions optio
         for (var query = new ListQuery(""); ;)
         {
             var page = await registers.Lister.ScanAsync(query, registers.Configuration.All, isPatient: false, stop);
-            var used = page.Rows.FirstOrDefault(
-                rows => options.Wants(rows.Key) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
-            if (used is not null || page.Next is null)
+            foreach (var rows in page.Rows.Where(
+                rows => options.Wants(rows.Key) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero)))
             {
-                return used?.Key;
+                if (!await IsPlaceholderAsync(rows.Key, stop))
+                {
+                    return rows.Key;
+                }
+            }
+
+            if (page.Next is null)
+            {
+                return null;
             }
 
             query = query with { After = page.Next };
         }
     }
+
+    private async Task<bool> IsPlaceholderAsync(RegisterKey key, CancellationToken stop) =>
+        await registers.GetAsync(key, stop) switch
+        {
+            Outcome.Applied read => options.IsPlaceholder(key, read.Current),
+            Outcome.Unavailable { Unreadable: true } => false,
+            var failure => throw registers.ToException(key, failure),
+        };
 }

@@ -1,0 +1,51 @@
+using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Streaming;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>
+/// The registers of a backup that a silo creates or watches without any call. All else that it writes by itself is in
+/// the cluster's own registers, or in <see cref="ReservedKeys.OfProcesses"/>. Pure.
+/// </summary>
+internal sealed class SiloWrites : ISiloWrites
+{
+    private static readonly string[] OfStreams =
+    [
+        ReservedKeys.Logs + ProviderName.AllQueues,
+        ReservedKeys.Logs + ProviderName.AllTurns,
+        ReservedKeys.Logs + ProviderName.AllGrowths,
+    ];
+
+    public bool IsPlaceholder(RegisterKey key, Snapshot present)
+    {
+        try
+        {
+            // The version counts every append, so a queue whose events are delivered and trimmed still counts as used.
+            return IsOfStreams(key.Text)
+                ? !present.Exists || LogRootFormat.Decode(present.Payload) is { Version: 0, Snapshot: null }
+                : key.Text.StartsWith(MoveSubject.Prefix, StringComparison.Ordinal) && (!present.Exists
+                    || MoveRecord.Decode(key, present.Payload) is { Stage: MoveStage.Prepared, Copies.IsEmpty: true });
+        }
+        catch (Exception unknown) when (unknown is FormatException or InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    public bool StartsWork(string key) => IsOfStreams(key)
+        || (key.StartsWith(ReservedKeys.Logs, StringComparison.Ordinal)
+            && GrainLogNames.TryParseJournal(key[ReservedKeys.Logs.Length..], out var journal)
+            && $"{journal.Grain.Type}/" == OrleansInternals.Jobs.JournalPrefix);
+
+    public string? FindFamily(string key) =>
+        key.StartsWith(ReservedKeys.Logs + ProviderName.AllQueues, StringComparison.Ordinal)
+        && QueueName.FromLog(key[ReservedKeys.Logs.Length..]) is { } queue
+            ? ReservedKeys.Logs + queue.Provider.QueuePrefix
+            : null;
+
+    private static bool IsOfStreams(string key) =>
+        Array.Exists(OfStreams, prefix => key.StartsWith(prefix, StringComparison.Ordinal));
+}

@@ -1,0 +1,168 @@
+using System.Collections.Concurrent;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Admin;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.DurableJobs;
+using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
+using Orleans.Streams;
+using Orleans.Streams.Core;
+
+#pragma warning disable ORLEANSEXP005
+
+namespace CasPaxos.Console.Tests;
+
+public interface ICrateGrain : IGrainWithStringKey
+{
+    Task SetAsync(string owner);
+
+    Task ScheduleAsync(TimeSpan delay);
+}
+
+public sealed record CrateRow(string Id, string Owner);
+
+public sealed class CrateDb(DbContextOptions<CrateDb> options) : DbContext(options)
+{
+    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddCasPaxos(typeof(CrateRow));
+}
+
+/// <summary>Reports each event and job with the state that it has then.</summary>
+[ImplicitStreamSubscription("crates")]
+public sealed class CrateGrain([PersistentState("owners")] IPersistentState<List<string>> owners)
+    : Grain, ICrateGrain, IStreamSubscriptionObserver, IDurableJobHandler
+{
+    public Task SetAsync(string owner)
+    {
+        owners.State = [owner];
+        return owners.WriteStateAsync();
+    }
+
+    public Task ScheduleAsync(TimeSpan delay) =>
+        ServiceProvider.GetRequiredService<ILocalDurableJobManager>().ScheduleJobAsync(
+            new ScheduleJobRequest { Target = this.GetGrainId(), JobName = "job", DueTime = DateTime.UtcNow + delay },
+            CancellationToken.None);
+
+    public Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken) =>
+        ServiceProvider.GetRequiredService<CrateReports>() is { RunsJobs: true }
+            ? ReportAsync(context.Job.Name)
+            : throw new InvalidOperationException("The job is left to the restored cluster.");
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
+        handleFactory.Create<string>().ResumeAsync((text, _) => ReportAsync(text));
+
+    private Task ReportAsync(string text)
+    {
+        ServiceProvider.GetRequiredService<CrateReports>().Seen[$"{text} for {string.Concat(owners.State)}"] = true;
+        return Task.CompletedTask;
+    }
+}
+
+internal sealed record CrateReports(bool RunsJobs)
+{
+    public ConcurrentDictionary<string, bool> Seen { get; } = [];
+}
+
+/// <summary>A silo with all features restores its own new cluster, and goes on without a restart.</summary>
+public sealed class RunningRestoreTests : IDisposable
+{
+    private const int Crates = 16;
+
+    private readonly TemporaryFolder _folder = new("caspaxos-running-");
+
+    [Fact]
+    public Task A_silo_delivers_the_events_and_runs_the_jobs_of_a_backup_on_its_states() =>
+        RestoreAsync(queues: 4, isContinuous: false);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public Task The_new_silo_may_have_more_queues_and_back_up_into_the_same_place() =>
+        RestoreAsync(queues: 8, isContinuous: true);
+
+    public void Dispose() => _folder.Dispose();
+
+    private static Task PublishAsync(IHost silo, string text) => Task.WhenAll(Enumerable.Range(0, Crates).Select(
+        i => silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider("events")
+            .GetStream<string>("crates", $"{i}").OnNextAsync(text)));
+
+    private async Task RestoreAsync(int queues, bool isContinuous)
+    {
+        await FillAsync();
+        var reports = new CrateReports(RunsJobs: true);
+        using var silo = await StartAsync("new", queues, reports);
+        var (admin, registers) = (Get<CasPaxosAdmin>(), Get<IRegisterClient>());
+        await Get<IGrainView<CrateDb>>().CatchUpAsync();
+        await Eventually.HoldsAsync(async () =>
+            (await registers.ListAsync(new ListQuery(ReservedKeys.Logs))).Registers.Count > queues
+            && ListBackups().DistinctBy(Path.GetDirectoryName).Count() == 2);
+
+        var result = await admin.RestoreAsync(new(_folder.PathOf(isContinuous ? "place" : "backup")));
+        await PublishAsync(silo, "new");
+
+        Assert.Equal(0, result.Failed);
+        string[] expected =
+        [
+            "job for owner 0",
+            .. Enumerable.Range(0, Crates).SelectMany(i => new[] { $"old for owner {i}", $"new for owner {i}" }),
+        ];
+        await Eventually.ReachedAsync(
+            () => Task.FromResult(string.Join(", ", expected.Except(reports.Seen.Keys))), static rest => rest is "");
+        Assert.Equal(expected.Order(), reports.Seen.Keys.Order());
+        await Get<IGrainView<CrateDb>>().CatchUpAsync();
+        await using (var view = await Get<IGrainView<CrateDb>>().OpenAsync())
+        {
+            Assert.Equal(Crates, await view.Set<CrateRow>().CountAsync());
+        }
+
+        await silo.StopAsync();
+
+        T Get<T>()
+            where T : notnull => silo.Services.GetRequiredService<T>();
+    }
+
+    /// <summary>Leaves backups with states, undelivered events, and a job that has not run.</summary>
+    private async Task FillAsync()
+    {
+        using var silo = await StartAsync("old", queues: 4, new(RunsJobs: false));
+        var grains = silo.Services.GetRequiredService<IGrainFactory>();
+        await ((IControllable)silo.Services.GetRequiredKeyedService<IStreamProvider>("events"))
+            .ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
+        await Task.WhenAll(
+            Enumerable.Range(0, Crates).Select(i => grains.GetGrain<ICrateGrain>($"{i}").SetAsync($"owner {i}")));
+        await PublishAsync(silo, "old");
+        await grains.GetGrain<ICrateGrain>("0").ScheduleAsync(TimeSpan.FromSeconds(1));
+        await silo.Services.GetRequiredService<CasPaxosAdmin>().BackupAsync(_folder.PathOf("backup"));
+
+        // The next file may have been cut before.
+        var files = ListBackups().Length;
+        await Eventually.HoldsAsync(() => Task.FromResult(ListBackups().Length >= files + 2));
+        await silo.StopAsync();
+    }
+
+    private string[] ListBackups() => Directory.GetFiles(
+        Directory.CreateDirectory(_folder.PathOf("place")).FullName, "*.gz", SearchOption.AllDirectories);
+
+    private Task<IHost> StartAsync(string name, int queues, CrateReports reports) => new HostBuilder()
+        .ConfigureServices(services => services.AddSingleton(reports).Configure<CasPaxosOptions>(options =>
+        {
+            (options.ContinuousBackup, options.BackupDirectory) = (_folder.PathOf("place"), _folder.PathOf("daily"));
+            options.ContinuousBackupInterval = TimeSpan.FromSeconds(1);
+        }))
+        .UseOrleans(silo => silo
+            .UseCasPaxosLocalhostCluster(_folder.PathOf(name), FreePorts.Next(), gatewayPort: 0)
+            .AddCasPaxosGrainStorageAsDefault(options => options.ExpireAfter = TimeSpan.FromDays(30))
+            .AddCasPaxosLogConsistencyProviderAsDefault().UseCasPaxosDurableJobs().UseTransactions()
+            .Configure<DurableJobsOptions>(options =>
+            {
+                options.ShardDuration = TimeSpan.FromDays(36_500); // So that the test never meets its end.
+                options.ShardCheckInterval = TimeSpan.FromHours(1);
+                options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
+            })
+            .AddCasPaxosStreams("events", options => options.Queues = queues)
+            .AddCasPaxosView<CrateDb>("crates", version: 1, map => map.State<ICrateGrain, List<string>, CrateRow>(
+                "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])))
+        .StartAsync();
+}
