@@ -68,6 +68,12 @@ internal static class RestoreCommand
             ? new ChangeCatalog(bytes)
             : throw CommandFailedException.Usage($"--value-bytes-max must be 1 to {ValueBytesMost}.");
         var input = ExportSource.Read(context);
+        if (input.IsContinuous)
+        {
+            options = options with { Request = MomentRequest.Of(context.Get(ExportSource.At), options) };
+            input.Repetition = await FindRepetitionAsync(context, options);
+        }
+
         await using var file = await input.OpenAsync(context.Token);
         var survey = input.Survey(file, options.Wants, context.Token);
         if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
@@ -107,21 +113,25 @@ internal static class RestoreCommand
         return Report(context, summary);
     }
 
-    /// <summary>The usual advice for empty slots would let silos start before the restore.</summary>
-    private static async Task<DirectService> ConnectAsync(CommandContext context, ChangeCatalog limits, bool isRestore)
+    /// <returns>Null if there is no cluster yet. Any other problem is reported after the check of the backup.</returns>
+    private static async Task<Repetition?> FindRepetitionAsync(CommandContext context, ImportOptions options)
     {
-        const string Advice = "initialise it once with 'caspaxos init'";
         try
         {
-            return await context.ConnectDirectAsync(limits);
+            await using var service = await context.ConnectDirectAsync();
+            return await Repetition.ReadAsync(service.Client, options.Request!, options.IsRestore, context.Token);
         }
-        catch (CommandFailedException empty) when (isRestore)
+        catch (CommandFailedException)
         {
-            throw new CommandFailedException(
-                empty.ExitCode,
-                empty.Message.Replace(Advice, "add --init, and name all its slots", StringComparison.Ordinal));
+            return null;
         }
     }
+
+    /// <summary>The usual advice for empty slots would let silos start before the restore.</summary>
+    private static Task<DirectService> ConnectAsync(CommandContext context, ChangeCatalog limits, bool isRestore) =>
+        context.ConnectDirectAsync(
+            limits,
+            isRestore ? DirectService.Remedies with { Initialize = $"add {Init.Name}, and name all its slots" } : null);
 
     private static ImportOptions ReadOptions(CommandContext context, bool isRestore) =>
         context.Get(Init) && context.Get(DryRun)

@@ -6,14 +6,23 @@ namespace CasPaxos.Orleans.Admin;
 
 /// <summary>Reads a file of export, backup or salvage, or one moment of a continuous backup.</summary>
 /// <param name="source">What to read.</param>
-/// <param name="note">Learns which moment is read, and gets warnings.</param>
+/// <param name="note">Learns which moment is read.</param>
 internal sealed class BackupInput(BackupSource source, Action<string> note)
 {
     /// <summary>Begins the message for a damaged file.</summary>
     public string Refusal { get; init; } = AdminException.Refused;
 
+    /// <summary>Gets the warnings. By default, they are notes.</summary>
+    public Action<string> Warn { get; init; } = warning => note($"Warning: {warning}");
+
     /// <summary>Opens a pipe in place of the file; null for none.</summary>
     public Func<Stream>? OpenPipe { get; init; }
+
+    /// <summary>Set it if the moment is written into a cluster, where an earlier run may have begun.</summary>
+    public Repetition? Repetition { get; set; }
+
+    /// <summary>False for a file, which has only one moment.</summary>
+    public bool IsContinuous => IsPlace(source.Location);
 
     /// <summary>True unless the text names a file or standard input.</summary>
     public static bool IsPlace(string text) => BackupPlace.IsAddress(text) || Directory.Exists(text.Trim());
@@ -117,8 +126,13 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     private async Task<ChainReader> OpenMomentAsync(
         ChainStore store, BackupPlace place, Guid? own, CancellationToken stop)
     {
-        var catalog = new BackupCatalog(place, await store.ListAsync("", stop));
-        var choice = await catalog.ChooseAsync(store, source.At, own, stop);
+        var (files, at) = (await store.ListAsync("", stop), source.At);
+        if (Repetition is not null)
+        {
+            (files, at) = await Repetition.ChooseAsync(store, files, at, note, stop);
+        }
+
+        var choice = await new BackupCatalog(place, files).ChooseAsync(store, at, own, stop);
         var increments = choice.Chain.Count == 2 ? "1 increment" : $"{choice.Chain.Count - 1:N0} increments";
         note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {increments}, " +
             $"{choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
@@ -126,7 +140,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         foreach (var warning in choice.Warnings.Concat(
             isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
         {
-            note($"Warning: {warning}");
+            Warn(warning);
         }
 
         return await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);

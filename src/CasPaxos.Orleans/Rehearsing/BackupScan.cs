@@ -7,9 +7,6 @@ namespace CasPaxos.Orleans.Rehearsing;
 /// <summary>Reads a backup file, or one moment of a continuous backup, for a rehearsal.</summary>
 internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, Action<string> warn)
 {
-    /// <summary>They take 8 MiB, and keep the chains short up to many millions of logs.</summary>
-    private const int Buckets = 1 << 20;
-
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
@@ -20,8 +17,13 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
         };
         try
         {
-            return await new BackupInput(source, Note) { Refusal = "The backup cannot be used." }
-                .ReadAsync(own: null, (header, lines) => CheckAsync(header, lines, stop), stop);
+            // The notes name the moment, which the report does itself.
+            var input = new BackupInput(source, static _ => { })
+            {
+                Refusal = "The backup cannot be used.",
+                Warn = warn,
+            };
+            return await input.ReadAsync(own: null, (header, lines) => CheckAsync(header, lines, stop), stop);
         }
         catch (AdminException failure)
         {
@@ -46,15 +48,6 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
         }
     }
 
-    /// <summary>The other notes name the moment, which the report does itself.</summary>
-    private void Note(string note)
-    {
-        if (note.Split("Warning: ", 2) is ["", var warning])
-        {
-            warn(warning);
-        }
-    }
-
     private async Task<string> CheckAsync(ExportHeader header, IEnumerable<ExportLine> lines, CancellationToken stop)
     {
         if (header.Prefix is not "")
@@ -62,7 +55,7 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
             warn($"The file has only the keys that begin with '{header.Prefix}'. No other data was checked.");
         }
 
-        using var spool = new PartSpool(Buckets);
+        using var spool = new PartSpool();
         await Parallel.ForEachAsync(
             SetPartsAside(lines, spool, stop), stop, (line, token) => check.RunAsync(line, spool, token));
         return $"the backup of cluster {header.ClusterId} from {header.Moment ?? header.Began:u}";

@@ -27,6 +27,12 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>Says in the history of the cluster what the import is for; null for nothing.</summary>
     public string? Purpose { get; init; }
 
+    /// <summary>What has led to the file, if it is a moment of a continuous backup. The history records it.</summary>
+    public MomentRequest? Request { get; init; }
+
+    /// <summary>True if the caller has further steps, after which it records the end itself.</summary>
+    public bool LeavesUnfinished { get; init; }
+
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 
@@ -41,6 +47,13 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// key counts.
     /// </summary>
     public Func<RegisterKey, ReadOnlyMemory<byte>, IEnumerable<(RegisterKey Key, byte[] Value)>>? Keep { get; init; }
+
+    /// <summary>Null if no silo can run on the cluster. Only a restore asks it.</summary>
+    public ISiloWrites? Silos { get; init; }
+
+    /// <inheritdoc cref="ISiloWrites.IsPlaceholder"/>
+    public bool IsPlaceholder(RegisterKey key, Snapshot present) =>
+        IsRestore && Silos?.IsPlaceholder(key, present) == true;
 
     /// <summary>True if the options include a register.</summary>
     public bool Wants(RegisterKey key) => !(key <= After)

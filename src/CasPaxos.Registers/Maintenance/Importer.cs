@@ -27,6 +27,7 @@ internal sealed class Importer
     private readonly RegisterClient _registers;
     private readonly MembershipChanges _history;
     private readonly Dictionary<RegisterKey, byte[]> _kept = [];
+    private readonly List<ExportLine> _last = [];
     private readonly Stream _file;
     private readonly ImportOptions _options;
     private readonly ExportSurvey _survey;
@@ -40,8 +41,7 @@ internal sealed class Importer
     {
         (_registers, _history, _file, _options) = (registers, new(registers, new MembershipOptions()), file, options);
         (_survey, Summary) = (survey, new(survey.Header, options.DryRun));
-        _name = $"{(options.IsRestore ? "restore" : "import")} of file {survey.Trailer.Sha256[..16]} from " +
-            $"cluster {survey.Header.ClusterId}{(options.Purpose is { } purpose ? $", {purpose}" : "")}";
+        _name = RestoreState.NameOf(options.IsRestore, survey.Trailer, survey.Header.ClusterId, options.Purpose);
         _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
@@ -54,9 +54,11 @@ internal sealed class Importer
     /// <summary>True if the file is from this cluster, whose versions have only risen since.</summary>
     private bool IsOwn => Summary.File.ClusterId == _registers.Configuration.ClusterId;
 
-    private string Begun => $"begun: {_name}{(_options.IsRestore ? RestoreState.SilosWait : "")}";
+    private string Begun => RestoreState.Begun(_name, silosWait: _options.IsRestore);
 
-    private string Finished => $"finished: {_name}";
+    private string? Reason => _options.Request is { } request && Summary.File.Moment is { } moment
+        ? RestoreState.ReasonOf(moment, request)
+        : null;
 
     /// <summary>Checks that the cluster may get the file, and writes nothing.</summary>
     /// <param name="registers">The cluster.</param>
@@ -81,7 +83,7 @@ internal sealed class Importer
         Pace pace, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var raising = new Lazy<Task<VersionRaiser>>(() => RaiseVersionsAsync(pace, cancellationToken));
-        await (IsOwn || _options.DryRun ? RecordAsync(Begun, cancellationToken) : raising.Value);
+        await (IsOwn || _options.DryRun ? RecordAsync(Begun, Reason, cancellationToken) : raising.Value);
         pace.Expect(_survey.Wanted);
         await StepAsync(roots => roots.BeginAsync(Summary.File.Kind == ExportKind.Salvage, cancellationToken));
         using var reader = new ExportReader(_file);
@@ -96,7 +98,7 @@ internal sealed class Importer
                     one.Item.Key!, loaded[one.Index] ? ImportResult.Created : await WriteAsync(one.Item))));
             Array.ForEach(results, one => Summary.Counts[one.Result]++);
             Summary.Parts += page.Count - results.Length;
-            Summary.After = page.FindLast(static line => !line.IsOfPart)?.Key ?? Summary.After;
+            Summary.After = page.FindLast(line => !line.IsOfPart && !ComesLast(line))?.Key ?? Summary.After;
             yield return Array.FindAll(
                 results, static one => one.Result is ImportResult.Conflict or ImportResult.Unreadable);
             await pace.AddAsync(page.Count, page.Sum(static line => (long)line.Bytes), cancellationToken);
@@ -104,6 +106,14 @@ internal sealed class Importer
             {
                 await _room.RequireAsync(_registers.Configuration, _registers.Configuration.All, cancellationToken);
             }
+        }
+
+        if (_options is { DryRun: false, Silos: { } silos })
+        {
+            var surplus = new SurplusPlaceholders(_registers, silos);
+            await pace.RetryAsync(
+                () => surplus.DeleteAsync([.. _last.Select(static line => line.Key!)], cancellationToken),
+                cancellationToken);
         }
 
         foreach (var (key, part) in _kept)
@@ -115,7 +125,7 @@ internal sealed class Importer
         }
 
         await StepAsync(roots => roots.EndAsync(cancellationToken));
-        await RecordAsync(Finished, cancellationToken);
+        await (_options.LeavesUnfinished ? Task.CompletedTask : FinishAsync(cancellationToken));
 
         Task<ImportResult> WriteAsync(ExportLine line) =>
             pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken);
@@ -123,6 +133,10 @@ internal sealed class Importer
         Task StepAsync(Func<RootImport, Task> step) =>
             _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
     }
+
+    /// <summary>Records the end. See <see cref="ImportOptions.LeavesUnfinished"/>.</summary>
+    public Task FinishAsync(CancellationToken cancellationToken) =>
+        RecordAsync(RestoreState.Finished(_name), reason: null, cancellationToken);
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
     {
@@ -148,31 +162,10 @@ internal sealed class Importer
             return small;
         }
 
-        const string Instead = "Restore into a new cluster, or use import.";
-        return !_options.IsRestore ? null
-            : IsOwn ? $"The file is from this cluster. {Instead}"
-            : record.History.Any(one => one.What == Finished) ? $"The file was already restored here. {Instead}"
-            : record.History.Any(one => one.What.StartsWith($"begun: {_name}", StringComparison.Ordinal)) ? null
-            : await FindDataAsync(cancellationToken) is { } key ? $"The cluster has already used '{key}'. {Instead}"
+        return _options.IsRestore
+            ? await new RestoreCheck(_registers, _options)
+                .FindRefusalAsync(record, Summary.File, _name, cancellationToken)
             : null;
-    }
-
-    /// <summary>Finds a register. A deleted one counts too, because it shows that the cluster is in use.</summary>
-    private async Task<RegisterKey?> FindDataAsync(CancellationToken cancellationToken)
-    {
-        for (var query = new ListQuery(""); ;)
-        {
-            var page = await _registers.Lister.ScanAsync(
-                query, _registers.Configuration.All, isPatient: false, cancellationToken);
-            var used = page.Rows.FirstOrDefault(
-                rows => _options.Wants(rows.Key) && rows.Any(static found => !found.Row.AcceptedBallot.IsZero));
-            if (used is not null || page.Next is null)
-            {
-                return used?.Key;
-            }
-
-            query = query with { After = page.Next };
-        }
     }
 
     private long? FindFloor(DateTimeOffset now) =>
@@ -206,16 +199,17 @@ internal sealed class Importer
             record => new((before = record.Configuration).RaiseVersionFloor(floor!.Value)),
             _options.By,
             Begun,
-            cancellationToken);
+            cancellationToken,
+            Reason);
         _load = _options.IsRestore ? FirstLoad.Claim(before, raised.Configuration) : null;
         var raiser = new VersionRaiser(_registers, raised.Configuration.Floors.Version);
         await raiser.RaiseRowsAsync(_options, pace, cancellationToken);
         return raiser;
     }
 
-    private Task RecordAsync(string what, CancellationToken cancellation) => _options.DryRun
+    private Task RecordAsync(string what, string? reason, CancellationToken cancellation) => _options.DryRun
         ? Task.CompletedTask
-        : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation);
+        : _history.Commands.RecordAsync(static record => record, _options.By, what, cancellation, reason);
 
     /// <summary>Begins the load of each page, if there is a load.</summary>
     /// <param name="pages">The pages.</param>
@@ -258,6 +252,12 @@ internal sealed class Importer
                 continue;
             }
 
+            if (ComesLast(line))
+            {
+                _last.Add(line);
+                continue;
+            }
+
             page.Add(line.Packed());
             bytes += line.Bytes;
             if (page.Count == size || bytes >= PageBytesMax)
@@ -271,7 +271,15 @@ internal sealed class Importer
         {
             yield return page;
         }
+
+        foreach (var logs in _last.Chunk(size))
+        {
+            yield return [.. logs];
+        }
     }
+
+    /// <summary>Otherwise running silos would deliver events and jobs to grains that still lack states.</summary>
+    private bool ComesLast(ExportLine line) => _options.IsRestore && _options.Silos?.StartsWork(line.Key!) == true;
 
     private void Keep(ExportLine line)
     {
