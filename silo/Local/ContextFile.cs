@@ -27,7 +27,7 @@ internal static class ContextFile
     {
         if (environment(Variable) is { } named && !string.IsNullOrWhiteSpace(named))
         {
-            return Path.GetFullPath(named);
+            return Path.GetFullPath(PathText.Read(named));
         }
 
         var folder = Environment.GetFolderPath(

@@ -113,9 +113,13 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             return seen;
         }
 
-        // This comes first, because at a higher rate the change may end at once, and a silo then begins the next.
-        var wanted = seen with { Change = change with { RegistersPerSecond = rate } };
-        await HealingRecord.ChangeAsync(registers, healing => healing.WithRateOf(wanted), cancellationToken);
+        if (seen.Configuration.IsHandingOver)
+        {
+            // This comes first, because at a higher rate the change may end at once, and a silo then begins the next.
+            var wanted = seen with { Change = change with { RegistersPerSecond = rate } };
+            await HealingRecord.ChangeAsync(registers, healing => healing.WithRateOf(wanted), cancellationToken);
+        }
+
         if (change.RegistersPerSecond == rate)
         {
             return seen;

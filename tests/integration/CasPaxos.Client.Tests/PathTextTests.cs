@@ -109,6 +109,7 @@ public sealed class PathTextTests : IDisposable
     [InlineData("check backup '~'", "CASPAXOS_BACKUP_KEY_FILE='~/file'")]
     [InlineData("salvage ~/out --from=~/file", "")]
     [InlineData("salvage ~/out", "CASPAXOS_SALVAGE_FROM='~/file'")]
+    [InlineData("status", "CASPAXOS_CONTEXT='~/file'")]
     public async Task The_command_line_reads_its_paths_in_this_way(string command, string variable)
     {
         var home = _folder.PathOf();

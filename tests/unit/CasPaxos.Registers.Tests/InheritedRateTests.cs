@@ -1,3 +1,4 @@
+using CasPaxos.Changes;
 using CasPaxos.Healing;
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
@@ -78,6 +79,25 @@ public sealed class InheritedRateTests
         await commands.SetRateAsync(begun, 9, default);
 
         Assert.Equal(new(9, begun.Configuration.Epoch), (await HealingRecord.ReadAsync(client, default)).Rate);
+    }
+
+    [Fact]
+    public async Task The_rate_of_a_replacement_is_set_although_the_record_of_self_healing_is_unreadable()
+    {
+        var added = new Member(Guid.NewGuid());
+        var stores = Balanced.Incarnations.ToDictionary(static id => id, static id => new MemoryAcceptor(id, Balanced));
+        stores[added.Incarnation] = new(added.Incarnation);
+        var client = new RegisterClient(
+            Balanced, shards: 1, (members, _) => [.. members.Incarnations.Select(id => stores[id])], static _ => 0);
+        var commands = new MembershipChanges(client, new MembershipOptions()).Commands;
+        var begun = await commands.RecordAsync(
+            now => now.Begin(Slowly, added, removed: 2), "a test", "begun", default);
+        await client.Slots.ExecuteOrThrowAsync(SystemKeys.Healing, new Change.Put("newer"u8.ToArray()), default);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => HealingRecord.ReadAsync(client, default));
+
+        var paced = await commands.SetRateAsync(begun, 9, default);
+
+        Assert.Equal(9, paced.Change?.RegistersPerSecond);
     }
 
     private static HealingView ViewOf(ConfigurationRecord record) => new(
