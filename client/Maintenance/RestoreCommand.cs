@@ -113,7 +113,7 @@ internal static class RestoreCommand
         return Report(context, summary);
     }
 
-    /// <returns>Null if there is no cluster yet. Any other problem is reported after the check of the backup.</returns>
+    /// <returns>Null if a restore finds no cluster yet. It reports other problems after the backup's check.</returns>
     private static async Task<Repetition?> FindRepetitionAsync(CommandContext context, ImportOptions options)
     {
         try
@@ -121,7 +121,7 @@ internal static class RestoreCommand
             await using var service = await context.ConnectDirectAsync();
             return await Repetition.ReadAsync(service.Client, options.Request!, options.IsRestore, context.Token);
         }
-        catch (CommandFailedException)
+        catch (CommandFailedException) when (options.IsRestore)
         {
             return null;
         }

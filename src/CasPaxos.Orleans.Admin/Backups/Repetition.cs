@@ -21,8 +21,11 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     /// <summary>Each try reads a whole moment. So many cover an hour between the choice and the first write.</summary>
     private const int SearchedMax = 60;
 
-    /// <summary>A cluster in use goes on without the rest of an import. Later, the same words mean a new one.</summary>
-    private static readonly TimeSpan ImportAgeMax = TimeSpan.FromDays(1);
+    /// <summary>
+    /// A cluster in use goes on without the rest of an import or undo. Later, the same words mean a new one, for which
+    /// the former moment would overwrite all that was written since.
+    /// </summary>
+    private static readonly TimeSpan ImportAgeMax = TimeSpan.FromMinutes(15);
 
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<Repetition> ReadAsync(
@@ -64,6 +67,12 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
         }
 
         var begun = $"An unfinished run has begun at {first.Event.At:u} with the moment {BackupCatalog.Format(moment)}";
+        if (!isRestore && now - first.Event.At > ImportAgeMax)
+        {
+            note($"{begun}. This one is a new run. To finish that one instead, name its moment with --at.");
+            return (files, at);
+        }
+
         if (folder.Restorable.Any(file => file.Moment == moment))
         {
             note($"{begun}. This one continues it.");
@@ -86,9 +95,8 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     {
         var runs = RestoreState.ListUnfinished(
             record, one => isRestore ? one.IsRestore : one.Request?.Scope == request.Scope);
-        return runs is [] || (!isRestore && now - runs[^1].Event.At > ImportAgeMax)
-            ? null
-            : runs.Find(one => one.Request == request) ?? (isRestore && runs[0].Request is null ? runs[0] : null);
+        return runs.Find(one => one.Request == request)
+            ?? (isRestore && runs is [{ Request: null } unknown, ..] ? unknown : null);
     }
 
     /// <summary>Releases up to 0.5 have recorded only the checksum of their moment.</summary>

@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Rehearsing;
@@ -10,10 +9,10 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
-        var source = new BackupSource(PathText.Read(options.Backup!))
+        var source = new BackupSource(options.Backup!)
         {
             At = options.At,
-            KeyFile = options.BackupKeyFile is { } file ? PathText.Read(file) : null,
+            KeyFile = options.BackupKeyFile,
         };
         try
         {

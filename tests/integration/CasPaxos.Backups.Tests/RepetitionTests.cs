@@ -95,21 +95,22 @@ public sealed class RepetitionTests : IDisposable
     }
 
     [Fact]
-    public async Task An_import_of_other_keys_or_on_another_day_is_no_repetition()
+    public async Task An_import_of_other_keys_or_much_later_is_no_repetition()
     {
         var first = await BackUpAsync(minutesAgo: 9);
         await InterruptAsync(isRestore: false);
         var record = await new MembershipChanges(_target, new()).ReadAsync(default);
         var options = FileImport.NewOptions() with { Overwrite = true };
 
-        Assert.Equal(first.Moment, await ChooseAsync(options, hoursLater: 20));
-        Assert.Null(await ChooseAsync(options, hoursLater: 30));
-        Assert.Null(await ChooseAsync(options with { Prefix = "k1" }, hoursLater: 0));
+        Assert.Equal(first.Moment, await ChooseAsync(options, minutesLater: 10));
+        Assert.Null(await ChooseAsync(options, minutesLater: 55));
+        Assert.Null(await ChooseAsync(options with { Prefix = "k1" }, minutesLater: 0));
 
-        async Task<DateTimeOffset?> ChooseAsync(ImportOptions asked, int hoursLater)
+        async Task<DateTimeOffset?> ChooseAsync(ImportOptions asked, int minutesLater)
         {
             using var store = new ChainStore(new MemoryStorage());
-            var repetition = new Repetition(record, MomentRequest.Of(null, asked), false, _now.AddHours(hoursLater));
+            var then = record.History[^1].At.AddMinutes(minutesLater);
+            var repetition = new Repetition(record, MomentRequest.Of(null, asked), false, then);
             return (await repetition.ChooseAsync(store, [first], at: null, static _ => { }, default)).At;
         }
     }
