@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -21,26 +22,44 @@ internal static class ExampleCompiler
         global using Orleans.Runtime;
         """;
 
-    /// <summary>All assemblies of this test: the libraries, Orleans and .NET. Shared, so each is read once.</summary>
+    private static readonly CSharpParseOptions Language = new(LanguageVersion.Preview);
+
+    /// <summary>The assemblies of this test that no package has. Orleans would load their grains too.</summary>
+    private static readonly string[] NotPackages =
+        ["caspaxos-silo", "caspaxos-cli", "CasPaxos.Testing", "CasPaxos.Orleans.Testing", "CasPaxos.Docs.Tests"];
+
+    /// <summary>The libraries, Orleans and .NET. Shared, so each is read once.</summary>
     private static readonly MetadataReference[] Assemblies =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Where(file => !NotPackages.Contains(Path.GetFileNameWithoutExtension(file)))
             .Select(file => MetadataReference.CreateFromFile(file)),
     ];
 
     /// <summary>Returns the errors and warnings.</summary>
-    public static IEnumerable<string> Errors(string example)
+    public static IEnumerable<string> Errors(string example) => Compile(example)
+        .GetDiagnostics()
+        .Where(diagnostic => diagnostic.Severity >= DiagnosticSeverity.Warning)
+        .Select(diagnostic => diagnostic.ToString());
+
+    /// <summary>Writes the example's assembly, with the code that Orleans generates for grains and states.</summary>
+    public static void Emit(string example, string path)
     {
-        var options = new CSharpParseOptions(LanguageVersion.Preview);
-        return CSharpCompilation
-            .Create(
-                "Example",
-                [CSharpSyntaxTree.ParseText(GlobalUsings, options), CSharpSyntaxTree.ParseText(example, options)],
-                Assemblies,
-                new CSharpCompilationOptions(
-                    OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable))
-            .GetDiagnostics()
-            .Where(diagnostic => diagnostic.Severity >= DiagnosticSeverity.Warning)
-            .Select(diagnostic => diagnostic.ToString());
+        var generators = Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, "Orleans.CodeGenerator.dll"))
+            .GetExportedTypes().Where(type => type.IsDefined(typeof(GeneratorAttribute)))
+            .Select(Activator.CreateInstance)
+            .Select(one => (one as IIncrementalGenerator)?.AsSourceGenerator() ?? (ISourceGenerator)one!);
+        CSharpGeneratorDriver.Create(generators, parseOptions: Language)
+            .RunGeneratorsAndUpdateCompilation(Compile(example), out var whole, out var ofGenerators);
+        Assert.Equal([], ofGenerators.Where(diagnostic => diagnostic.Severity >= DiagnosticSeverity.Warning));
+        using var file = File.Create(path);
+        Assert.Equal([], whole.Emit(file).Diagnostics.Where(one => one.Severity == DiagnosticSeverity.Error));
     }
+
+    private static CSharpCompilation Compile(string example) => CSharpCompilation.Create(
+        "Example",
+        [CSharpSyntaxTree.ParseText(GlobalUsings, Language), CSharpSyntaxTree.ParseText(example, Language)],
+        Assemblies,
+        new CSharpCompilationOptions(
+            OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
 }
