@@ -3,6 +3,7 @@
 # the same run, the tools of PostgreSQL do the same work on one server. Needs a Release build.
 #
 #   REGISTERS=3000000 bench/bulk.sh
+#   SKIP='sql verify' bench/bulk.sh     leaves out these two steps, or one of them
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -43,10 +44,14 @@ report "from then until all nodes are in sync" "$(since "$restored")"
 
 took=$(seconds caspaxos backup "$work/backup.jsonl" --rate 10000000)
 report backup "$took" "$dumped"
-took=$(seconds caspaxos sql 'select sum(length(value)) from registers')
-report sql "$took"
-took=$(seconds caspaxos verify)
-report verify "$took"
+if [[ ${SKIP:-} != *sql* ]]; then
+    took=$(seconds caspaxos sql 'select sum(length(value)) from registers')
+    report sql "$took"
+fi
+if [[ ${SKIP:-} != *verify* ]]; then
+    took=$(seconds caspaxos verify)
+    report verify "$took"
+fi
 
 kill -9 "${nodes[2]}"
 wait "${nodes[2]}" 2>/dev/null || true
