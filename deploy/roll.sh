@@ -5,20 +5,24 @@ set -euo pipefail
 set_name=caspaxos
 patience=${PATIENCE_SECONDS:-600}
 options=("$@")
-k() { kubectl ${options[@]+"${options[@]}"} "$@"; }
+
+# Git Bash would turn the paths of the API into those of Windows, and a Windows program may end its lines with CRLF.
+k() { MSYS2_ARG_CONV_EXCL='/api/;jsonpath=' kubectl ${options[@]+"${options[@]}"} "$@" | tr -d '\r'; }
 
 # A ready pod may only go if every pod says that one more node may stop. Each one sees only its own connections.
 may_stop() {
+  local answer
   for each in $(cut -d, -f1 <<<"$pods"); do
-    k get --raw "$path/${PROBE_SCHEME:-http}:$each:8080/proxy/health/may-stop" >/dev/null 2>&1 ||
-      { reason="$each does not confirm that one more node may stop"; return 1; }
+    answer=$(k get --raw "$path/${PROBE_SCHEME:-http}:$each:8080/proxy/health/may-stop" 2>&1) ||
+      { reason="$each does not confirm that one more node may stop${answer:+ ($answer)}"; return 1; }
   done
 }
 
 evict() {
   local uid; uid=$(grep "^$1," <<<"$pods" | cut -d, -f5)
   reason=$(k create --raw "$path/$1/eviction" -f - 2>&1 <<<"{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\",
-    \"metadata\": {\"name\": \"$1\"}, \"deleteOptions\": {\"preconditions\": {\"uid\": \"$uid\"}}}") || return 0
+    \"metadata\": {\"name\": \"$1\"}, \"deleteOptions\": {\"preconditions\": {\"uid\": \"$uid\"}}}") ||
+    { reason="$1 cannot be evicted ($reason)"; return 0; }
   echo "Replacing $1."
   reason="$1 is being replaced"
   deadline=$((SECONDS + patience))
