@@ -1,3 +1,4 @@
+using System.Net;
 using System.Web;
 using Amazon;
 using Amazon.Runtime;
@@ -74,9 +75,19 @@ internal sealed class S3Storage : IBackupStorage
             }
         });
 
-    public Task DeleteAsync(string name, CancellationToken cancellationToken) => RunAsync(client =>
-        client.DeleteObjectAsync(
-            new DeleteObjectRequest { BucketName = _bucket, Key = _prefix + name }, cancellationToken));
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) => RunAsync(async client =>
+    {
+        try
+        {
+            await client.DeleteObjectAsync(
+                new DeleteObjectRequest { BucketName = _bucket, Key = _prefix + name }, cancellationToken);
+        }
+        catch (AmazonServiceException missing)
+            when (missing is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
+        {
+            // Amazon answers 204 for a missing object, but Google Cloud Storage answers 404.
+        }
+    });
 
     public void Dispose() => (_client.IsValueCreated ? _client.Value : null)?.Dispose();
 

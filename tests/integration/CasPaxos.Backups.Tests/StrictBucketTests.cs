@@ -21,6 +21,7 @@ public sealed class StrictBucketTests : IDisposable
     private TimeSpan _pageTime;
     private string? _refusedPart;
     private string? _lastMethod;
+    private (int, string) _deleted = (204, "");
 
     public StrictBucketTests()
     {
@@ -54,6 +55,19 @@ public sealed class StrictBucketTests : IDisposable
             () => _storage.CreateAsync("file", new MemoryStream(new byte[17_000_000]), default));
 
         Assert.Equal("DELETE", _lastMethod);
+    }
+
+    [Theory]
+    [InlineData("<Error><Code>NoSuchKey</Code></Error>")]
+    [InlineData("")]
+    public async Task A_missing_file_counts_as_deleted_but_a_missing_bucket_does_not(string answer)
+    {
+        _deleted = (404, answer);
+        await _storage.DeleteAsync("file", default);
+
+        _deleted = Refuse(404, "NoSuchBucket");
+        var failure = await Assert.ThrowsAsync<IOException>(() => _storage.DeleteAsync("file", default));
+        Assert.Contains("NoSuchBucket", failure.Message);
     }
 
     [Fact]
@@ -112,7 +126,7 @@ public sealed class StrictBucketTests : IDisposable
                 "PUT" => Put(exchange, body.ToArray()),
                 "POST" => (200, "<Result><UploadId>upload</UploadId></Result>"),
                 "GET" => List(exchange.Request.QueryString["continuation-token"] ?? "1"),
-                _ => _locked.Contains(exchange.Request.Url!.Segments[^1]) ? Refuse(403, "AccessDenied") : (204, ""),
+                _ => _locked.Contains(exchange.Request.Url!.Segments[^1]) ? Refuse(403, "AccessDenied") : _deleted,
             };
             exchange.Response.StatusCode = status;
             exchange.Response.Close(Encoding.UTF8.GetBytes(text), willBlock: true);
