@@ -228,10 +228,11 @@ public sealed class OpeningTests
         await RefusalAsync(stores.Acceptor);
     }
 
-    [Fact]
+    [SkippableFact]
     [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_can_read_the_files_of_a_new_store_and_its_copy()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows has no Unix modes.");
         await using var stores = await TestStores.CreateAsync(
             configure: options => options with { LogBytesMax = 1 << 20, ReserveBytes = 1 << 20 });
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
