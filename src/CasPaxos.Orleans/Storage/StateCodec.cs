@@ -22,6 +22,7 @@ internal sealed partial class StateCodec : IStateChain
     private readonly Lazy<BinaryStates> _binary;
     private readonly Lazy<PartStore?> _parts;
     private readonly ProtocolGate _versionGate;
+    private readonly ReadBackCheck _readBack;
     private readonly ILogger _logger;
     private int _hasToldOfOldSilo;
 
@@ -31,6 +32,7 @@ internal sealed partial class StateCodec : IStateChain
         _binary = new(() => new BinaryStates(options.GrainStorageSerializer, services));
         _parts = new(() => PartStore.Find(registers));
         _versionGate = new(services, Registers.Versions.ProtocolWithStateVersions);
+        _readBack = new(services);
         Versions = new(services.GetServices<StateUpgrade>());
         Choose(options.BinaryGrainTypes, StateSerializer.Binary);
         Choose(options.DefaultGrainTypes, StateSerializer.Default);
@@ -150,6 +152,7 @@ internal sealed partial class StateCodec : IStateChain
                 $"The state '{stateName}' of grain {grain} was not written. {loss.Message}", loss);
         }
 
+        _readBack.RunOnce(this, _options.GrainStorageSerializer, owner.State, record);
         if (record.IsBinary && !_binaryOwners.Contains(owner))
         {
             _binaryOwners.Remember(owner, kept: null);

@@ -1,0 +1,108 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>
+/// Reads back the first state of each class that a storage writes, and logs what would not return. A serializer writes
+/// such a state without a word, so the application would learn of it only after its next start.
+/// </summary>
+/// <remarks>
+/// The write goes on. Orleans' own providers store such a state too, an unreadable one can be read after the remedy,
+/// and a lost field may be a cache. <see cref="BinaryStates"/> checks the binary serializer.
+/// </remarks>
+internal sealed partial class ReadBackCheck(IServiceProvider services)
+{
+    private const string KeepIt =
+        "Make it a public property with a public setter, or mark it with [JsonProperty], and let the constructor " +
+        "add no items. With Orleans' binary serializer, give it an [Id]. If it is a cache, mark it with [JsonIgnore].";
+
+    private readonly ConcurrentDictionary<Type, bool> _checked = [];
+    private readonly ILogger _logger = services.GetRequiredService<ILogger<ReadBackCheck>>();
+
+    /// <summary>Checks the record of a state, unless one of its class was checked before. Never fails.</summary>
+    public void RunOnce<T>(IStateChain codec, IGrainStorageSerializer serializer, T? state, GrainStateRecord record)
+    {
+        if (record.IsBinary || state?.GetType() is not { } type
+            || _checked.ContainsKey(type) || !_checked.TryAdd(type, true))
+        {
+            return;
+        }
+
+        try
+        {
+            Run(codec, JsonClassRules.Of(serializer, services), state, record);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            LogUnchecked(failure, MemberLoss.NameOf(type));
+        }
+    }
+
+    /// <summary>Returns the fields that the application has excluded from serialization.</summary>
+    private static ObjectFields FindCaches(object state)
+    {
+        var (caches, byType) = (new ObjectFields(), new Dictionary<Type, List<FieldInfo>>());
+        foreach (var owner in StateGraph.ObjectsOf(state))
+        {
+            var type = owner.GetType();
+            if (!byType.TryGetValue(type, out var fields))
+            {
+                byType[type] = fields = [.. StateLayout.Of(type).Fields.Where(IsCache)];
+            }
+
+            fields.ForEach(field => caches.Add(owner, field));
+        }
+
+        return caches;
+    }
+
+    private static bool IsCache(FieldInfo field) => field.DeclaringType!.GetMembers(GeneratedMembers.Declared)
+        .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
+        .SelectMany(static member => member.GetCustomAttributes())
+        .Any(static one => one.GetType().Name
+            is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute" or nameof(NonSerializedAttribute));
+
+    private void Run<T>(IStateChain codec, JsonClassRules? rules, T state, GrainStateRecord record)
+    {
+        var (type, name) = (state!.GetType(), MemberLoss.NameOf(state.GetType()));
+        T? copy;
+        try
+        {
+            copy = codec.Read<T>(record, owner: null);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            // The message of the exception may quote values of the state, so it stays out of the log.
+            LogUnreadable(name, rules?.FindRefusal([type, .. StateGraph.TypesOf(state)])
+                ?? $"{PayloadComparison.Explain(type, record.Payload, failure)} The serializer throws a " +
+                $"{failure.GetType().Name}. Give each class [GenerateSerializer] and a public constructor without " +
+                "parameters, or allow it with AddAllowedType.");
+            return;
+        }
+
+        // Values that this state does not have yet are judged by the classes alone.
+        var problems = rules?.FindProblems(type) ?? [];
+        problems.ForEach(problem => LogLossy(name, problem));
+        if (problems is [] && StateGraph.FindDifference(state, copy, FindCaches(state)) is { } difference)
+        {
+            LogLossy(name, $"{difference} {KeepIt}");
+        }
+    }
+
+    [LoggerMessage(4015, LogLevel.Error,
+        "A state of the class {Type} is written, but cannot be read again, so the next activation of its grain will " +
+        "fail. {Problem}")]
+    private partial void LogUnreadable(string type, string problem);
+
+    [LoggerMessage(4016, LogLevel.Warning,
+        "States of the class {Type} may not be read as they were written. {Problem}")]
+    private partial void LogLossy(string type, string problem);
+
+    [LoggerMessage(4017, LogLevel.Information,
+        "The first state of the class {Type} could not be read back and compared.")]
+    private partial void LogUnchecked(Exception failure, string type);
+}
