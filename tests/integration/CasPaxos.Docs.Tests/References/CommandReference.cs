@@ -11,6 +11,9 @@ namespace CasPaxos.Docs.Tests.References;
 /// <summary>Writes docs/command-options.md from the definitions of the commands.</summary>
 internal static partial class CommandReference
 {
+    /// <summary>With fewer commands, looking an option up costs the reader more than its repetition.</summary>
+    private const int SharedMin = 3;
+
     private const string Head =
         """
         # Command options
@@ -35,9 +38,12 @@ internal static partial class CommandReference
 
         var codes = (string)Client("ExitCodes").GetField("Help")!.GetValue(null)!;
         page.Append("\n## Exit codes\n").AppendTable(["code", "meaning"], RowsOf(codes, "Exit codes:"));
+        var shared = FindShared(root);
+        page.Append("\n## Shared options\n\nEach command below names those of these options that it takes.\n");
+        page.AppendTable(["option", "meaning"], shared.Select(string[] (one) => [one.Key, one.Value]));
         foreach (var command in root.Subcommands)
         {
-            Append(page, "caspaxos", command);
+            Append(page, "caspaxos", command, shared);
         }
 
         var silo = AppendSilo(page, []);
@@ -52,7 +58,20 @@ internal static partial class CommandReference
     private static Type Client(string name) => Assembly.Load("caspaxos-cli").GetTypes().Single(
         type => type.Name == name && type.Namespace == "CasPaxos.Client");
 
-    private static void Append(StringBuilder page, string parent, Command command)
+    /// <summary>
+    /// Returns the options that several commands have with the same meaning. If an option has several meanings, only
+    /// the most frequent one is shared.
+    /// </summary>
+    private static Dictionary<string, string> FindShared(Command root) => Below(root).SelectMany(RowsOf)
+        .Where(row => row[0].StartsWith("`--", StringComparison.Ordinal))
+        .CountBy(row => (Option: row[0], Meaning: row[1])).Where(row => row.Value >= SharedMin)
+        .OrderBy(row => row.Key.Option, StringComparer.Ordinal).ThenByDescending(row => row.Value)
+        .DistinctBy(row => row.Key.Option).ToDictionary(row => row.Key.Option, row => row.Key.Meaning);
+
+    private static IEnumerable<Command> Below(Command command) =>
+        command.Subcommands.Where(child => !child.Hidden).SelectMany(child => Below(child).Prepend(child));
+
+    private static void Append(StringBuilder page, string parent, Command command, Dictionary<string, string> shared)
     {
         if (command.Hidden)
         {
@@ -62,10 +81,17 @@ internal static partial class CommandReference
         var name = $"{parent} {command.Name}";
         var level = parent.Contains(' ') ? "###" : "##";
         page.Append(CultureInfo.InvariantCulture, $"\n{level} {name}\n\n{Markdown.FromHelp(command.Description)}\n");
-        page.AppendTable(["argument or option", "meaning"], RowsOf(command));
+        var rows = RowsOf(command).ToLookup(row => shared.GetValueOrDefault(row[0]) == row[1]);
+        page.AppendTable(["argument or option", "meaning"], rows[false]);
+        if (rows[true].Any())
+        {
+            var names = string.Join(", ", rows[true].Select(row => row[0].Replace(", required", " (required)")));
+            page.Append(CultureInfo.InvariantCulture, $"\n[Shared options](#shared-options): {names}.\n");
+        }
+
         foreach (var child in command.Subcommands)
         {
-            Append(page, name, child);
+            Append(page, name, child, shared);
         }
     }
 
