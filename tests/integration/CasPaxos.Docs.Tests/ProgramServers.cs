@@ -1,0 +1,146 @@
+using System.Text.RegularExpressions;
+using CasPaxos.Orleans.Testing;
+using CasPaxos.Postgres;
+using CasPaxos.Registers.Backups;
+using CasPaxos.Testing;
+using Microsoft.Extensions.Hosting;
+
+namespace CasPaxos.Docs.Tests;
+
+/// <summary>Provides the servers that the text of a program names, and puts their addresses into it.</summary>
+internal sealed class ProgramServers : IAsyncDisposable
+{
+    private const string Init = "args is [\"init\"]";
+
+    private readonly TemporaryFolder _folder = new("caspaxos-servers-");
+    private SiloProcessCluster? _node;
+    private IHost? _silo;
+    private Uri? _ownNode;
+
+    private ProgramServers(string text) => Text = text;
+
+    public string Text { get; private set; }
+
+    /// <summary>The configuration that the program reads.</summary>
+    public Dictionary<string, string> Settings { get; private set; } = [];
+
+    /// <summary>Returns the arguments of the first start, or of the second.</summary>
+    public Func<bool, string[]> ArgumentsOf { get; private set; } = _ => [];
+
+    public static async Task<ProgramServers> StartAsync(string text, ProgramDatabases databases)
+    {
+        var servers = new ProgramServers(text);
+        try
+        {
+            await (text switch
+            {
+                _ when text.Contains("MovePhase") => servers.AddOldStorageAsync(databases),
+                _ when text.Contains("\"CasPaxos:Cluster\"") => servers.MakeItANodeAsync(),
+                _ when text.Contains("Host=db0") || text.Contains("GetSection(\"CasPaxos\")") =>
+                    servers.AddDatabasesAsync(databases),
+                _ when text.Contains("client.UseLocalhostClustering()") => servers.AddLocalSiloAsync(),
+                _ when text.Contains(":7070") || text.Contains(":8080") => servers.AddNodeAsync(),
+                _ => Task.CompletedTask,
+            });
+            return servers;
+        }
+        catch
+        {
+            await servers.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>If the program is a node, it waits for this at its first start.</summary>
+    public Task InitializeAsync() => _ownNode is null ? Task.CompletedTask : TestNodes.InitializeAsync([_ownNode]);
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_node?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_silo?.StopAsync() ?? Task.CompletedTask);
+        _silo?.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>A folder stands for a bucket, so that no program looks for the servers of a cloud.</summary>
+    private Task MakeItANodeAsync()
+    {
+        _ownNode = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        Settings = TestNodes.SettingsOf([_ownNode], node: 0, _folder.PathOf("node"));
+        AddAccessRule();
+        Text = Regex.Replace(Text, "(?<=ContinuousBackup\"] = \")[^\"]*", _folder.PathOf("backups"));
+        return Task.CompletedTask;
+    }
+
+    private async Task AddOldStorageAsync(ProgramDatabases databases)
+    {
+        var old = (await databases.CreateAsync())[0];
+        await ProgramDatabases.AddOrleansTablesAsync(old);
+        ArgumentsOf = isFirst => [isFirst ? "Prepare" : "Move", old];
+    }
+
+    /// <summary>PostgreSQL stands for SQL Server too.</summary>
+    private async Task AddDatabasesAsync(ProgramDatabases databases)
+    {
+        var slots = await databases.CreateAsync();
+        if (Text.Contains("Server=db1"))
+        {
+            await ProgramDatabases.AddOrleansTablesAsync(slots[1]);
+        }
+
+        if (Text.Contains(Init))
+        {
+            ArgumentsOf = isFirst => isFirst ? ["init"] : [];
+        }
+        else
+        {
+            await PostgresCluster.InitializeAsync(slots);
+        }
+
+        Settings = slots.Index().ToDictionary(one => $"CasPaxos:Slots:{one.Index}:ConnectionString", one => one.Item);
+        Text = Regex.Replace(Text, "(Host|Server)=db([0-2])[^\"]*", found => slots[found.Groups[2].Value[0] - '0'])
+            .Replace("Microsoft.Data.SqlClient", "Npgsql");
+    }
+
+    private async Task AddLocalSiloAsync()
+    {
+        var (builder, gateway) = (Host.CreateEmptyApplicationBuilder(null), FreePorts.Next());
+        builder.UseOrleans(silo => silo.UseCasPaxosLocalhostCluster(_folder.PathOf("data"), FreePorts.Next(), gateway));
+        _silo = builder.Build();
+        await _silo.StartAsync();
+        Text = Text.Replace("client.UseLocalhostClustering()", $"client.UseLocalhostClustering({gateway})");
+    }
+
+    /// <summary>One node stands for all. Its backup is from before the only change of the grain ledger/ada.</summary>
+    private async Task AddNodeAsync()
+    {
+        var (backups, secret) = (_folder.PathOf("backups"), _folder.PathOf("secret"));
+        await File.WriteAllTextAsync(secret, TestNodes.ClusterSecret);
+        AddAccessRule();
+        Settings["CasPaxos:ContinuousBackup"] = backups;
+        Settings["CasPaxos:ContinuousBackupInterval"] = "00:00:01";
+        _node = await SiloProcessCluster.StartNodesAsync(new() { Silos = 1, Settings = Settings }, slots: 1);
+        (Settings, ArgumentsOf) = ([], _ => [Drill.Token]);
+        if (Text.Contains("/backups/shop"))
+        {
+            using var store = new ChainStore(new FolderStorage(backups));
+            var files = await Eventually.ReachedAsync(() => store.ListAsync("", default), found => found.Count > 0);
+            await _node.RunCommandAsync($"put grains/{SiloProcessCluster.ClusterId}/ledger/ada/book \u0001\u0001");
+            Text = Text.Replace(
+                "DateTimeOffset.UtcNow.AddMinutes(-20)", $"DateTimeOffset.Parse(\"{files[0].Moment:O}\")");
+        }
+
+        Text = Regex.Replace(Text, """, new\("http://node[12]:7070"\)""", "")
+            .Replace("node0:7070", _node.Nodes[0].Authority).Replace("db0:7070", _node.Nodes[0].Authority)
+            .Replace("127.0.0.1:8080", _node.HttpUrls[0].Authority).Replace("/etc/app/cluster-secret", secret)
+            .Replace("/backups/shop", backups).Replace("/var/tmp", _folder.PathOf())
+            .Replace("serviceId: \"shop\"", $"serviceId: \"{SiloProcessCluster.ClusterId}\"");
+    }
+
+    private void AddAccessRule()
+    {
+        Settings["CasPaxos:Access:0:Name"] = "reader";
+        Settings["CasPaxos:Access:0:Token"] = Drill.Token;
+        Settings["CasPaxos:Access:0:Rights"] = "Write, Admin";
+    }
+}

@@ -1,0 +1,153 @@
+using System.Text.RegularExpressions;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Docs.Tests;
+
+/// <summary>Starts every whole program of the manual and of the packages' readmes twice, on the same data.</summary>
+[Collection(CommandTests.OneAtATime)]
+public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
+{
+    private const string View = "docs/queries.md 1";
+
+    /// <summary>It needs Aspire's SDK and two further projects. <see cref="AspireTests"/> runs it with them.</summary>
+    private const string NotRun = "src/CasPaxos.Aspire.Hosting/README.md 1";
+
+    /// <summary>
+    /// What the two starts print, by the statement that prints it. "…" stands for any text within a line. A program
+    /// that runs until Ctrl-C may print more, because events and jobs can repeat after a stop.
+    /// </summary>
+    private static readonly Dictionary<string, (string First, string Second)> Prints = new()
+    {
+        ["SumAsync(row => row.Total))"] = ("120", "120"),
+        ["Saved {backup.Registers}"] = ("Saved … registers in ….jsonl.gz", "Saved … registers in ….jsonl.gz"),
+        ["Restored {result.Restored.Count}"] = ("Restored 1 registers. …", "Restored 0 registers. …"),
+        ["The report is done."] = ("The report is done.", ""),
+        ["account.DepositAsync(10)"] = ("10", "20"),
+        ["Ordering {"] = ("Ordering apples", "Ordering apples"),
+        ["Deleted: {"] = ("Deleted: ", "Deleted: "),
+        ["basket.AddAsync(\"apple\")"] = ("apple", "apple, apple"),
+        ["{answer.StatusCode}"] = ("OK: …1…", "OK: …2…"),
+        ["The new entry has"] =
+            ("The new entry has the index 0.\n0: paid", "The new entry has the index 1.\n0: paid\n1: paid"),
+        ["tickets are left."] =
+            ("5 tickets are left.\nYou have two tickets.", "3 tickets are left.\nYou have two tickets."),
+        ["has ordered"] =
+            ("ada has ordered apples.\nada has ordered pears.", "ada has ordered apples.\nada has ordered pears."),
+        ["(CasPaxosLockHandle)handle).Token"] = ("…report…", "…report…"),
+        ["\"counted\""] = ("counted", "counted"),
+        ["{entry.Data.Length} bytes"] = ("0: 4 bytes", "1: 4 bytes"),
+        ["Visit {"] = ("Visit 1", "Visit 2"),
+        ["\"added\""] = ("added", "added"),
+        ["\"promised\""] = ("promised", "promised"),
+    };
+
+    /// <summary>By their page, and their number among its programs.</summary>
+    private static readonly Dictionary<string, string> Programs = CommandBlock.Pages
+        .Concat(Directory.GetDirectories(Checkout.PathOf("src"))
+            .Select(one => $"src/{Path.GetFileName(one)}/README.md"))
+        .SelectMany(page => ExamplesOf(page).Where(example => Using().IsMatch(example))
+            .Select((text, index) => (Name: $"{page} {index + 1}", Text: text)))
+        .DistinctBy(program => program.Text).ToDictionary(program => program.Name, program => program.Text);
+
+    public static TheoryData<string> Others => [.. Programs.Keys.Except([View, NotRun])];
+
+    [Fact]
+    public Task The_program_of_a_view_prints_its_sum_at_both_starts() => RunTwiceAsync(Programs[View]);
+
+    [SkippableTheory]
+    [Trait("Category", "Slow")]
+    [MemberData(nameof(Others))]
+    public Task A_program_prints_what_its_page_says_at_both_starts(string name) => RunTwiceAsync(Programs[name]);
+
+    [Fact]
+    public void Each_program_that_prints_has_one_expected_output_and_none_is_left_over()
+    {
+        Assert.Equal([], Programs
+            .Where(one => one.Value.Contains("Console.Write") && Prints.Keys.Count(one.Value.Contains) != 1)
+            .Select(one => one.Key));
+        Assert.Equal([], Prints.Keys.Where(part => !Programs.Values.Any(text => text.Contains(part))));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_reader_who_forgets_the_attribute_of_a_state_is_told_at_the_first_start()
+    {
+        using var program = new ProgramRunner(Programs[View].Replace("[GenerateSerializer]", ""));
+
+        var run = await program.RunAsync();
+
+        Assert.Equal(0, run.ExitCode);
+        Assert.Matches(@"\[4015\]\s+A state of the class Order .* \[GenerateSerializer\]", run.Log);
+    }
+
+    /// <summary>The page adds it to the first program of event sourcing.</summary>
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task The_example_of_a_projection_gets_a_row_for_each_deposit()
+    {
+        var parts = ExamplesOf("docs/queries.md").FindAll(example => example.Contains("ReportDb"));
+        var database = (await databases.CreateAsync())[0];
+        using var program = new ProgramRunner("using CasPaxos.Orleans; using Microsoft.EntityFrameworkCore;\n"
+            + Programs["docs/event-sourcing.md 1"]
+                .Replace("using var host", $$"""
+                    var connectionString = "{{database}}";
+                    builder.UseOrleans(silo => { {{parts[0]}} });
+                    using var host
+                    """)
+                .Replace("await host.StartAsync();", """
+                    await using var db = host.Services.GetRequiredService<IDbContextFactory<ReportDb>>()
+                        .CreateDbContext();
+                    await db.Database.EnsureCreatedAsync();
+                    var before = await db.Deposits.CountAsync();
+                    await host.StartAsync();
+                    """)
+                .Replace("await host.StopAsync();", """
+                    while (await db.Deposits.CountAsync() == before) await Task.Delay(100);
+                    await db.Deposits.OrderBy(row => row.Number).ForEachAsync(Console.WriteLine);
+                    await host.StopAsync();
+                    """)
+            + parts[1]);
+        const string Row = "DepositRow { Account = ada, Number = #, Amount = 10 }";
+
+        Require($"10\n{Row.Replace('#', '1')}", await program.RunAsync());
+        Require($"20\n{Row.Replace('#', '1')}\n{Row.Replace('#', '2')}", await program.RunAsync());
+    }
+
+    private static List<string> ExamplesOf(string page) =>
+        [.. Example().Matches(File.ReadAllText(Checkout.PathOf(page))).Select(match => match.Groups["code"].Value)];
+
+    private static void Require(string expected, ProgramRun run, bool mayPrintMore = false)
+    {
+        var pattern = Regex.Escape(expected).Replace("…", ".*");
+        Assert.True(
+            run.ExitCode == 0 && Regex.IsMatch(run.Printed, mayPrintMore ? pattern : $@"\A{pattern}\n?\z")
+                && !Regex.IsMatch(run.Log, @"\[401[5-7]\]"),
+            $"Expected:\n{expected}\nIt ended with {run.ExitCode}, and printed:\n{run.Printed}\nIts log:\n{run.Log}");
+    }
+
+    private async Task RunTwiceAsync(string text)
+    {
+        var (first, second) = Prints.FirstOrDefault(one => text.Contains(one.Key), new("", ("", ""))).Value;
+        var isEndless = Endless().IsMatch(text);
+        await using var servers = await ProgramServers.StartAsync(text, databases);
+        using var program = new ProgramRunner(servers.Text);
+        servers.Settings.ToList().ForEach(setting => program.Settings[setting.Key] = setting.Value);
+
+        foreach (var (expected, isFirst) in new[] { (first, true), (second, false) })
+        {
+            var until = !isEndless ? null : expected is "" ? ProgramRunner.Started : expected;
+            var running = program.RunAsync(until, arguments: servers.ArgumentsOf(isFirst));
+            await Task.WhenAny(running, isFirst ? servers.InitializeAsync() : running);
+            Require(expected, await running, mayPrintMore: isEndless && expected is not "");
+        }
+    }
+
+    [GeneratedRegex(@"```csharp\n(?<code>.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Example();
+
+    [GeneratedRegex(@"\A(#pragma .*\n+)*using [\w.]+;")]
+    private static partial Regex Using();
+
+    [GeneratedRegex(@"\.(Run|RunAsync|WaitForShutdownAsync)\(\)|\.FollowAsync\(")]
+    private static partial Regex Endless();
+}
