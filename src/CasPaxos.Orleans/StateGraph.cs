@@ -18,6 +18,7 @@ internal sealed class StateGraph
     private ObjectFields _ignored = new();
     private int _depthMax = int.MaxValue;
     private bool _collects;
+    private Predicate<FieldInfo>? _skips;
 
     /// <summary>Returns the application's types that occur in a state.</summary>
     /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
@@ -40,9 +41,13 @@ internal sealed class StateGraph
     /// <summary>Returns a sentence that names the first field in which a copy differs; null if there is none.</summary>
     /// <exception cref="InvalidDataException">The state is nested too deeply.</exception>
     public static string? FindDifference(object state, object? copy, ObjectFields? ignored = null) =>
-        new StateGraph { _ignored = ignored ?? new() }.Compare(state, copy, Place.Of(state)) is { } member
-            ? $"{NameOf(member)} is different after serialization."
-            : null;
+        new StateGraph { _ignored = ignored ?? new() }.Describe(state, copy);
+
+    /// <summary>
+    /// Does the same, but enters neither some fields nor an object that both states have, such as a service.
+    /// </summary>
+    public static string? FindDifferenceOutside(Predicate<FieldInfo> skipped, object state, object? copy) =>
+        new StateGraph { _skips = skipped }.Describe(state, copy);
 
     /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
     public static void RequireEqual(object state, object? copy, ObjectFields? ignored = null)
@@ -66,6 +71,10 @@ internal sealed class StateGraph
             return new();
         }
     }
+
+    private string? Describe(object state, object? copy) => Compare(state, copy, Place.Of(state)) is { } member
+        ? $"{NameOf(member)} is different after serialization."
+        : null;
 
     /// <returns>The field or type with the first difference; null if there is none.</returns>
     private MemberInfo? Compare(object? left, object? right, Place place)
@@ -116,6 +125,11 @@ internal sealed class StateGraph
     {
         foreach (var field in layout.Fields)
         {
+            if (_skips is not null && (_skips(field) || ReferenceEquals(field.GetValue(left), field.GetValue(right))))
+            {
+                continue;
+            }
+
             var (isOwn, value) = (!StateLayout.IsLibrary(field.DeclaringType!), field.GetValue(left));
             var inner = new Place(isOwn ? field : place.Member, field.FieldType, place.Depth + 1);
             if (_ignored.Excuses(left, field, value) || Compare(value, field.GetValue(right), inner) is not { } member)

@@ -26,7 +26,7 @@ public sealed class ReadBackTests : IDisposable
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(_log);
         builder.UseOrleans(silo => silo.UseLocalhostClustering());
-        builder.Services.AddSerializer(one => one.Configure(options => options.AddAllowedType(typeof(Allowed))));
+        builder.Services.AddSingleton<ITypeNameFilter, AsInAnApplication>();
         _host = builder.Build();
         var registers = new MemoryCluster().Client();
         var options = new CasPaxosGrainStorageOptions
@@ -52,7 +52,7 @@ public sealed class ReadBackTests : IDisposable
 
     [Fact]
     public Task So_is_the_class_of_a_member_that_is_still_null() =>
-        AssertToldAsync(new Holder<Plain?>(null), "(4016, ", "allow Plain in JSON");
+        AssertToldAsync(new Outer(null), "(4016, ", "allow Plain in JSON");
 
     [Fact]
     public Task So_is_a_derived_class_that_has_not_occurred_yet() =>
@@ -99,8 +99,17 @@ public sealed class ReadBackTests : IDisposable
         await RoundTripAsync(7);
         var mended = await RoundTripAsync(new Mended { IsActive = false, Cache = "a" }.Raise());
 
-        Assert.Equal([], Told);
+        Assert.True(Told is [], string.Join('\n', Told));
         Assert.Equal((false, 1), (mended.IsActive, mended.Count));
+    }
+
+    /// <summary>A walk through the chain would run out of stack, which causes event 4017.</summary>
+    [Fact]
+    public async Task The_check_enters_no_ignored_member_and_no_shared_service()
+    {
+        await RoundTripAsync(new WithServices { Ignored = WithServices.NewChain() });
+
+        Assert.Equal([], Told);
     }
 
     [Fact]
@@ -129,7 +138,7 @@ public sealed class ReadBackTests : IDisposable
         var told = Assert.Single(Told);
         await _storage.WriteStateAsync("state", grain, state);
 
-        Assert.All(parts, part => Assert.Contains(part, told));
+        Assert.True(parts.All(told.Contains), told);
         Assert.DoesNotContain(Secret, told);
         Assert.Single(Told);
     }
@@ -142,7 +151,16 @@ public sealed class ReadBackTests : IDisposable
         return read.State!;
     }
 
+    /// <summary>Orleans allows every class of this assembly, because its name contains "Orleans".</summary>
+    private sealed class AsInAnApplication : ITypeNameFilter
+    {
+        public bool? IsTypeNameAllowed(string typeName, string assemblyName) =>
+            typeName.Split('+')[^1] is nameof(Plain) or nameof(Circle) ? false : null;
+    }
+
     internal sealed record Plain(string Text);
+
+    internal sealed record Outer(Plain? Inner);
 
     internal sealed class Allowed
     {
@@ -221,6 +239,19 @@ public sealed class ReadBackTests : IDisposable
             Count++;
             return this;
         }
+    }
+
+    internal sealed class WithServices
+    {
+        private static readonly object Service = NewChain();
+
+        internal object Shared { get; } = Service;
+
+        [JsonIgnore]
+        public object? Ignored { get; set; }
+
+        public static object NewChain() =>
+            Enumerable.Range(0, 200_000).Aggregate(new object(), static (next, _) => new Holder<object>(next));
     }
 
     [GenerateSerializer]

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
@@ -9,7 +10,7 @@ using Contract = Newtonsoft.Json.Serialization.JsonContract;
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>Finds the classes and members that Orleans' JSON serializer writes, but does not read again.</summary>
-internal sealed class JsonClassRules(JsonSerializerSettings settings)
+internal sealed partial class JsonClassRules(JsonSerializerSettings settings)
 {
     /// <summary>A generic class can have itself as a member, with ever longer arguments.</summary>
     private const int TypesMax = 1000;
@@ -22,13 +23,17 @@ internal sealed class JsonClassRules(JsonSerializerSettings settings)
             ? new(services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings)
             : null;
 
+    /// <summary>True for a class that the application cannot change, such as the state of a stream's topic.</summary>
+    public static bool IsOfOrleans(Type type) =>
+        type.Assembly.GetName().Name?.StartsWith("Orleans.", StringComparison.Ordinal) == true;
+
     /// <summary>Names the types that a read refuses, among these and their members; null if there is none.</summary>
     public string? FindRefusal(IEnumerable<Type> roots)
     {
         var refused = ListContracts(roots).Where(IsRefused).Select(static one => one.UnderlyingType).ToList();
 
         // A list of a refused class is refused too, and needs no remedy of its own.
-        var own = refused.FindAll(static type => !StateLayout.IsLibrary(type));
+        var own = refused.FindAll(static type => !StateLayout.IsLibrary(type) && !type.IsGenericType);
         return refused is [] ? null
             : $"Orleans does not allow {string.Join(", ", (own is [] ? refused : own).Select(MemberLoss.NameOf))} " +
                 "in JSON. Give each [GenerateSerializer], or allow it with AddAllowedType. What is stored can then " +
@@ -39,7 +44,8 @@ internal sealed class JsonClassRules(JsonSerializerSettings settings)
     public List<string> FindProblems(Type root)
     {
         var problems = ListContracts([root]).OfType<JsonObjectContract>()
-            .Where(static one => !StateLayout.IsLibrary(one.UnderlyingType)).SelectMany(FindLosses).ToList();
+            .Where(static one => !StateLayout.IsLibrary(one.UnderlyingType) && !IsOfOrleans(one.UnderlyingType))
+            .SelectMany(FindLosses).ToList();
         return FindRefusal([root]) is { } refusal ? [refusal, .. problems] : problems;
     }
 
@@ -57,6 +63,10 @@ internal sealed class JsonClassRules(JsonSerializerSettings settings)
             .Where(static one => one.TypeNameHandling is null).Select(static one => one.PropertyType),
         _ => [],
     };
+
+    /// <summary>The name of a generic type has these for its arguments, but the serializer writes none.</summary>
+    [GeneratedRegex(@", (Version|Culture|PublicKeyToken)=[^,\]]*")]
+    private static partial Regex AssemblyDetails();
 
     private static object? TryCreate(JsonObjectContract contract) =>
         contract is { OverrideCreator: null, CreatorParameters: [] } ? contract.DefaultCreator?.Invoke() : null;
@@ -85,14 +95,16 @@ internal sealed class JsonClassRules(JsonSerializerSettings settings)
         var type = contract.UnderlyingType;
         var isNamed = contract is JsonArrayContract or JsonDictionaryContract
             || (contract is JsonObjectContract && !StateLayout.IsLibrary(type));
-        if (!isNamed || type.IsAbstract || settings.TypeNameHandling != TypeNameHandling.All)
+        if (!isNamed || type.IsAbstract || settings.TypeNameHandling != TypeNameHandling.All
+            || settings.TypeNameAssemblyFormatHandling != TypeNameAssemblyFormatHandling.Simple)
         {
             return false;
         }
 
         try
         {
-            settings.SerializationBinder?.BindToType(type.Assembly.GetName().Name, type.FullName!);
+            var written = AssemblyDetails().Replace(type.FullName!, "");
+            settings.SerializationBinder?.BindToType(type.Assembly.GetName().Name, written);
             return false;
         }
         catch (JsonSerializationException)

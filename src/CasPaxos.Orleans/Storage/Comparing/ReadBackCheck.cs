@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Text;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;
@@ -42,23 +44,20 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         }
     }
 
-    /// <summary>Returns the fields that the application has excluded from serialization.</summary>
-    private static ObjectFields FindCaches(object state)
-    {
-        var (caches, byType) = (new ObjectFields(), new Dictionary<Type, List<FieldInfo>>());
-        foreach (var owner in StateGraph.ObjectsOf(state))
-        {
-            var type = owner.GetType();
-            if (!byType.TryGetValue(type, out var fields))
-            {
-                byType[type] = fields = [.. StateLayout.Of(type).Fields.Where(IsCache)];
-            }
+    /// <summary>
+    /// True for a field that the application has excluded from serialization, and for those of Orleans' own records.
+    /// The generic ones of these contain the application's state.
+    /// </summary>
+    private static bool IsIgnored(FieldInfo field) =>
+        (!field.DeclaringType!.IsGenericType && JsonClassRules.IsOfOrleans(field.DeclaringType)) || IsCache(field);
 
-            fields.ForEach(field => caches.Add(owner, field));
-        }
+    /// <summary>Returns the classes that a JSON payload names. A member may declare only their base class.</summary>
+    private static IEnumerable<Type> ListNamedTypes(ReadOnlyMemory<byte> payload) => NamedType()
+        .Matches(Encoding.UTF8.GetString(payload.Span))
+        .Select(static one => one.Groups[1].Value).Distinct().Select(JsonContract.FindType).OfType<Type>();
 
-        return caches;
-    }
+    [GeneratedRegex(@"""\$type"": ?""([^""]+)""")]
+    private static partial Regex NamedType();
 
     private static bool IsCache(FieldInfo field) => field.DeclaringType!.GetMembers(GeneratedMembers.Declared)
         .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
@@ -77,7 +76,7 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             // The message of the exception may quote values of the state, so it stays out of the log.
-            LogUnreadable(name, rules?.FindRefusal([type, .. StateGraph.TypesOf(state)])
+            LogUnreadable(name, rules?.FindRefusal([type, .. ListNamedTypes(record.Payload)])
                 ?? $"{PayloadComparison.Explain(type, record.Payload, failure)} The serializer throws a " +
                 $"{failure.GetType().Name}. Give each class [GenerateSerializer] and a public constructor without " +
                 "parameters, or allow it with AddAllowedType.");
@@ -87,9 +86,11 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         // Values that this state does not have yet are judged by the classes alone.
         var problems = rules?.FindProblems(type) ?? [];
         problems.ForEach(problem => LogLossy(name, problem));
-        if (problems is [] && StateGraph.FindDifference(state, copy, FindCaches(state)) is { } difference)
+        var ignored = new ConcurrentDictionary<FieldInfo, bool>();
+        if (problems is []
+            && StateGraph.FindDifferenceOutside(field => ignored.GetOrAdd(field, IsIgnored), state, copy) is { } loss)
         {
-            LogLossy(name, $"{difference} {KeepIt}");
+            LogLossy(name, $"{loss} {KeepIt}");
         }
     }
 
