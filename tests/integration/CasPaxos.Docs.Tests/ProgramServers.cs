@@ -111,7 +111,7 @@ internal sealed class ProgramServers : IAsyncDisposable
         Text = Text.Replace("client.UseLocalhostClustering()", $"client.UseLocalhostClustering({gateway})");
     }
 
-    /// <summary>One node stands for all. Its backup is from before the only change of the grain ledger/ada.</summary>
+    /// <summary>One node stands for all. Its backup is from before the last change of the grain ledger/ada.</summary>
     private async Task AddNodeAsync()
     {
         var (backups, secret) = (_folder.PathOf("backups"), _folder.PathOf("secret"));
@@ -124,10 +124,13 @@ internal sealed class ProgramServers : IAsyncDisposable
         if (Text.Contains("/backups/shop"))
         {
             using var store = new ChainStore(new FolderStorage(backups));
-            var files = await Eventually.ReachedAsync(() => store.ListAsync("", default), found => found.Count > 0);
-            await _node.RunCommandAsync($"put grains/{SiloProcessCluster.ClusterId}/ledger/ada/book \u0001\u0001");
-            Text = Text.Replace(
-                "DateTimeOffset.UtcNow.AddMinutes(-20)", $"DateTimeOffset.Parse(\"{files[0].Moment:O}\")");
+            await PutLedgerAsync(_node, """{"Sum":1}"""u8.ToArray());
+            var written = DateTimeOffset.UtcNow;
+            var files = await Eventually.ReachedAsync(
+                () => store.ListAsync("", default), found => found.Exists(file => file.Moment > written));
+            await PutLedgerAsync(_node, """{"Sum":2}"""u8.ToArray());
+            var moment = files.Max(file => file.Moment);
+            Text = Text.Replace("DateTimeOffset.UtcNow.AddMinutes(-20)", $"DateTimeOffset.Parse(\"{moment:O}\")");
         }
 
         Text = Regex.Replace(Text, """, new\("http://node[12]:7070"\)""", "")
@@ -135,6 +138,14 @@ internal sealed class ProgramServers : IAsyncDisposable
             .Replace("127.0.0.1:8080", _node.HttpUrls[0].Authority).Replace("/etc/app/cluster-secret", secret)
             .Replace("/backups/shop", backups).Replace("/var/tmp", _folder.PathOf())
             .Replace("serviceId: \"shop\"", $"serviceId: \"{SiloProcessCluster.ClusterId}\"");
+    }
+
+    /// <summary>The node has no grains, so a record in the format of a state stands for one.</summary>
+    private async Task PutLedgerAsync(SiloProcessCluster node, byte[] json)
+    {
+        var file = _folder.PathOf("state");
+        await File.WriteAllBytesAsync(file, [1, 0, .. json]);
+        await node.RunCommandAsync($"put grains/{SiloProcessCluster.ClusterId}/ledger/ada/book --file {file}");
     }
 
     private void AddAccessRule()

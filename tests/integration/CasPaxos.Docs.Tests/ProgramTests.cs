@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using CasPaxos.Testing;
 
@@ -5,6 +6,7 @@ namespace CasPaxos.Docs.Tests;
 
 /// <summary>Starts every whole program of the manual and of the packages' readmes twice, on the same data.</summary>
 [Collection(CommandTests.OneAtATime)]
+[UnsupportedOSPlatform("windows")]
 public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
 {
     private const string View = "docs/queries.md 1";
