@@ -17,7 +17,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: init
-          image: caspaxos-silo:0.5
+          image: caspaxos-silo:0.6
           command: [caspaxos, init, --resume, --wait, "600"]
           env:
             - name: CASPAXOS_DIRECT

@@ -71,7 +71,7 @@ spec:
                   app.kubernetes.io/name: caspaxos
       containers:
         - name: silo
-          image: caspaxos-silo:0.5
+          image: caspaxos-silo:0.6
           ports:
             - {name: node, containerPort: 7070}
             - {name: http, containerPort: 8080}

@@ -3,8 +3,8 @@
 #
 #   scripts/release.sh COMMIT
 #
-# It ships the commit's API, saves its reference assemblies and samples of its stored data, and makes it the baseline of
-# package validation and of the upgrade campaigns. It needs the history of the repository, PostgreSQL and zip.
+# It ships the commit's API, saves its reference assemblies, its manual and samples of its stored data, and makes it the
+# baseline of package validation and of the upgrade campaigns. It needs the repository's history, PostgreSQL and zip.
 #   WORK   a folder that keeps the build between runs; default: a temporary one
 #   BUILD  the command that builds a project in Release
 set -euo pipefail
@@ -54,6 +54,7 @@ WORK=$work BUILD=$build "$samples/make.sh" "$commit"
 tar czf "$samples/$commit/application.tar.gz" -C "$run/data" .
 
 echo "== API"
+scripts/released-manual.sh "$commit"
 scripts/released-api.sh "$commit" "$work"
 for list in "$work"/src/*/PublicAPI.Unshipped.txt; do
     folder=src/$(basename "$(dirname "$list")")
@@ -69,5 +70,6 @@ echo "release $whole $protocol" >>"$baseline"
 cat <<END
 $commit is recorded. Before you commit:
 - Add it to the table in docs/upgrade.md and to CHANGELOG.md, and raise CasPaxosRelease in Directory.Build.props.
+- Run CasPaxos.Docs.Tests, which names each program of its manual whose result is not written down yet.
 - Its application is $consumers/$commit. If the release has new features, write that folder before you run this script.
 END

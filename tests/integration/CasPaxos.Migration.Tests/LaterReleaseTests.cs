@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using CasPaxos.Coordination;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
@@ -16,11 +14,7 @@ namespace CasPaxos.Migration.Tests;
 public sealed class LaterReleaseTests(SampleServer samples)
 {
     /// <summary>The folders that make.sh has written, except that of the first release.</summary>
-    public static TheoryData<string> Releases =>
-    [
-        .. Directory.GetFiles(Sample.PathOf(), "expected.txt", SearchOption.AllDirectories)
-            .Select(static file => Path.GetFileName(Path.GetDirectoryName(file))!).Except([Sample.First]),
-    ];
+    public static TheoryData<string> Releases => [.. Sample.ReleasesWith("expected.txt").Except([Sample.First])];
 
     [SkippableTheory]
     [MemberData(nameof(Releases))]
@@ -58,30 +52,14 @@ public sealed class LaterReleaseTests(SampleServer samples)
     [MemberData(nameof(Releases))]
     public async Task The_files_of_a_node_open(string release)
     {
-        var folder = Directory.CreateTempSubdirectory("caspaxos-sample-");
-        try
-        {
-            await using var archive = new GZipStream(
-                File.OpenRead(Sample.PathOf(release, "node.tar.gz")), CompressionMode.Decompress);
-            await TarFile.ExtractToDirectoryAsync(archive, folder.FullName, overwriteFiles: true);
+        using var folder = await Sample.ExtractAsync(release, "node.tar.gz");
 
-            var node = $"http://127.0.0.1:{FreePorts.Next()}";
-            await using var silo = await SampleSilo.StartAsync(release, "node", silo => silo.UseCasPaxosCluster(
-                options =>
-                {
-                    options.Nodes.Add(options.Node = node);
-                    options.ClusterSecrets.Add(new string('s', 64));
-                    (options.DataDirectory, options.AllowAnyFileSystem) = (folder.FullName, true);
-                }));
+        await using var silo = await SampleSilo.StartNodeAsync(
+            release, $"http://127.0.0.1:{FreePorts.Next()}", folder.PathOf());
 
-            await silo.HasRegistersAsync();
-            await silo.HasRemindersAsync();
-            await silo.HasMembershipAsync();
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        await silo.HasRegistersAsync();
+        await silo.HasRemindersAsync();
+        await silo.HasMembershipAsync();
     }
 
     [SkippableTheory]
@@ -113,15 +91,15 @@ public sealed class LaterReleaseTests(SampleServer samples)
     }
 
     [Theory]
-    [InlineData("basket/ada", "article 498")]
-    [InlineData("basket/bob", "For you")]
+    [InlineData("93ccc91", "basket/ada", "article 498")]
+    [InlineData("93ccc91", "basket/bob", "For you")]
+    [InlineData("ee4d77a", "basket/ada", "article 498")]
+    [InlineData("ee4d77a", "invoice/ada", "vip")] // A member that the last writer did not have.
     [Trait("Category", "Slow")]
-    public async Task The_continuous_backup_of_an_application_shows_its_binary_states(string grain, string text)
+    public async Task The_continuous_backup_of_an_application_shows_its_binary_states(
+        string release, string grain, string text)
     {
-        using var folder = new TemporaryFolder("caspaxos-sample-");
-        await using var archive = new GZipStream(
-            File.OpenRead(Sample.PathOf("93ccc91", "application.tar.gz")), CompressionMode.Decompress);
-        await TarFile.ExtractToDirectoryAsync(archive, folder.PathOf(), overwriteFiles: true);
+        using var folder = await Sample.ExtractAsync(release, "application.tar.gz");
 
         var shown = await Client.Tests.CliProcess.RunAsync([
             "undo", folder.PathOf("backup"), "--grain", grain, "--at", "latest", "--show",

@@ -1,3 +1,5 @@
+using System.Formats.Tar;
+using System.IO.Compression;
 using CasPaxos.Client.Tests;
 using CasPaxos.Testing;
 
@@ -19,6 +21,18 @@ internal sealed record Sample(PostgresServer Server, string Release, string Clus
 
     public static string PathOf(params string[] parts) =>
         Checkout.PathOf(["tests", "integration", "CasPaxos.Migration.Tests", "Samples", .. parts]);
+
+    /// <summary>The releases whose samples include a file.</summary>
+    public static IEnumerable<string> ReleasesWith(string file) => Directory
+        .GetFiles(PathOf(), file, SearchOption.AllDirectories).Select(one => new FileInfo(one).Directory!.Name);
+
+    public static async Task<TemporaryFolder> ExtractAsync(string release, string archive)
+    {
+        var folder = new TemporaryFolder("caspaxos-sample-");
+        await using var content = new GZipStream(File.OpenRead(PathOf(release, archive)), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(content, folder.PathOf(), overwriteFiles: true);
+        return folder;
+    }
 
     /// <summary>The ETags that the release returned when it wrote the sample, by key.</summary>
     public static Dictionary<string, string> ETagsOf(string release, string cluster) =>

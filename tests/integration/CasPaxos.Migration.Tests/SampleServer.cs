@@ -49,13 +49,20 @@ public sealed class SampleServer : IAsyncLifetime
         var sample = await CreateAsync(release, cluster);
         await Task.WhenAll(Sample.Slots.Select(async slot =>
         {
-            using var dump = new StreamReader(new GZipStream(
-                File.OpenRead(Sample.PathOf(release, $"{cluster}{slot}.sql.gz")), CompressionMode.Decompress));
+            var dump = await ReadDumpAsync(release, $"{cluster}{slot}");
             await sample.ExecuteAsync(slot, $"ALTER DATABASE {sample.Database(slot)} OWNER TO {owner}");
-            await sample.ExecuteAsync(
-                slot, $"SET ROLE {owner}; {await dump.ReadToEndAsync()}; {(slot < sample.Databases ? Settle : "")}");
+            await sample.ExecuteAsync(slot, $"SET ROLE {owner}; {dump}; {(slot < sample.Databases ? Settle : "")}");
         }));
         return sample;
+    }
+
+    /// <summary>Loads the tables of a sample's projection and mirror, and returns their database's name.</summary>
+    internal async Task<string> LoadFollowersAsync(Sample sample)
+    {
+        var name = $"{sample.Prefix}followers";
+        await Server.CreateDatabaseAsync(name);
+        await Server.ExecuteAsync(await ReadDumpAsync(sample.Release, "followers"), name);
+        return name;
     }
 
     public async Task InitializeAsync()
@@ -68,6 +75,13 @@ public sealed class SampleServer : IAsyncLifetime
     }
 
     public Task DisposeAsync() => _server?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
+    private static async Task<string> ReadDumpAsync(string release, string database)
+    {
+        using var dump = new StreamReader(
+            new GZipStream(File.OpenRead(Sample.PathOf(release, $"{database}.sql.gz")), CompressionMode.Decompress));
+        return await dump.ReadToEndAsync();
+    }
 }
 
 [CollectionDefinition(SampleServer.Name)]

@@ -13,13 +13,30 @@ namespace CasPaxos.Migration.Tests;
 /// <summary>A silo of today with the settings of Samples/Writer.cs, and what it must find.</summary>
 internal sealed class SampleSilo(IHost host, Dictionary<string, string> etags) : IAsyncDisposable
 {
+    public static readonly string Secret = new('s', 64);
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     public IServiceProvider Services => host.Services;
 
     public IRegisterClient Registers => Services.GetRequiredService<IRegisterClient>();
 
-    public static Task<SampleSilo> StartAsync(Sample sample) => StartAsync(sample.Release, sample.Cluster, silo =>
+    public static Task<SampleSilo> StartAsync(Sample sample, Action<ISiloBuilder>? add = null) =>
+        StartAsync(sample.Release, sample.Cluster, silo =>
+        {
+            Configure(silo, sample);
+            add?.Invoke(silo);
+        });
+
+    public static Task<SampleSilo> StartNodeAsync(string release, string node, string dataDirectory) =>
+        StartAsync(release, "node", silo => silo.UseCasPaxosCluster(options =>
+        {
+            options.Nodes.Add(options.Node = node);
+            options.ClusterSecrets.Add(Secret);
+            (options.DataDirectory, options.AllowAnyFileSystem) = (dataDirectory, true);
+        }));
+
+    private static void Configure(ISiloBuilder silo, Sample sample)
     {
         foreach (var slot in Sample.Slots.Skip(sample.Databases))
         {
@@ -57,9 +74,9 @@ internal sealed class SampleSilo(IHost host, Dictionary<string, string> etags) :
         {
             silo.UseCasPaxosReminders();
         }
-    });
+    }
 
-    public static async Task<SampleSilo> StartAsync(string release, string cluster, Action<ISiloBuilder> configure)
+    private static async Task<SampleSilo> StartAsync(string release, string cluster, Action<ISiloBuilder> configure)
     {
         var host = new HostBuilder().UseOrleans(silo => configure(silo
             .Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = "shop")
@@ -121,6 +138,10 @@ internal sealed class SampleSilo(IHost host, Dictionary<string, string> etags) :
         var table = await Services.GetRequiredService<IMembershipTable>().ReadAllAsync(default);
         Assert.Equal(SiloStatus.Dead, table.Members.Single(row => row.Item1.SiloName == "writer").Item1.Status);
     }
+
+    public Task WriteBasketAsync(string customer, string content) => Services
+        .GetRequiredKeyedService<IGrainStorage>("Default")
+        .WriteStateAsync("basket", Customer(customer), new GrainState<string>(content));
 
     public static GrainId Customer(string key) => GrainId.Create("customer", key);
 

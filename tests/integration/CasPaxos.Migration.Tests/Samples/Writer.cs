@@ -1,4 +1,5 @@
-// Writes the samples of one release. make.sh builds it against that release; FIRST is defined for b524865.
+// Writes the samples of one release. make.sh builds it against that release; FIRST is defined for b524865, and
+// FOLLOWERS for releases with projections.
 // Arguments: a connection string without a database, the folder for expected.txt, and a node's data directory.
 using System.Net;
 using System.Net.Sockets;
@@ -18,10 +19,22 @@ using CasPaxos.Coordination;
 using CasPaxos.Grpc;
 using Orleans.GrainDirectory;
 #endif
+#if FOLLOWERS
+using CasPaxos.Migration.Tests;
+using CasPaxos.Orleans.Admin;
+using Microsoft.EntityFrameworkCore;
+#endif
 
 var expected = new List<string>();
 var patience = TimeSpan.FromSeconds(30);
+#if FOLLOWERS
+await using var reports = ReportDb.Open($"{args[0]};Database=followers");
+await reports.Database.EnsureCreatedAsync();
+#endif
 await WriteClusterAsync("postgres", databases: 3);
+#if FOLLOWERS
+await ForgetWithoutSiloAsync();
+#endif
 await WriteClusterAsync("storage", databases: 0);
 #if FIRST
 await WriteClusterAsync("mixed", databases: 2);
@@ -71,6 +84,9 @@ async Task WriteClusterAsync(string cluster, int databases)
 #if !FIRST
             silo.AddCasPaxosGrainDirectory("registers", (CasPaxosGrainDirectoryOptions _) => { });
 #endif
+#if FOLLOWERS
+            ReportDb.AddProjection(silo, reports.Database.GetConnectionString()!, onMapped: _ => { });
+#endif
         }
         else
         {
@@ -93,6 +109,9 @@ async Task WriteClusterAsync(string cluster, int databases)
     {
         await Task.Delay(TimeSpan.FromSeconds(20)); // For a verification.
         await CoordinateAsync(host.Services);
+#if FOLLOWERS
+        await ProjectAsync(host.Services);
+#endif
     }
 #endif
     await host.StopAsync();
@@ -237,5 +256,27 @@ async Task CoordinateAsync(IServiceProvider services)
         ActivationId = new ActivationId(new Guid(7, 0, 0, new byte[8])),
         SiloAddress = services.GetRequiredService<ILocalSiloDetails>().SiloAddress,
     });
+}
+#endif
+
+#if FOLLOWERS
+async Task ProjectAsync(IServiceProvider services)
+{
+    await services.GetRequiredKeyedService<IGrainStorage>("Default")
+        .WriteStateAsync("basket", GrainId.Create("customer", "zoe"), new GrainState<string>("plums"));
+    using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+    while (await reports.Baskets.CountAsync() < 2)
+    {
+        await Task.Delay(100, limit.Token);
+    }
+}
+
+// No silo confirms the notices, so they stay. The projection still has the grain's row.
+async Task ForgetWithoutSiloAsync()
+{
+    await using var cluster = await PostgresCluster.OpenAsync(
+        [.. Enumerable.Range(0, 3).Select(slot => Database("postgres", slot))], new() { AllowSharedServer = true });
+    await new CasPaxosAdmin(cluster, "shop", new() { Timeout = patience })
+        .ForgetAsync(GrainId.Create("customer", "zoe"));
 }
 #endif

@@ -25,6 +25,13 @@ else
     symbol=LATER clusters="postgres storage" libraries="AdoNet Nodes"
 fi
 
+# From 0.5 on, a projection and a mirror follow the cluster "postgres". Both have their tables in one database.
+followers=
+if [ -d "$work/src/CasPaxos.Orleans.Queries" ]; then
+    followers=followers symbol="$symbol;FOLLOWERS" libraries="$libraries Queries"
+    cp "$here/Reports.cs" "$work/writer"
+fi
+
 cp "$here/Writer.cs" "$work/writer"
 cat >"$work/writer/Writer.csproj" <<PROJECT
 <Project Sdk="Microsoft.NET.Sdk.Web">
@@ -35,11 +42,12 @@ cat >"$work/writer/Writer.csproj" <<PROJECT
   </PropertyGroup>
   <ItemGroup>
     $(for one in $libraries; do echo "<ProjectReference Include=\"../src/CasPaxos.Orleans.$one/*.csproj\" />"; done)
+    $([ -z "$followers" ] || echo '<PackageReference Include="Npgsql.EntityFrameworkCore.PostgreSQL" />')
   </ItemGroup>
 </Project>
 PROJECT
 ${BUILD:-dotnet build -c Release} "$work/writer"
-[ $symbol = FIRST ] || ${BUILD:-dotnet build -c Release} "$work/client"
+[ "$symbol" = FIRST ] || ${BUILD:-dotnet build -c Release} "$work/client"
 
 chmod 755 "$run"
 install -d -m 777 "$run/server"
@@ -56,24 +64,34 @@ for cluster in $clusters; do
 done
 
 # Later releases store their addresses, and the socket's folder will never exist again. b524865 cannot use sockets.
-connection="Host=$([ $symbol = FIRST ] && echo 127.0.0.1 || echo "$PGHOST");Port=$PGPORT;Username=postgres"
+connection="Host=$([ "$symbol" = FIRST ] && echo 127.0.0.1 || echo "$PGHOST");Port=$PGPORT;Username=postgres"
 dotnet "$work/writer/bin/Release/net10.0/Writer.dll" "$connection" "$out" "$run/node"
-if [ $symbol != FIRST ]; then
-    caspaxos() {
-        dotnet "$work/client/bin/Release/net10.0/caspaxos-cli.dll" "$@" --allow-shared-server --timeout 60 \
-            --direct "$connection;Database=postgres0" --direct "$connection;Database=postgres1" \
-            --direct "$connection;Database=postgres2"
-    }
+if [ "$symbol" != FIRST ]; then
+    cli=(dotnet "$work/client/bin/Release/net10.0/caspaxos-cli.dll")
+    direct=(--allow-shared-server --timeout 60 --direct "$connection;Database=postgres0"
+        --direct "$connection;Database=postgres1" --direct "$connection;Database=postgres2")
+    caspaxos() { "${cli[@]}" "$@" "${direct[@]}"; }
     caspaxos cluster readdress --slot 0 --to "$connection;Database=postgres0" # Writes the configuration register.
     caspaxos export "$out/export"
     tar czf "$out/node.tar.gz" -C "$run/node" .
 fi
 
-for cluster in $clusters; do
-    for slot in 0 1 2; do
-        # Lines that begin with a backslash are commands for psql.
-        "$programs/pg_dump" --inserts --no-owner "$cluster$slot" | grep -v '^\\' | gzip -9n >"$out/$cluster$slot.sql.gz"
+if [ -n "$followers" ]; then
+    "$programs/psql" -q -f "$work/bench/orleans/reminders.sql" -f "$work/sql/orleans-storage/postgresql.sql" followers
+    : >"$run/mirror.log"
+    timeout 120 "${cli[@]}" mirror-adonet --to "$connection;Database=followers" --service-id shop "${direct[@]}" \
+        >>"$run/mirror.log" 2>&1 &
+    until grep -q 'Current\..* Failed keys: 0\.' "$run/mirror.log"; do
+        kill -0 $! || { cat "$run/mirror.log" >&2 && exit 1; }
+        sleep 1
     done
+    kill $!
+    wait $! || true
+fi
+
+for database in $(for cluster in $clusters; do echo "$cluster"{0..2}; done) $followers; do
+    # Lines that begin with a backslash are commands for psql.
+    "$programs/pg_dump" --inserts --no-owner "$database" | grep -v '^\\' | gzip -9n >"$out/$database.sql.gz"
 done
 
 # FormatTests compares these numbers with those of today's code.
