@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Runs every command block of every page, with the values of this machine.</summary>
+/// <summary>
+/// Runs every command block of every page, with the values of this machine. The pages of the releases run on today's
+/// build too, with the same results.
+/// </summary>
 [Collection(OneAtATime)]
 [UnsupportedOSPlatform("windows")]
 public sealed class CommandTests(ITestOutputHelper output)
@@ -15,29 +18,14 @@ public sealed class CommandTests(ITestOutputHelper output)
     /// </summary>
     internal const string OneAtATime = "clusters";
 
-    /// <summary>The blocks that cannot run here, and the reasons.</summary>
+    /// <summary>A part of each block that cannot run here, and the reason.</summary>
     private static readonly Dictionary<string, string> NotRun = new()
     {
-        [
-            """
-            ./demo.sh    # kills silos and deletes a file under load, and checks every answer
-            ./test.sh    # about 25 minutes: builds everything and tests every feature
-            """
-        ] = "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
-        [
-            """
-            caspaxos check production --nodes https://node0:7070 --cluster-id shop \
-              --secret-file /run/secrets/client --token-file /run/secrets/ops \
-              --tls-ca /etc/tls/ca.crt --tls-certificate /etc/tls/ops.pem --tls-host silo.example
-            """
-        ] = "passes only on separate machines; ProductionCommandTests runs it on one",
-        [
-            """
-            export CASPAXOS_DIRECT=http://db0:7070 CASPAXOS_SECRET=…
-            caspaxos mirror-adonet --to "Host=pg;Database=orleans" --service-id shop
-            """
-        ] = "never ends by itself; RoundTripTests runs it with all steps of its page",
-        ["dotnet run -c Release --project samples/Bank.Check"] = "is a part of ./test.sh by itself",
+        ["./demo.sh "] =
+            "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
+        ["caspaxos check production"] = "passes only on separate machines; ProductionCommandTests runs it on one",
+        ["caspaxos mirror-adonet"] = "never ends by itself; RoundTripTests runs it with all steps of its page",
+        ["--project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
 
     /// <summary>The blocks that run until Ctrl-C, and the text that they print when they are ready.</summary>
@@ -77,21 +65,42 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["restore /backups/salvaged"] = ["pears"],
     };
 
-    public static TheoryData<string> Pages =>
-    [
-        .. CommandBlock.Pages.Except([TutorialTests.Page, .. CommandBlock.Drill.Skip(1)])
-            .Where(page => CommandBlock.OfPage(page).Count > 0),
-    ];
+    /// <summary>
+    /// A page is left out if the same page of another manual begins with all its commands. Single blocks cannot be
+    /// left out, because each needs what the ones before have done.
+    /// </summary>
+    public static TheoryData<string, string> Pages
+    {
+        get
+        {
+            var (pages, covered) = (new TheoryData<string, string>(), new List<(string Page, string Script)>());
+            foreach (var manual in Manual.All)
+            {
+                foreach (var page in manual.Pages.Except([TutorialTests.Page, .. CommandBlock.Drill.Skip(1)]))
+                {
+                    var script = string.Concat(ListRunnable(manual, page).Select(block => $"{block.Text}\0"));
+                    if (script != "" && !covered.Exists(
+                        other => other.Page == page && other.Script.StartsWith(script, StringComparison.Ordinal)))
+                    {
+                        covered.Add((page, script));
+                        pages.Add(page, manual.Name);
+                    }
+                }
+            }
+
+            return pages;
+        }
+    }
 
     [SkippableTheory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(Pages))]
-    public async Task Every_command_block_of_a_page_does_what_the_page_says(string page)
+    public async Task Every_command_block_of_a_page_does_what_the_page_says(string page, string manual)
     {
         Skip.If(PageReader.NeedsPostgres(page) && PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await using var reader = await PageReader.OfAsync(page);
 
-        foreach (var block in CommandBlock.From(page).Where(block => !NotRun.ContainsKey(block.Text)))
+        foreach (var block in ListRunnable(Manual.Named(manual), page))
         {
             await reader.PrepareAsync(block);
             var text = reader.Fill(block);
@@ -104,7 +113,7 @@ public sealed class CommandTests(ITestOutputHelper output)
             var clock = Stopwatch.StartNew();
             var (exitCode, printed) = await reader.Shell.RunAsync(text);
             output.WriteLine($"{clock.Elapsed.TotalSeconds,5:N1} s  {block.Text.Split('\n')[0]}");
-            var report = $"{block.Page}:{block.Line} ended with {exitCode}:\n{text}\n\n{printed}";
+            var report = $"{block.Page}:{block.Line} of {manual} ended with {exitCode}:\n{text}\n\n{printed}";
             Assert.True(exitCode == 0, report);
             var awaited = Prints.Where(one => block.Text.Contains(one.Key, StringComparison.Ordinal))
                 .SelectMany(one => one.Value);
@@ -112,15 +121,19 @@ public sealed class CommandTests(ITestOutputHelper output)
         }
 
         Assert.All(await reader.Shell.InterruptAsync(), exitCode => Assert.Equal(0, exitCode));
-        Assert.Equal([], reader.Unused);
+        var written = string.Concat(Manual.All.SelectMany(one => one.BlocksFrom(page)).Select(block => block.Text));
+        Assert.Equal([], reader.Placeholders.Where(one => !written.Contains(one, StringComparison.Ordinal)));
     }
 
     [Fact]
     public void The_lists_name_only_blocks_that_are_there()
     {
-        var texts = CommandBlock.Pages.SelectMany(CommandBlock.OfPage).Select(block => block.Text).ToList();
+        var texts = Manual.All.SelectMany(one => one.Pages.SelectMany(one.BlocksOf)).Select(one => one.Text).ToList();
 
-        Assert.Equal([], NotRun.Keys.Concat(UntilInterrupted.Keys).Except(texts));
-        Assert.Equal([], Prints.Keys.Where(part => !texts.Exists(text => text.Contains(part))));
+        Assert.Equal([], UntilInterrupted.Keys.Except(texts));
+        Assert.Equal([], Prints.Keys.Concat(NotRun.Keys).Where(part => !texts.Exists(text => text.Contains(part))));
     }
+
+    private static IEnumerable<CommandBlock> ListRunnable(Manual manual, string page) => manual.BlocksFrom(page)
+        .Where(block => !NotRun.Keys.Any(part => block.Text.Contains(part, StringComparison.Ordinal)));
 }

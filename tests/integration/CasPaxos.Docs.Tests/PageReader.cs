@@ -15,7 +15,6 @@ namespace CasPaxos.Docs.Tests;
 internal sealed class PageReader : IAsyncDisposable
 {
     private readonly List<Filling> _fillings;
-    private readonly HashSet<Filling> _used = [];
     private readonly IAsyncDisposable? _servers;
 
     private PageReader(PageShell shell, List<Filling> fillings, IAsyncDisposable? servers = null) =>
@@ -26,8 +25,8 @@ internal sealed class PageReader : IAsyncDisposable
 
     public PageShell Shell { get; }
 
-    /// <summary>The replacements that no block has used. If there are any, the page has changed.</summary>
-    public IEnumerable<string> Unused => _fillings.Except(_used).Select(filling => filling.Written);
+    /// <summary>The texts that it replaces, in today's page or in that of a release.</summary>
+    public IEnumerable<string> Placeholders => _fillings.Select(filling => filling.Written);
 
     /// <summary>True for a page whose commands need PostgreSQL.</summary>
     public static bool NeedsPostgres(string page) =>
@@ -62,10 +61,10 @@ internal sealed class PageReader : IAsyncDisposable
         foreach (var filling in _fillings.Where(filling => text.Contains(filling.Written, StringComparison.Ordinal)))
         {
             text = text.Replace(filling.Written, filling.Here(), StringComparison.Ordinal);
-            _used.Add(filling);
         }
 
         Assert.DoesNotContain("…", text); // A placeholder without a replacement.
+        Assert.DoesNotMatch(@"s3://|\b(db|new|node|silo)\d:\d", text); // No command may leave this machine.
         return text;
     }
 

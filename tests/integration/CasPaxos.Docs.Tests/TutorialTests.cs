@@ -33,18 +33,26 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
     private readonly Dictionary<string, string> _ports = Ports.ToDictionary(
         written => written, written => $"{written.TrimEnd([.. "0123456789"])}{FreePorts.NextTen() / 10}");
 
-    [Fact]
+    /// <summary>The tutorial of a release runs too, unless another one has the same commands and files.</summary>
+    public static TheoryData<string> Manuals =>
+    [
+        .. Manual.All.DistinctBy(manual => string.Join('\0', manual.BlocksOf(Page).Select(block => block.Text)
+            .Concat(SourceFile().Matches(manual.Texts[Page]).Select(file => file.Value)))).Select(one => one.Name),
+    ];
+
+    [Theory]
     [Trait("Category", "Slow")]
-    public async Task A_new_user_gets_from_the_packages_to_a_backup_of_a_cluster_that_has_lost_a_node()
+    [MemberData(nameof(Manuals))]
+    public async Task A_new_user_gets_from_the_packages_to_a_backup_of_a_cluster_that_has_lost_a_node(string manual)
     {
         await using var shell = await NewUserAsync();
         var shop = Path.Combine(shell.Folder.FullName, "shop");
-        var (blocks, seen) = (CommandBlock.OfPage(Page), new List<string>());
+        var (blocks, seen) = (Manual.Named(manual).BlocksOf(Page), new List<string>());
         Assert.Equal(Pack, blocks[0].Text);
 
         foreach (var block in blocks.Skip(1))
         {
-            await PrepareAsync(block, shop);
+            await PrepareAsync(Manual.Named(manual), block, shop);
             var (exitCode, printed) = await shell.RunAsync(Fill(block.Text), TimeSpan.FromMinutes(10));
             output.WriteLine($"{block.Text}\n{printed}");
             Assert.True(exitCode == 0, $"{Page}:{block.Line} ended with {exitCode}:\n{printed}\n{Logs(shop)}");
@@ -79,11 +87,11 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
     }
 
     /// <summary>Does what the page asks for between the previous block and this one.</summary>
-    private async Task PrepareAsync(CommandBlock block, string shop)
+    private async Task PrepareAsync(Manual manual, CommandBlock block, string shop)
     {
         if (block.Text.Contains("dotnet build"))
         {
-            foreach (Match file in SourceFile().Matches(await File.ReadAllTextAsync(Checkout.PathOf(Page))))
+            foreach (Match file in SourceFile().Matches(manual.Texts[Page]))
             {
                 await File.WriteAllTextAsync(Path.Combine(shop, file.Groups["name"].Value), file.Groups["code"].Value);
             }

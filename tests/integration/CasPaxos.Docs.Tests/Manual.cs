@@ -1,0 +1,84 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Text.RegularExpressions;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Docs.Tests;
+
+/// <summary>The pages of this checkout, or those that scripts/released-manual.sh has saved of a release.</summary>
+/// <param name="Name">The commit of the release, or <c>today</c>.</param>
+/// <param name="Texts">The text of each page, by its path in the checkout.</param>
+internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, string> Texts)
+{
+    public static Manual Today { get; } = new("today", CommandBlock.Pages
+        .Concat(References.Product.Packages.Select(package => $"src/{package}/README.md"))
+        .ToDictionary(page => page, page => File.ReadAllText(Checkout.PathOf(page))));
+
+    public static IReadOnlyList<Manual> Released { get; } =
+        [.. Directory.GetFiles(Checkout.PathOf("compatibility", "manuals")).Order(StringComparer.Ordinal).Select(Read)];
+
+    /// <summary>Today's manual comes first.</summary>
+    public static IReadOnlyList<Manual> All { get; } = [Today, .. Released];
+
+    /// <summary>Leaves out the readmes of packages and deployments, which need feeds and other machines.</summary>
+    public IEnumerable<string> Pages => Texts.Keys
+        .Where(page => page is "README.md" or "samples/README.md" || page.StartsWith("docs/", StringComparison.Ordinal))
+        .Order(StringComparer.Ordinal);
+
+    /// <summary>The whole programs. The name of each is its page and its number among that page's programs.</summary>
+    public IEnumerable<(string Name, string Text)> Programs => Texts.Keys.Order(StringComparer.Ordinal).SelectMany(
+        page => ExamplesOf(page).Where(IsProgram).Select((text, index) => ($"{page} {index + 1}", text)));
+
+    /// <summary>The first programs of some pages, with the later examples that use their variables.</summary>
+    public IEnumerable<(string Name, string Text)> ContinuedPrograms =>
+    [
+        ("docs/coordination.md", string.Concat(ExamplesOf("docs/coordination.md"))),
+        Continue("docs/registers.md"),
+        Continue("docs/grain-storage.md"),
+    ];
+
+    public static bool IsProgram(string example) => Using().IsMatch(example);
+
+    public static Manual Named(string name) => All.Single(manual => manual.Name == name);
+
+    /// <summary>The blocks of a page, in their order; none if this manual lacks the page.</summary>
+    public IReadOnlyList<CommandBlock> BlocksOf(string page) =>
+        CommandBlock.Find(page, Texts.GetValueOrDefault(page, "").Split('\n'));
+
+    /// <summary>The blocks that one reader types who begins with this page.</summary>
+    public IEnumerable<CommandBlock> BlocksFrom(string page) =>
+        page == CommandBlock.Drill[0] ? CommandBlock.Drill.SelectMany(BlocksOf) : BlocksOf(page);
+
+    public List<string> ExamplesOf(string page) =>
+        [.. Example().Matches(Texts[page]).Select(match => match.Groups["code"].Value)];
+
+    private (string Name, string Text) Continue(string page)
+    {
+        const string End = "await host.StopAsync();";
+        var further = Example().Matches(Texts[page]).Where(example => example.Groups["continues"].Success)
+            .Select(example => $"{{\n{example.Groups["code"]}}}\n");
+        return (page, ExamplesOf(page)[0].Replace(End, string.Concat(further) + End));
+    }
+
+    private static Manual Read(string archive)
+    {
+        var texts = new Dictionary<string, string>();
+        using var reader = new TarReader(new GZipStream(File.OpenRead(archive), CompressionMode.Decompress));
+        while (reader.GetNextEntry() is { } entry)
+        {
+            if (entry is { EntryType: TarEntryType.RegularFile, DataStream: { } content })
+            {
+                using var text = new StreamReader(content, leaveOpen: true);
+                texts[entry.Name] = text.ReadToEnd();
+            }
+        }
+
+        return new(Path.GetFileName(archive).Split('.')[0], texts);
+    }
+
+    [GeneratedRegex(@"(?<continues><!-- continues -->\n)?```csharp\n(?<code>.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Example();
+
+    [GeneratedRegex(@"\A(#pragma .*\n+)*using [\w.]+;")]
+    private static partial Regex Using();
+}
