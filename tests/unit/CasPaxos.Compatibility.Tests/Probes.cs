@@ -110,8 +110,9 @@ internal sealed class Probes
         {
             Add(name, $"{name} M() => ({Declare(invoke.Parameters)}) => default({Name(invoke.ReturnType)})!;");
         }
-        else if (type.TypeKind == TypeKind.Interface)
+        else if (type.TypeKind == TypeKind.Interface && type.GetMembers().All(IsPublic))
         {
+            // No application can implement an interface with an internal member.
             var members = type.AllInterfaces.Prepend(type).SelectMany(one => one.GetMembers()).Select(Implement);
             Add(name, string.Concat(members), bases: $" : {name}");
         }
@@ -165,11 +166,13 @@ internal sealed class Probes
         }
 
         var (owner, assignment) = (Name(type), $"{property.Name} = value");
-        var defaults = type.InstanceConstructors.Where(IsPublic).Take(1).SelectMany(first => first.Parameters)
+        var made = TypesIn(type.ContainingNamespace).Prepend(type).FirstOrDefault(
+            one => !one.IsAbstract && new[] { one, one.BaseType }.Contains(type, SymbolEqualityComparer.Default), type);
+        var defaults = made.InstanceConstructors.Where(IsPublic).Take(1).SelectMany(first => first.Parameters)
             .Select(one => $"default({Name(one.Type)})!");
         var code = !setter.IsInitOnly ? $"it.{assignment}"
             : type.IsRecord || type.IsValueType ? $"_ = it with {{ {assignment} }}"
-            : $"_ = new {owner}({string.Join(", ", defaults)}) {Initializer(type, property)}";
+            : $"_ = new {Name(made)}({string.Join(", ", defaults)}) {Initializer(type, property)}";
         Add($"{owner}.{property.Name}", $"void M({owner} it, {Name(property.Type)} value) => {code};");
     }
 
