@@ -44,13 +44,13 @@ internal static class UnknownKeys
         }
 
         var known = SettingsBinder.KeysOf(type).ToList();
-        var isNarrow = !string.IsNullOrWhiteSpace(rule[kind.Narrowing]);
         foreach (var key in rule.GetChildren().Where(key => SettingsBinder.Find(type, key.Key) is null))
         {
-            if (!IsComment(key.Key) && Hint(key.Key, known) is var hint && (hint.Length > 0 || !isNarrow))
+            if (!IsComment(key.Key) && MayNarrow(key, rule, kind.Narrowing, known))
             {
                 throw new OrleansConfigurationException(
-                    $"{key.Path} is not a setting.{hint} {Danger} A rule has the keys {string.Join(", ", known)}.");
+                    $"{key.Path} is not a setting.{Hint(key.Key, known)} {Danger} A rule has the keys " +
+                    $"{string.Join(", ", known)}. If it is a note, begin its name with _.");
             }
         }
     }
@@ -66,19 +66,46 @@ internal static class UnknownKeys
         }
 
         var isElsewhere = rules is not null && SettingsBinder.Find(type, meant) is null;
+        if (isElsewhere ? IsShared(key, type, rules!) : meant is Access or ExpiryRules && !key.GetChildren().Any())
+        {
+            return;
+        }
+
         SettingsWarnings.AddRefusal(
             options,
             $"{key.Path} is not a setting. Did you mean {(isElsewhere ? rules!.Place : meant)}? {Danger} {Remedy}",
-            applies: () => isElsewhere || IsUnprotected(options, meant));
+            applies: () => isElsewhere || IsUnprotected(options, meant, key.Value));
     }
 
-    private static bool IsUnprotected(object options, string meant)
+    private static bool MayNarrow(
+        IConfigurationSection key, IConfigurationSection rule, string narrowing, List<string> known)
+    {
+        // A misspelt key may be meant to override the right one from another source. A rule's name allows nothing.
+        if (FindMisspelt(key.Key, known) is not (null or "Name"))
+        {
+            return true;
+        }
+
+        // Only the key that narrows matters here. DisplayName and TokenOwner resemble settings too, but are notes.
+        var isSimilar = FindSimilar(key.Key, [narrowing]) is not null;
+        return string.IsNullOrWhiteSpace(rule[narrowing])
+            ? RuleKeys.Restricts(key) || (isSimilar && (key.Value is null || RuleKeys.IsName(key.Value.Trim())))
+            : isSimilar && RuleKeys.Restricts(key);
+    }
+
+    /// <summary>True if the rules are in their right place, which other options read too.</summary>
+    private static bool IsShared(IConfigurationSection key, Type options, RuleList rules) =>
+        key.Path.Equals(rules.Place, StringComparison.OrdinalIgnoreCase)
+        || (rules.Name == ExpiryRules && key.Key.Equals(ExpiryRules, StringComparison.OrdinalIgnoreCase)
+            && SettingsBinder.Find(options, "ConnectionStrings") is not null);
+
+    private static bool IsUnprotected(object options, string meant, string? value)
     {
         return meant switch
         {
             Access => ValueOf(options, Access) is IList { Count: 0 }, // Without a rule, everybody may do everything.
             ExpiryRules => ValueOf(options, ExpiryRules) is IList { Count: > 0 } || !IsDefault("ExpireAfter"),
-            _ => Protective.Contains(meant) && IsDefault(meant),
+            _ => Protective.Contains(meant) && IsDefault(meant) && value?.Trim() != $"{ValueOf(options, meant)}",
         };
 
         bool IsDefault(string name) =>
@@ -90,7 +117,8 @@ internal static class UnknownKeys
 
     /// <summary>People also switch a key off in this way, since JSON has no comments.</summary>
     private static bool IsComment(string key) =>
-        key is ['/' or '#' or '_' or '$', ..] || Comments.Contains(key, StringComparer.OrdinalIgnoreCase);
+        key is ['/' or '#' or '_' or '$', ..]
+        || Array.Exists(Comments, word => key.EndsWith(word, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Allows one slip for every three letters, and three at most.</summary>
     private static string? FindMisspelt(string key, IEnumerable<string> known) =>

@@ -1,0 +1,41 @@
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Configuration;
+
+namespace CasPaxos.Orleans.Validation;
+
+/// <summary>Tells a note in a rule, such as Owner, from a key that is meant to restrict the rule.</summary>
+internal static partial class RuleKeys
+{
+    /// <summary>
+    /// True if a key that resembles no setting still reads like a restriction: another word for the keys that the rule
+    /// covers, a value that looks like their prefix, or a switch that turns the rule off.
+    /// </summary>
+    public static bool Restricts(IConfigurationSection key)
+    {
+        var name = string.Concat(key.Key.Where(char.IsLetterOrDigit));
+        var values = key.AsEnumerable().Select(static one => one.Value?.Trim()).OfType<string>();
+        return values.Any(value => value.ToUpperInvariant() switch
+        {
+            "TRUE" or "YES" or "ON" or "1" when Off().IsMatch(name) => true,
+            "FALSE" or "NO" or "OFF" or "0" when On().IsMatch(name) => true,
+            _ => IsName(value) && (Extent().IsMatch(name) || value[^1] is '/' or '*'),
+        });
+    }
+
+    /// <summary>False for a sentence or a link, which only a note has.</summary>
+    public static bool IsName(string value) =>
+        value is not "" && !value.Any(char.IsWhiteSpace) && !value.Contains("://", StringComparison.Ordinal);
+
+    [GeneratedRegex(
+        "^(key|grain|state|register)?"
+        + "(scope|path|key|namespace|space|folder|root|pattern|filter|match|register|resource|storage)(e?s)?$"
+        + "|^(grainid|only|except|exclu|inclu|den[yi]|allow|restrict|limit|startswith)",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Extent();
+
+    [GeneratedRegex("^(is)?(disabled?|inactive|readonly|dryrun|revoked)$", RegexOptions.IgnoreCase)]
+    private static partial Regex Off();
+
+    [GeneratedRegex("^(is)?(enabled?|active)$", RegexOptions.IgnoreCase)]
+    private static partial Regex On();
+}
