@@ -26,9 +26,9 @@ internal static class GrainOptions
         };
 
     /// <summary>Says which grain was found for a number.</summary>
-    public static void NoteNumber(CommandContext context, GrainSelector? grains)
+    public static void NoteNumber(CommandContext context, GrainSelector? grains, SelectedGrain? found)
     {
-        if (grains?.ExplainNumber() is [_, ..] note)
+        if (found is not null && grains?.ExplainNumber(found) is [_, ..] note)
         {
             context.Printer.Note(note.TrimEnd());
         }

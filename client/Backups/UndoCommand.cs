@@ -78,7 +78,7 @@ internal static class UndoCommand
             AcceptsOtherCluster = context.Get(OtherCluster),
         };
         var file = await undo.PlanAsync(ExportSource.Read(context), context.Get(Apply), context.Token);
-        GrainOptions.NoteNumber(context, target.Grains);
+        GrainOptions.NoteNumber(context, target.Grains, undo.Plan.Owner);
 
         // Deletions come last, where they are seen even among thousands of changes.
         foreach (var change in undo.Plan.Changes.Where(_ => !context.Printer.Json).OrderBy(static one => one.Action))

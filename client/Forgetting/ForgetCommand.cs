@@ -3,6 +3,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
 
 namespace CasPaxos.Client;
@@ -49,6 +50,7 @@ internal static class ForgetCommand
         {
             try
             {
+                await RememberAsync(service.Client, owner, report, context.Token);
                 report = await ForgetSearch.Prepare([service.Client], owner).ApplyAsync(
                     () => new Deactivation(service.Client).RunAsync(owner, context.Token), context.Token);
             }
@@ -59,15 +61,24 @@ internal static class ForgetCommand
         }
 
         var purges = context.Get(Apply) && context.Get(Purge);
-        if (report.Changes.Count == 0)
+        var isAbsent = report.Changes.Count == 0;
+        if (isAbsent && !purges)
         {
-            // An earlier run may have deleted everything, and have ended during its purge.
-            context.Printer.Note(purges
-                ? $"{search.ExplainAbsence()} The purge runs nevertheless."
-                : throw new CommandFailedException(ExitCodes.Absent, search.ExplainAbsence()));
+            throw new CommandFailedException(ExitCodes.Absent, search.ExplainAbsence());
         }
 
-        GrainOptions.NoteNumber(context, selector);
+        // An earlier run may have deleted everything, and have ended during its purge.
+        if (isAbsent && await search.FindDeletedAsync(context.Token) is { } deleted)
+        {
+            (owner, isAbsent) = (deleted, false);
+            context.Printer.Note($"The data of {ShellText.Escape($"{owner}")} was deleted before. The purge follows.");
+        }
+        else if (isAbsent)
+        {
+            context.Printer.Note($"{search.ExplainAbsence()} The purge runs nevertheless.");
+        }
+
+        GrainOptions.NoteNumber(context, search.Selector, owner);
         foreach (var change in report.Changes.Where(one => !context.Printer.Json && one.Action != ForgetAction.None))
         {
             context.Printer.Line($"{Job.NameOf(change.Action)}\t{ShellText.Escape($"{owner}, {change.What}")}" +
@@ -75,8 +86,15 @@ internal static class ForgetCommand
         }
 
         var purge = purges ? await PurgeCommand.RunAsync(context, service.Client) : null;
-        return Report(context, owner, report, purge, backups);
+        return Report(context, owner, report, purge, backups, isAbsent);
     }
+
+    /// <summary>Comes before the deletion, because the command may be killed. A misspelt name is not kept.</summary>
+    private static Task RememberAsync(
+        RegisterClient registers, SelectedGrain grain, ForgetReport preview, CancellationToken stop) =>
+        preview.Changes.Exists(static change => change.Stored is not null)
+            ? ForgottenNames.AddAsync(registers, grain, stop)
+            : Task.CompletedTask;
 
     private static string? Summarize(ForgetChange change) =>
         change.Stored is not { } value ? null
@@ -89,7 +107,8 @@ internal static class ForgetCommand
         SelectedGrain? owner,
         ForgetReport report,
         List<string>? purge,
-        BackupRetention? backups)
+        BackupRetention? backups,
+        bool isAbsent)
     {
         var isApplied = context.Get(Apply);
         List<string> remains = [.. report.Remains, .. purge ?? []];
@@ -97,7 +116,7 @@ internal static class ForgetCommand
             $"{Count(ForgetAction.None):N0} had a marker already.";
         return context.Finish(
             isApplied && remains.Count > 0 ? ExitCodes.Problems
-            : report.Changes.Count == 0 ? ExitCodes.Absent
+            : isAbsent ? ExitCodes.Absent
             : ExitCodes.Applied,
             new
             {
@@ -113,7 +132,7 @@ internal static class ForgetCommand
             [
                 .. remains.Select(static text => $"REMAINS: {ShellText.Escape(text)}"),
                 backups?.ToString() ?? "Backup files keep the data until they are deleted.",
-                report.Changes.Count == 0 ? "Nothing was deleted, because no such grain has stored anything."
+                isAbsent ? "Nothing was deleted, because no such grain has stored anything."
                 : isApplied
                     ? $"Registers: {numbers} {PurgeCommand.Conclude(purge)}"
                     : $"Nothing was changed. With {owner!.ToOptions()} --apply" +

@@ -1,14 +1,19 @@
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Records;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Orleans.Forgetting;
 
 /// <summary>Finds the grain that an operator wants to forget. It changes nothing.</summary>
-internal sealed class ForgetSearch(IRegisterClient registers, GrainSelector selector, string? serviceId)
+internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named, string? serviceId)
 {
     private readonly Dictionary<SelectedGrain, ForgetReport> _previews = [];
+    private readonly GrainEvidence _evidence = new();
     private List<StoredService> _services = [];
+
+    public GrainSelector Selector => field ??= named.With(_evidence);
 
     public static Forget Prepare(IEnumerable<IRegisterClient> clusters, SelectedGrain grain) => new(
         [.. clusters.Select(cluster => new ForgetPlan(cluster, new GrainKeys(grain.Service, grain.Id)))],
@@ -23,13 +28,9 @@ internal sealed class ForgetSearch(IRegisterClient registers, GrainSelector sele
     /// <exception cref="AdminException">The grain is not clear, or cannot be forgotten now.</exception>
     public async Task<(SelectedGrain? Grain, ForgetReport Preview)> FindAsync(bool deletes, CancellationToken stop)
     {
-        if (deletes)
-        {
-            selector.RequireNoNumber(grain: null);
-        }
-
         var stored = new StoredGrains(registers);
         _services = await stored.ListServicesAsync(serviceId, stop);
+        await _evidence.ReadAsync(registers, Selector, _services, stop);
         await PreviewAsync(stop);
         if (!ListStored().Any())
         {
@@ -37,20 +38,76 @@ internal sealed class ForgetSearch(IRegisterClient registers, GrainSelector sele
             await PreviewAsync(stop);
         }
 
-        // Without a register, a grain may still be active, or have states in the source of a move.
-        var named = _previews.Keys.Where(selector.Names).ToList();
-        var unstored = named.Where(grain => named.Count == 1 || _previews[grain].Changes.Count > 0);
-        var meant = selector.Choose(ListStored(), deletes)
-            ?? selector.Choose(unstored.Select(static grain => (grain, false)), deletes);
-        if (deletes)
-        {
-            selector.RequireNoNumber(meant);
-        }
+        RequireNoNumber(deletes ? ListStored().Select(static one => one.Grain) : []);
 
+        // Without a register, a grain may still be active, or have states in the source of a move.
+        var spelt = _previews.Keys.Where(Selector.Names).ToList();
+        var unstored = spelt.Where(grain =>
+            _previews[grain].Changes.Count > 0 || (spelt.Count == 1 && Selector.ExplainNumber(grain) is ""));
+        var meant = Selector.Choose(ListStored(), deletes)
+            ?? Selector.Choose(unstored.Select(static grain => (grain, false)), deletes);
+        RequireNoNumber(deletes && meant is not null ? [meant] : []);
         return (meant, meant is null ? new([], []) : _previews[meant]);
     }
 
+    /// <summary>Tells a repeated run from a misspelt name, after <see cref="FindAsync"/> has found no data.</summary>
+    /// <returns>The grain, if its data is known to have been deleted; otherwise null.</returns>
+    public async Task<SelectedGrain?> FindDeletedAsync(CancellationToken stop)
+    {
+        // A service that has no data left, and keeps its membership elsewhere, is not among the stored ones.
+        var names = (await ForgottenNames.In(registers).ReadAsync(stop)).Value?.Names ?? [];
+        var services = names.Select(static name => name.Service).Distinct().Where(id => (serviceId ?? id) == id);
+        return _previews.Keys.Concat(services.SelectMany(id => Selector.ListCandidates(id, [])))
+            .Where(IsMeant).FirstOrDefault(grain => names.Contains(ForgottenName.Of(grain)))
+            ?? await _previews.Keys.Where(IsMeant).ToAsyncEnumerable().FirstOrDefaultAsync(HasTombstoneAsync, stop);
+
+        // Neither reading of a number has data, so the deletion of either one will do.
+        bool IsMeant(SelectedGrain grain) => Selector.Names(grain) || Selector.ExplainNumber(grain) is not "";
+    }
+
     public string ExplainAbsence() => $"No such grain has stored anything. {StoredGrains.DescribeTypes(_services)}";
+
+    /// <summary>A read of a register that never existed can leave a tombstone too, but that has no version.</summary>
+    private static bool WasDeleted(ScannedRow row)
+    {
+        try
+        {
+            return !row.AcceptedBallot.IsZero
+                && RecordCodec.DecodeHead(row.Value.Span) is { IsTombstone: true, Position.Version: > 0 };
+        }
+        catch (RecordFormatException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>A deletion cannot be taken back, so the stored data must not decide which integer is meant.</summary>
+    private void RequireNoNumber(IEnumerable<SelectedGrain> grains)
+    {
+        if (grains.Select(Selector.ExplainNumber).FirstOrDefault(static text => text is not "") is { } doubt)
+        {
+            throw AdminException.Invalid(
+                $"Nothing was deleted, because the key can mean two grains. {doubt}Name the grain as Orleans " +
+                "writes it, and add --exact. Without --apply, the command shows what it would delete.");
+        }
+    }
+
+    /// <summary>Finds what the API, an earlier release or the grain itself has deleted lately.</summary>
+    private async ValueTask<bool> HasTombstoneAsync(SelectedGrain grain, CancellationToken stop)
+    {
+        var keys = new GrainKeys(grain.Service, grain.Id);
+        foreach (var prefix in keys.PrefixesIn(_services.First(service => service.Id == grain.Service)))
+        {
+            var page = await registers.Lister.ScanAsync(new(prefix), awaited: default, isPatient: false, stop);
+            if (page.Rows.Any(rows => keys.KindOf(rows.Key.Text) is not (null or GrainKeyKind.Hashed)
+                && rows.Any(static found => WasDeleted(found.Row))))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private IEnumerable<(SelectedGrain Grain, bool IsJournal)> ListStored() =>
         from preview in _previews
@@ -60,7 +117,7 @@ internal sealed class ForgetSearch(IRegisterClient registers, GrainSelector sele
 
     private async Task PreviewAsync(CancellationToken stop)
     {
-        foreach (var grain in _services.SelectMany(service => selector.ListCandidates(service.Id, service.Types))
+        foreach (var grain in _services.SelectMany(service => Selector.ListCandidates(service.Id, service.Types))
             .Where(grain => !_previews.ContainsKey(grain)))
         {
             _previews[grain] = await Prepare([registers], grain).PreviewAsync(stop);

@@ -29,7 +29,7 @@ internal sealed record SelectedGrain(string Service, GrainType Type, IdSpan? Key
 
 /// <summary>
 /// Reads how an operator names a grain or a type. A text may fit several grains. Then all may be shown, but none may be
-/// changed (rules 50 and 52). Pure.
+/// changed (rules 50 and 52). It reads nothing itself: see <see cref="GrainEvidence"/>.
 /// </summary>
 internal sealed class GrainSelector
 {
@@ -40,6 +40,11 @@ internal sealed class GrainSelector
         (_readings, IsWholeType) = (readings, isWholeType);
 
     public bool IsWholeType { get; }
+
+    /// <summary>True if the key may be an integer that Orleans writes in other digits.</summary>
+    public bool HasNumber => Array.Exists(_readings, static reading => reading.Hexadecimal is not null);
+
+    private GrainEvidence Evidence { get; init; } = new();
 
     public static GrainSelector Of(GrainId grain) => new([new([grain.Type], [grain.Key])], isWholeType: false);
 
@@ -72,6 +77,9 @@ internal sealed class GrainSelector
             : throw AdminException.Invalid(
                 $"--grain-type is '{ShellText.Escape(text)}', but must be a type, such as ledger.{Explain(notation)}");
 
+    /// <summary>Returns a selector that leaves out what the evidence excludes, also what it learns later.</summary>
+    public GrainSelector With(GrainEvidence evidence) => new(_readings, IsWholeType) { Evidence = evidence };
+
     /// <summary>Returns what the text may mean, whether or not these grains have stored anything.</summary>
     /// <param name="service">The service id.</param>
     /// <param name="storedTypes">Needed for generic types, and for other names that the text does not spell.</param>
@@ -79,13 +87,12 @@ internal sealed class GrainSelector
         _readings[0].Types.Union(storedTypes).SelectMany(type => ListCandidates(service, type));
 
     /// <summary>Does the same within one type.</summary>
-    public IEnumerable<SelectedGrain> ListCandidates(string service, GrainType type) => _readings
-        .Where(reading => reading.Fits(type))
+    public IEnumerable<SelectedGrain> ListCandidates(string service, GrainType type) => ReadingsOf(service, type)
         .SelectMany(static reading => reading.SimilarKeys.Concat(reading.Keys))
         .Select(key => new SelectedGrain(service, type, IsWholeType ? null : key)).Distinct();
 
     /// <summary>False for a candidate that only resembles the text.</summary>
-    public bool Names(SelectedGrain grain) => _readings.Any(reading =>
+    public bool Names(SelectedGrain grain) => ReadingsOf(grain.Service, grain.Type).Any(reading =>
         reading.Types.Contains(grain.Type) && (grain.Key is not { } key || reading.Keys.Contains(key)));
 
     /// <summary>Refuses to guess between grains or services, because a change of the wrong one loses data.</summary>
@@ -97,7 +104,8 @@ internal sealed class GrainSelector
     {
         // Grains that are equal as text share a journal, so it does not show that there are two of them.
         var grains = found.GroupBy(static one => (one.Grain.Service, $"{one.Grain}"))
-            .SelectMany(static same => same.Where(static one => !one.IsJournal).DefaultIfEmpty(same.First()))
+            .SelectMany(same => same.Where(static one => !one.IsJournal)
+                .DefaultIfEmpty(same.MinBy(one => Rank(one.Grain))))
             .Select(static one => one.Grain).Distinct().ToList();
         var services = grains.Select(static grain => grain.Service).Distinct().ToList();
         if (services.Count > 1)
@@ -111,32 +119,32 @@ internal sealed class GrainSelector
         {
             throw AdminException.Invalid(
                 $"Nothing was changed. This can mean {ShellText.Escape(string.Join(" or ", grains))}" +
-                $"{(grains.Count == 1 ? ", or a grain that has stored nothing" : "")}. {ExplainNumber()}" +
+                $"{(grains.Count == 1 ? ", or a grain that has stored nothing" : "")}. " +
+                grains.Select(ExplainNumber).FirstOrDefault(static text => text is not "") +
                 $"To choose, use {string.Join(" or ", grains.Select(static grain => grain.ToOptions()))}");
         }
 
         return grains.FirstOrDefault();
     }
 
-    /// <summary>A deletion cannot be taken back, so the stored data must not decide what a number means.</summary>
-    /// <param name="grain">The chosen grain; null for none.</param>
-    public void RequireNoNumber(SelectedGrain? grain)
-    {
-        var readings = grain is null ? _readings.Take(1) : _readings.Where(reading => reading.Fits(grain.Type));
-        if (readings.Any(static reading => reading.Hexadecimal is not null))
-        {
-            throw AdminException.Invalid(
-                $"Nothing was deleted, because the key can mean two grains. {ExplainNumber()}Name the grain as " +
-                "Orleans writes it, and add --exact. Without --apply, the command shows what it would delete.");
-        }
-    }
+    /// <summary>Returns a sentence if the key may stand for two grains of this one's type; else nothing.</summary>
+    public string ExplainNumber(SelectedGrain grain) =>
+        ReadingsOf(grain.Service, grain.Type).FirstOrDefault(static one => one.Hexadecimal is not null) is { } number
+            ? ShellText.Escape(
+                $"Orleans writes integer keys in hexadecimal digits, and the key {number.SimilarKeys[0]} as " +
+                $"{number.Hexadecimal}. ")
+            : "";
 
-    /// <summary>Returns sentences for a key whose digits Orleans writes differently; otherwise nothing.</summary>
-    public string ExplainNumber() => Array.Find(_readings, static one => one.Hexadecimal is not null) is { } number
-        ? ShellText.Escape(
-            $"Orleans writes integer keys in hexadecimal digits, and the key {number.SimilarKeys[0]} as " +
-            $"{number.Hexadecimal}. ")
-        : "";
+    /// <summary>
+    /// Orders the grains that share a journal. Silos deactivate longer types with a shorter one, so that comes first,
+    /// unless it would hide that the key is an integer.
+    /// </summary>
+    private int Rank(SelectedGrain grain) =>
+        Evidence.KindOf(grain.Service, grain.Type) is KeyForm.Integer or KeyForm.Mixed ? 0 : grain.Type.AsSpan().Length;
+
+    private IEnumerable<GrainSpellings> ReadingsOf(string service, GrainType type) => _readings
+        .Where(reading => Evidence.HasNamedGrain ? reading.Types.Contains(type) : reading.Fits(type))
+        .Select(reading => reading.For(Evidence.KindOf(service, type)));
 
     private static string Clean(string text) => text.TrimStart('\uFEFF').Trim();
 

@@ -29,6 +29,9 @@ internal sealed record GrainSpellings(GrainType[] Types, IdSpan[] Keys)
     /// <summary>How Orleans writes the key if it is an integer; null if it is none, or looks the same.</summary>
     public string? Hexadecimal { get; private init; }
 
+    /// <summary>The key as it was typed, which is what a string key would be.</summary>
+    private IdSpan[] Typed { get; init; } = [];
+
     /// <param name="type">Not empty.</param>
     /// <param name="key">Empty for all grains of the type.</param>
     /// <param name="notation">How they are written.</param>
@@ -40,6 +43,24 @@ internal sealed record GrainSpellings(GrainType[] Types, IdSpan[] Keys)
         _ => (GrainStateKey.Unescape(type), GrainStateKey.Unescape(key)) is ({ } typeBytes, { } keyBytes)
             ? new([new GrainType(typeBytes)], [new IdSpan(keyBytes)])
             : null,
+    };
+
+    /// <summary>True for a key that Orleans may have written for an integer, with or without an extension.</summary>
+    public static bool IsWrittenInteger(string key) => key.Split('+')[0] is var digits
+        && long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+        && $"{GrainIdKeyExtensions.CreateIntegerKey(number)}" == digits;
+
+    /// <summary>Returns what a number stands for in a type with such keys.</summary>
+    public GrainSpellings For(KeyForm kind) => Hexadecimal is null ? this : kind switch
+    {
+        KeyForm.Text => this with { Keys = Typed, Hexadecimal = null },
+
+        // If the grain with that integer has data too, the type may have both kinds of keys.
+        KeyForm.ProbablyText => this with { Keys = Typed, SimilarKeys = [.. SimilarKeys, .. Keys], Hexadecimal = null },
+
+        // Nobody can have copied -5 or 007 from what Orleans writes.
+        KeyForm.Integer when !IsWrittenInteger($"{SimilarKeys[0]}".Trim()) => this with { Hexadecimal = null },
+        _ => this,
     };
 
     public bool Fits(GrainType type) => Types.Contains(type)
@@ -64,6 +85,7 @@ internal sealed record GrainSpellings(GrainType[] Types, IdSpan[] Keys)
             SimilarTypes = FindSimilar(type),
             SimilarKeys = [IdSpan.Create(line), IdSpan.Create(line.Trim().Trim('"', '\'')), .. unescaped],
             Hexadecimal = isAmbiguous ? written : null,
+            Typed = [IdSpan.Create(key), IdSpan.Create(line)],
         };
     }
 

@@ -4,9 +4,9 @@ using CasPaxos.Registers;
 namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The registers of what an operator has named for an undo: a grain, a grain type or one key.</summary>
-/// <param name="grains">Null for a key.</param>
+/// <param name="named">Null for a key.</param>
 /// <param name="serviceId">Null if the data must show it.</param>
-internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
+internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
 {
     private readonly Dictionary<(string, GrainType), (SelectedGrain Grain, GrainKeys? Keys)[]> _candidates = [];
 
@@ -15,8 +15,9 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
 
     private readonly HashSet<(SelectedGrain Grain, bool IsJournal)> _found = [];
     private readonly HashSet<string> _storages = [];
+    private readonly GrainEvidence _evidence = new();
 
-    public GrainSelector? Grains => grains;
+    public GrainSelector? Grains => field ??= named?.With(_evidence);
 
     /// <summary>Null for grains.</summary>
     public string? Key { get; private init; }
@@ -28,13 +29,14 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
         || ReservedKeys.OfProcesses.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal))
             ? throw AdminException.Invalid(
                 $"'{ShellText.Escape(key)}' describes the cluster or a running process, and cannot be undone.")
-            : new(grains: null, serviceId: null) { Key = key };
+            : new(named: null, serviceId: null) { Key = key };
 
     /// <summary>Learns from the cluster where the grains have their registers, and whose the hashed keys are.</summary>
     public async Task SurveyAsync(IRegisterClient registers, CancellationToken stop)
     {
         var stored = new StoredGrains(registers);
-        Services = grains is null ? [] : await stored.ListServicesAsync(serviceId, stop);
+        Services = Grains is null ? [] : await stored.ListServicesAsync(serviceId, stop);
+        await (Grains is null ? Task.CompletedTask : _evidence.ReadAsync(registers, Grains, Services, stop));
         foreach (var service in Services)
         {
             await foreach (var (register, owner) in stored.ListHashedAsync(service, stop)
@@ -67,7 +69,7 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
     /// <summary>True for a register of any grain that may be meant. That grain counts as found from now on.</summary>
     public bool Take(string key, ReadOnlyMemory<byte> value)
     {
-        if (grains is null || FindOwner(key, value) is not { } owner)
+        if (Grains is null || FindOwner(key, value) is not { } owner)
         {
             return key == Key;
         }
@@ -78,16 +80,21 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
             _storages.Add(storage);
         }
 
+        if (Grains.HasNumber)
+        {
+            _evidence.Observe(owner);
+        }
+
         var matches = Match(key, owner).ToList();
         _found.UnionWith(matches.Select(grain => (grain, owner.Kind == GrainKeyKind.Journal)));
         return matches.Count > 0;
     }
 
     /// <summary>Returns the one grain or type that was found; see <see cref="GrainSelector.Choose"/>.</summary>
-    public SelectedGrain? Choose(bool changes) => grains?.Choose(_found, changes);
+    public SelectedGrain? Choose(bool changes) => Grains?.Choose(_found, changes);
 
     private IEnumerable<SelectedGrain> ListCandidates(StoredService service) =>
-        grains!.ListCandidates(service.Id, service.Types.Union(_found.Select(static one => one.Grain.Type)));
+        Grains!.ListCandidates(service.Id, service.Types.Union(_found.Select(static one => one.Grain.Type)));
 
     private IEnumerable<SelectedGrain> Match(string key, GrainOwner owner)
     {
@@ -102,7 +109,7 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
             }
 
             // The journals of the type eu/customer are not those of the type eu.
-            if (grains!.IsWholeType && Services.Exists(service => service.Types.Contains(type)))
+            if (Grains!.IsWholeType && Services.Exists(service => service.Types.Contains(type)))
             {
                 yield break;
             }
@@ -116,7 +123,7 @@ internal sealed class UndoTarget(GrainSelector? grains, string? serviceId)
             return known;
         }
 
-        var found = grains!.ListCandidates(service, type)
+        var found = Grains!.ListCandidates(service, type)
             .Select(grain => (grain, grain.Key is null ? null : new GrainKeys(service, grain.Id))).ToArray();
         return found.Length == 0 ? [] : _candidates[(service, type)] = found;
     }

@@ -1,15 +1,18 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Backups;
 
 /// <summary>
 /// Deactivates the grains of this silo that are undone or forgotten, so that their next calls read what is stored.
+/// It also tells the commands for this which kinds of keys the grain classes have.
 /// </summary>
 internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -26,6 +29,7 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
     private readonly string _service;
     private readonly TimeSpan _interval;
     private readonly HashSet<Guid> _done = [];
+    private bool _hasDeclared;
 
     public UndoWatch(
         SiloRegisters registers,
@@ -41,7 +45,7 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
     }
 
     public void Participate(ISiloLifecycle lifecycle) =>
-        JobRunner.Of(_services).Add(lifecycle, new("undo notices", _interval, LookAsync));
+        JobRunner.Of(_services).Add(lifecycle, new("undo notices", _interval, LookAsync) { StartsAtOnce = true });
 
     private async Task LookAsync(CancellationToken stop)
     {
@@ -58,6 +62,22 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
         {
             await record.UpdateAsync(found => found is null ? null : new([.. found.Notices.Select(Confirm)]), stop);
         }
+
+        if (!_hasDeclared)
+        {
+            await DeclaredKeys.AddAsync(_registers.Client, ListKeys(), stop);
+            _hasDeclared = true;
+        }
+    }
+
+    private List<DeclaredKey> ListKeys()
+    {
+        var resolver = _services.GetRequiredService<GrainTypeResolver>();
+        return
+        [
+            .. _services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+                .SelectMany(one => DeclaredKeys.Of(_service, resolver.GetGrainType(one), one)),
+        ];
     }
 
     private bool IsUnconfirmed(UndoNotice notice) => _done.Contains(notice.Id) && !notice.Done.Contains(_silo);
