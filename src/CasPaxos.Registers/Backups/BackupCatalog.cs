@@ -40,19 +40,27 @@ internal sealed class BackupCatalog(BackupPlace place, IEnumerable<ChainFile> fi
     public static string Format(DateTimeOffset moment) =>
         moment.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    /// <summary>Reads which cluster was restored from which, and then does what <see cref="Choose"/> does.</summary>
+    /// <summary>Reads how the clusters are related, and then does what <see cref="Choose"/> does.</summary>
     public async Task<BackupChoice> ChooseAsync(
-        ChainStore store, DateTimeOffset? time, Guid? own, CancellationToken stop) =>
-        Choose(time, own, await ClustersAt(time, own).ReadOriginsAsync(store, stop));
+        ChainStore store, DateTimeOffset? time, Guid? own, CancellationToken stop)
+    {
+        var clusters = ClustersAt(time, own);
+        var origins = await clusters.ReadOriginsAsync(store, stop);
+        await clusters.CompareAsync(store, origins, stop);
+        var choice = ChooseIn(clusters.Choose(origins), time, own);
+        return clusters.Warning is { } warning ? new(choice.Chain, [warning, .. choice.Warnings]) : choice;
+    }
 
     /// <summary>Chooses the last moment up to a time.</summary>
     /// <param name="time">Null for the newest moment.</param>
     /// <param name="own">The cluster whose backup comes first if it has that time; null for none.</param>
     /// <param name="origins">The result of <see cref="ClusterChoice.ReadOriginsAsync"/>.</param>
     /// <exception cref="ArgumentException">No moment fits, or the choice of the cluster is not clear.</exception>
-    public BackupChoice Choose(DateTimeOffset? time, Guid? own = null, Dictionary<string, string>? origins = null)
+    public BackupChoice Choose(DateTimeOffset? time, Guid? own = null, Dictionary<string, string>? origins = null) =>
+        ChooseIn(ClustersAt(time, own).Choose(origins ?? []), time, own);
+
+    private BackupChoice ChooseIn(ChainFolder folder, DateTimeOffset? time, Guid? own)
     {
-        var folder = ClustersAt(time, own).Choose(origins ?? []);
         var chosen = time is null
             ? folder.Restorable[^1]
             : folder.Restorable.Where(file => file.Moment <= time).MaxBy(static file => (file.Moment, file.Number))!;

@@ -19,7 +19,8 @@ internal sealed class BackupKeys
 
     private BackupKeys(string path, List<KeyLine> lines)
     {
-        var current = lines.MaxBy(static line => line.Likeness)!;
+        // While its key is changed, a passphrase stands above or below a generated key.
+        var current = lines[0].IsPassphrase ? lines[0] : lines.MaxBy(static line => line.Likeness)!;
         Path = path;
         _keys = [.. lines.Prepend(current).SelectMany(static line => new[] { line.Key, line.Text }).Select(Derive)];
         if (current.Likeness != KeyLikeness.Generated)
@@ -30,7 +31,8 @@ internal sealed class BackupKeys
         else if (current != lines[0])
         {
             Warning = $"New files are encrypted with {current} of '{path}', because {lines[0]} looks like a title. " +
-                "Put a # before the title, unless files of release 0.4 still need it as their key.";
+                "Put a # before the title, unless files of release 0.4 still need it as their key. If it is a " +
+                $"passphrase, keep {current} too, because only that can open the new files.";
         }
     }
 

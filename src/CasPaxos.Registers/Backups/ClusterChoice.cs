@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Increments;
 using CasPaxos.Reconfiguration;
@@ -15,6 +16,19 @@ namespace CasPaxos.Registers.Backups;
 /// <param name="own">The cluster that comes first if it has that time; null for none.</param>
 internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders, DateTimeOffset? time, Guid? own)
 {
+    /// <summary>The latest cluster took the place of these on purpose, as far as their registers show.</summary>
+    private readonly HashSet<string> _superseded = [];
+
+    /// <summary>Keys of running processes. Even a cluster that was initialised by mistake has them.</summary>
+    public static IReadOnlyList<string> OfProcesses { get; } =
+        ["membership/", "directory/", "coordination/sessions/", "coordination/locks/"];
+
+    /// <summary>Names the clusters that were passed over although no restore leads from them; null for none.</summary>
+    public string? Warning => _superseded.Count == 0 ? null
+        : $"This is the latest cluster in {place}. It was not restored from " +
+            $"{string.Join(" or ", _superseded.Order(StringComparer.Ordinal).Select(static one => one.TrimEnd('/')))}" +
+            ", which wrote there before. To use an earlier one, add its id to the place.";
+
     private List<ChainFolder> Begun => folders.FindAll(one => one.Restorable.Count > 0 && !(FirstOf(one) > time));
 
     private ChainFolder? Own => Begun.Find(folder => own is { } id && NameOf(folder) == ChainFile.FolderOf(id));
@@ -25,23 +39,39 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
         var origins = new Dictionary<string, string>();
         foreach (var folder in Own is null ? Begun.Except(folders.Take(1)) : [])
         {
-            var file = folder.Restorable.Last(one => !(one.Moment > time));
-            try
+            if (await ReadRecordsAsync(store, folder, stop).Select(RestoreState.FindOrigin)
+                .FirstOrDefaultAsync(static one => one is not null, stop) is { } origin)
             {
-                using var reader = await ChainReader.OpenAsync(store, [file], new Pace(TimeProvider.System), stop);
-                if (reader.Header.Configuration?.GetRawText() is { } json
-                    && RestoreState.FindOrigin(ConfigurationCodec.Decode(Encoding.UTF8.GetBytes(json))) is { } origin)
-                {
-                    origins[file.Folder] = ChainFile.FolderOf(origin);
-                }
-            }
-            catch (Exception unreadable) when (unreadable is InvalidDataException or FormatException)
-            {
-                // Its origin stays unknown, so the operator is asked to choose.
+                origins[NameOf(folder)] = ChainFile.FolderOf(origin);
             }
         }
 
         return origins;
+    }
+
+    /// <summary>
+    /// Counts registers if no restore leads from an earlier cluster to the latest one. That one is no mistake if it has
+    /// more than the earlier one had at its end, or over half as many after an import from there.
+    /// </summary>
+    public async Task CompareAsync(ChainStore store, Dictionary<string, string> origins, CancellationToken stop)
+    {
+        if (Own is not null || Begun.MaxBy(FirstOf) is not { } chosen || time > LastOf(chosen) || HasRival(chosen)
+            || ListUnrelated(chosen, origins) is not [_, ..] unrelated
+            || await CountAsync(store, chosen, stop) is not { } count)
+        {
+            return;
+        }
+
+        var imported = await ReadRecordsAsync(store, chosen, stop).SelectMany(ClusterLineage.ListSources)
+            .Select(ChainFile.FolderOf).ToListAsync(stop);
+        foreach (var earlier in unrelated)
+        {
+            if (await CountAsync(store, earlier, stop) is { } former
+                && (former == 0 || (imported.Contains(NameOf(earlier)) ? 2 * count : count) > former))
+            {
+                _superseded.Add(NameOf(earlier));
+            }
+        }
     }
 
     /// <exception cref="ArgumentException">No cluster has the time, or the choice is not clear.</exception>
@@ -81,14 +111,65 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
     private static DateTimeOffset StartOf(ChainFolder folder) =>
         folder.Files[0].Number > 1 ? DateTimeOffset.MinValue : FirstOf(folder);
 
-    private string? FindDoubt(ChainFolder chosen, Dictionary<string, string> origins)
+    private static bool IsUnreadable(Exception failure) => failure is InvalidDataException or FormatException;
+
+    /// <summary>Reads the history at the time, and at the beginning, since it keeps only its latest events.</summary>
+    private async IAsyncEnumerable<ConfigurationRecord> ReadRecordsAsync(
+        ChainStore store, ChainFolder folder, [EnumeratorCancellation] CancellationToken stop)
     {
-        var others = folders.FindAll(other => other != chosen && !(StartOf(other) > time));
-        if (others.Exists(other => LastOf(other) > StartOf(chosen)))
+        foreach (var file in new[] { folder.Restorable.Last(one => !(one.Moment > time)), folder.Restorable[0] })
         {
-            return $"Several clusters may have written to {place} at that time.";
+            ConfigurationRecord? record = null;
+            try
+            {
+                using var reader = await ChainReader.OpenAsync(store, [file], new Pace(TimeProvider.System), stop);
+                record = reader.Header.Configuration?.GetRawText() is { } json
+                    ? ConfigurationCodec.Decode(Encoding.UTF8.GetBytes(json))
+                    : null;
+            }
+            catch (Exception failure) when (IsUnreadable(failure))
+            {
+                // Its origin stays unknown.
+            }
+
+            if (record is not null)
+            {
+                yield return record;
+            }
+        }
+    }
+
+    /// <summary>Returns the number of lasting registers at the time; null if that cannot be read.</summary>
+    private async Task<long?> CountAsync(ChainStore store, ChainFolder folder, CancellationToken stop)
+    {
+        if (folder.Files.LastOrDefault(one => !(one.Moment > time)) is not { } last || !folder.CanRestore(last.Id))
+        {
+            return null;
         }
 
+        try
+        {
+            using var reader =
+                await ChainReader.OpenAsync(store, folder.ChainOf(last.Id), new Pace(TimeProvider.System), stop);
+            return reader.Lines.LongCount(line =>
+            {
+                stop.ThrowIfCancellationRequested();
+                return !line.IsOfPart && !OfProcesses.Any(one => line.Key!.StartsWith(one, StringComparison.Ordinal));
+            });
+        }
+        catch (Exception failure) when (IsUnreadable(failure))
+        {
+            return null;
+        }
+    }
+
+    private List<ChainFolder> ListOthers(ChainFolder chosen) =>
+        folders.FindAll(other => other != chosen && !(StartOf(other) > time));
+
+    private bool HasRival(ChainFolder chosen) => ListOthers(chosen).Exists(other => LastOf(other) > StartOf(chosen));
+
+    private List<ChainFolder> ListUnrelated(ChainFolder chosen, Dictionary<string, string> origins)
+    {
         var ancestors = new HashSet<string>();
         var name = NameOf(chosen);
         while (name is not null && ancestors.Add(name))
@@ -96,11 +177,15 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
             name = origins.GetValueOrDefault(name);
         }
 
-        return others.Find(other => !ancestors.Contains(NameOf(other))) is { } lost
+        return ListOthers(chosen).FindAll(other => !ancestors.Contains(NameOf(other)));
+    }
+
+    private string? FindDoubt(ChainFolder chosen, Dictionary<string, string> origins) =>
+        HasRival(chosen) ? $"Several clusters may have written to {place} at that time."
+        : ListUnrelated(chosen, origins).Find(other => !_superseded.Contains(NameOf(other))) is { } lost
             ? $"Several clusters have written to {place}. Nothing shows that the latest one was restored from " +
                 $"{NameOf(lost).TrimEnd('/')}, so it may lack the data of that cluster."
-            : null;
-    }
+        : null;
 
     private string Describe() => string.Join(' ', folders.Select(static folder =>
         $"The backup{(NameOf(folder) is [_, ..] name ? $" of cluster {name[..^1]}" : "")} has " +
