@@ -14,22 +14,19 @@ internal static partial class RuleKeys
     {
         var name = string.Concat(key.Key.Where(char.IsLetterOrDigit));
         var values = key.AsEnumerable().Select(static one => one.Value?.Trim()).OfType<string>();
-        return values.Any(value => value.ToUpperInvariant() switch
+        return Extent().IsMatch(name) || values.Any(value => value.ToUpperInvariant() switch
         {
-            "TRUE" or "YES" or "ON" or "1" when Off().IsMatch(name) => true,
-            "FALSE" or "NO" or "OFF" or "0" when On().IsMatch(name) => true,
-            _ => IsName(value) && (Extent().IsMatch(name) || value[^1] is '/' or '*'),
+            "TRUE" or "YES" or "ON" or "1" => Off().IsMatch(name),
+            "FALSE" or "NO" or "OFF" or "0" => On().IsMatch(name),
+            _ => value is [.., '/' or '*' or ':'] && !value.Contains("://", StringComparison.Ordinal),
         });
     }
-
-    /// <summary>False for a sentence or a link, which only a note has.</summary>
-    public static bool IsName(string value) =>
-        value is not "" && !value.Any(char.IsWhiteSpace) && !value.Contains("://", StringComparison.Ordinal);
 
     [GeneratedRegex(
         "^(key|grain|state|register)?"
         + "(scope|path|key|namespace|space|folder|root|pattern|filter|match|register|resource|storage)(e?s)?$"
-        + "|^(grainid|only|except|exclu|inclu|den[yi]|allow|restrict|limit|startswith)",
+        + "|^(grainid|only|except|exclu|inclu|den[yi]|allow|restrict|limit)"
+        + "|state(?!ment)|prefix|startswith|beginswith|appliesto",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Extent();
 

@@ -89,7 +89,7 @@ internal static class UnknownKeys
         // Only the key that narrows matters here. DisplayName and TokenOwner resemble settings too, but are notes.
         var isSimilar = FindSimilar(key.Key, [narrowing]) is not null;
         return string.IsNullOrWhiteSpace(rule[narrowing])
-            ? RuleKeys.Restricts(key) || (isSimilar && (key.Value is null || RuleKeys.IsName(key.Value.Trim())))
+            ? isSimilar || RuleKeys.Restricts(key)
             : isSimilar && RuleKeys.Restricts(key);
     }
 
