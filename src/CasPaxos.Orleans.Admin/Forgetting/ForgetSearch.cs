@@ -38,6 +38,13 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
             await PreviewAsync(stop);
         }
 
+        // If the grain 10 was forgotten, a repetition must not take the grain 16 for a string.
+        var names = Selector.HasNumber ? await ReadForgottenAsync(stop) : [];
+        foreach (var grain in _previews.Keys.Where(id => !Selector.Names(id) && names.Contains(ForgottenName.Of(id))))
+        {
+            _evidence.SuspectIntegers(grain.Service, grain.Type);
+        }
+
         RequireNoNumber(deletes ? ListStored().Select(static one => one.Grain) : []);
 
         // Without a register, a grain may still be active, or have states in the source of a move.
@@ -55,7 +62,7 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
     public async Task<SelectedGrain?> FindDeletedAsync(CancellationToken stop)
     {
         // A service that has no data left, and keeps its membership elsewhere, is not among the stored ones.
-        var names = (await ForgottenNames.In(registers).ReadAsync(stop)).Value?.Names ?? [];
+        var names = await ReadForgottenAsync(stop);
         var services = names.Select(static name => name.Service).Distinct().Where(id => (serviceId ?? id) == id);
         return _previews.Keys.Concat(services.SelectMany(id => Selector.ListCandidates(id, [])))
             .Where(IsMeant).FirstOrDefault(grain => names.Contains(ForgottenName.Of(grain)))
@@ -91,6 +98,9 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
                 "writes it, and add --exact. Without --apply, the command shows what it would delete.");
         }
     }
+
+    private async Task<IReadOnlyList<ForgottenName>> ReadForgottenAsync(CancellationToken stop) =>
+        (await ForgottenNames.In(registers).ReadAsync(stop)).Value?.Names ?? [];
 
     /// <summary>Finds what the API, an earlier release or the grain itself has deleted lately.</summary>
     private async ValueTask<bool> HasTombstoneAsync(SelectedGrain grain, CancellationToken stop)

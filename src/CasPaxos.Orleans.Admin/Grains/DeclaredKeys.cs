@@ -14,7 +14,7 @@ internal enum KeyForm
     /// <summary>Its class has strings or Guids.</summary>
     Text,
 
-    /// <summary>Its class has both, or has changed from one to the other.</summary>
+    /// <summary>Its class or its stored keys show both, for example after a change of the class.</summary>
     Mixed,
 
     /// <summary>No silo has declared it, but one of its stored keys is no integer.</summary>

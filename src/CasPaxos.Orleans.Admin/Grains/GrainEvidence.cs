@@ -9,6 +9,7 @@ internal sealed class GrainEvidence
     private const int SamplesMax = 250;
 
     private readonly HashSet<(string Service, GrainType Type)> _withText = [];
+    private readonly HashSet<(string Service, GrainType Type)> _withIntegers = [];
     private DeclaredKeys _declared = new([]);
     private bool _isRead;
 
@@ -17,7 +18,8 @@ internal sealed class GrainEvidence
 
     public KeyForm KindOf(string service, GrainType type) => _declared.KindOf(service, type) switch
     {
-        KeyForm.Unknown when _withText.Contains((service, type)) => KeyForm.ProbablyText,
+        KeyForm.Unknown when _withText.Contains((service, type)) =>
+            _withIntegers.Contains((service, type)) ? KeyForm.Mixed : KeyForm.ProbablyText,
         var declared => declared,
     };
 
@@ -25,12 +27,24 @@ internal sealed class GrainEvidence
     public void Observe(GrainOwner owner)
     {
         // A cut name has no key, and a slash in the name of a journal may belong to its type.
-        if (owner.Key is [_, ..] key && !GrainSpellings.IsWrittenInteger(key)
-            && !(owner.Kind == GrainKeyKind.Journal && key.Contains('/', StringComparison.Ordinal)))
+        if (owner.Key is ""
+            || (owner.Kind == GrainKeyKind.Journal && owner.Key.Contains('/', StringComparison.Ordinal)))
+        {
+            return;
+        }
+
+        if (!GrainSpellings.IsWrittenInteger(owner.Key))
         {
             _withText.Add((owner.Service, owner.Id.Type));
         }
+        else if (owner.Key.Split('+')[0].Any(char.IsAsciiLetter))
+        {
+            SuspectIntegers(owner.Service, owner.Id.Type);
+        }
     }
+
+    /// <summary>From now on, a key that is no integer may be a leftover of the type, and proves nothing.</summary>
+    public void SuspectIntegers(string service, GrainType type) => _withIntegers.Add((service, type));
 
     /// <summary>Reads only once, so that the steps of one command cannot mean different grains.</summary>
     public async Task ReadAsync(
@@ -74,13 +88,13 @@ internal sealed class GrainEvidence
             .AnyAsync(one => keys.KindOf(one.Key.Text) is not (null or GrainKeyKind.Hashed), stop);
     }
 
-    /// <summary>Looks at the first keys, and at those behind all that begin with a hexadecimal digit.</summary>
+    /// <summary>Looks at the first keys, at hexadecimal ones with a letter, and at those behind these.</summary>
     private async Task SampleAsync(IRegisterClient registers, IEnumerable<string> prefixes, CancellationToken stop)
     {
         foreach (var prefix in prefixes.Where(static one => Encoding.UTF8.GetByteCount(one) < RegisterKey.BytesMax))
         {
             var first = new ListQuery(prefix) { Limit = SamplesMax };
-            foreach (var query in new[] { first, first with { After = new($"{prefix}G") } })
+            foreach (var query in "@G".Select(start => first with { After = new($"{prefix}{start}") }).Append(first))
             {
                 var page = await registers.ListAsync(query, stop);
                 page.Registers.Select(static one => GrainOwner.Of(one.Key.Text, default)).OfType<GrainOwner>()

@@ -33,7 +33,8 @@ public sealed class KeyKindTests
     [InlineData("", "42", "42", Refused, Refused)]
     [InlineData("", "42", "42 ada", "42", "42")]
     [InlineData("", "42", "42 2A ada", Refused, Refused)]
-    [InlineData("", "42", "2A ada", Refused, Refused)]
+    [InlineData("", "42", "2A ada", "2A", Refused)]
+    [InlineData("", "10", "10 B leftover", Refused, Refused)]
     [InlineData("", "007", "007", "007", "007")]
     [InlineData("", "1234567890123456789", "1234567890123456789", "1234567890123456789", "1234567890123456789")]
     [InlineData("", "7001+eu", "1", null, null)]
@@ -51,6 +52,15 @@ public sealed class KeyKindTests
         await StoreAsync(Enumerable.Range(0, 300).Select(static i => $"order/{i}").Append("order/ada"));
 
         Assert.Equal("42", await ForgetAsync("order/42"));
+    }
+
+    [Fact]
+    public async Task After_the_grain_10_was_forgotten_a_leftover_does_not_make_the_grain_16_a_string()
+    {
+        await StoreAsync(["order/10", "order/leftover"]);
+        await ForgottenNames.AddAsync(_registers, new("shop", GrainType.Create("order"), IdSpan.Create("A")), default);
+
+        Assert.Equal(Refused, await ForgetAsync("order/10"));
     }
 
     [Fact]
