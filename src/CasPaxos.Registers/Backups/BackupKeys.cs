@@ -19,8 +19,7 @@ internal sealed class BackupKeys
 
     private BackupKeys(string path, List<KeyLine> lines)
     {
-        // While its key is changed, a passphrase stands above or below a generated key.
-        var current = lines[0].IsPassphrase ? lines[0] : lines.MaxBy(static line => line.Likeness)!;
+        var current = lines.MaxBy(static line => line.Likeness)!;
         Path = path;
         _keys = [.. lines.Prepend(current).SelectMany(static line => new[] { line.Key, line.Text }).Select(Derive)];
         if (current.Likeness != KeyLikeness.Generated)

@@ -49,27 +49,26 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
         return origins;
     }
 
-    /// <summary>
-    /// Counts registers if no restore leads from an earlier cluster to the latest one. That one is no mistake if it has
-    /// more than the earlier one had at its end, or over half as many after an import from there.
-    /// </summary>
+    /// <summary>Compares registers if no restore leads from an earlier cluster to the latest one.</summary>
     public async Task CompareAsync(ChainStore store, Dictionary<string, string> origins, CancellationToken stop)
     {
-        if (Own is not null || Begun.MaxBy(FirstOf) is not { } chosen || time > LastOf(chosen) || HasRival(chosen)
-            || ListUnrelated(chosen, origins) is not [_, ..] unrelated
-            || await CountAsync(store, chosen, stop) is not { } count)
+        if (Own is not null || Begun.MaxBy(FirstOf) is not { } chosen || time > LastOf(chosen) || HasRival(chosen))
         {
             return;
         }
 
-        var imported = await ReadRecordsAsync(store, chosen, stop).SelectMany(ClusterLineage.ListSources)
-            .Select(ChainFile.FolderOf).ToListAsync(stop);
-        foreach (var earlier in unrelated)
+        foreach (var earlier in ListUnrelated(chosen, origins))
         {
-            if (await CountAsync(store, earlier, stop) is { } former
-                && (former == 0 || (imported.Contains(NameOf(earlier)) ? 2 * count : count) > former))
+            try
             {
-                _superseded.Add(NameOf(earlier));
+                if (await SupersedesAsync(store, chosen, earlier, stop))
+                {
+                    _superseded.Add(NameOf(earlier));
+                }
+            }
+            catch (Exception failure) when (IsUnreadable(failure))
+            {
+                // The doubt stays, so the operator is asked to choose.
             }
         }
     }
@@ -113,6 +112,13 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
 
     private static bool IsUnreadable(Exception failure) => failure is InvalidDataException or FormatException;
 
+    private static IEnumerable<ExportLine> ListLasting(ChainReader reader, CancellationToken stop) =>
+        reader.Lines.Where(line =>
+        {
+            stop.ThrowIfCancellationRequested();
+            return !line.IsOfPart && !OfProcesses.Any(one => line.Key!.StartsWith(one, StringComparison.Ordinal));
+        });
+
     /// <summary>Reads the history at the time, and at the beginning, since it keeps only its latest events.</summary>
     private async IAsyncEnumerable<ConfigurationRecord> ReadRecordsAsync(
         ChainStore store, ChainFolder folder, [EnumeratorCancellation] CancellationToken stop)
@@ -139,28 +145,48 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
         }
     }
 
-    /// <summary>Returns the number of lasting registers at the time; null if that cannot be read.</summary>
-    private async Task<long?> CountAsync(ChainStore store, ChainFolder folder, CancellationToken stop)
+    /// <summary>
+    /// True if the latest cluster has over half of the earlier one's registers, or if that had none. Without an import,
+    /// their values must be the same, because grains that find no state write new ones under the old keys.
+    /// </summary>
+    private async Task<bool> SupersedesAsync(
+        ChainStore store, ChainFolder latest, ChainFolder earlier, CancellationToken stop)
     {
-        if (folder.Files.LastOrDefault(one => !(one.Moment > time)) is not { } last || !folder.CanRestore(last.Id))
+        if (!earlier.CanRestore(earlier.Files[^1].Id))
         {
-            return null;
+            return false;
         }
 
-        try
+        var isImported = await ReadRecordsAsync(store, latest, stop).SelectMany(ClusterLineage.ListSources)
+            .AnyAsync(source => ChainFile.FolderOf(source) == NameOf(earlier), stop);
+        using var before = await OpenAsync(earlier, earlier.Files[^1]);
+        using var after = await OpenAsync(latest, latest.Restorable.Last(one => !(one.Moment > time)));
+        using var present = ListLasting(after, stop).GetEnumerator();
+        var (hasNext, count, kept) = (present.MoveNext(), 0L, 0L);
+        foreach (var line in ListLasting(before, stop))
         {
-            using var reader =
-                await ChainReader.OpenAsync(store, folder.ChainOf(last.Id), new Pace(TimeProvider.System), stop);
-            return reader.Lines.LongCount(line =>
+            while (hasNext && new RegisterKey(present.Current.Key!) < new RegisterKey(line.Key!))
             {
-                stop.ThrowIfCancellationRequested();
-                return !line.IsOfPart && !OfProcesses.Any(one => line.Key!.StartsWith(one, StringComparison.Ordinal));
-            });
+                hasNext = present.MoveNext();
+            }
+
+            count++;
+            kept += hasNext && present.Current.Key == line.Key && (isImported || IsSame(present.Current, line)) ? 1 : 0;
         }
-        catch (Exception failure) when (IsUnreadable(failure))
+
+        if (count > 0)
         {
-            return null;
+            return 2 * kept > count;
         }
+
+        using var first = await OpenAsync(earlier, earlier.Restorable[0]);
+        return !ListLasting(first, stop).Any();
+
+        Task<ChainReader> OpenAsync(ChainFolder folder, ChainFile file) =>
+            ChainReader.OpenAsync(store, folder.ChainOf(file.Id), new Pace(TimeProvider.System), stop);
+
+        static bool IsSame(ExportLine one, ExportLine other) =>
+            one.Value is { } left && other.Value is { } right && left.Span.SequenceEqual(right.Span);
     }
 
     private List<ChainFolder> ListOthers(ChainFolder chosen) =>

@@ -33,9 +33,6 @@ internal sealed partial record KeyLine(int Number, string Text)
         _ => KeyLikeness.Generated,
     };
 
-    /// <summary>True for plain words, of which none is usual in a title.</summary>
-    public bool IsPassphrase => PlainWords().IsMatch(Text) && !TitleWord().IsMatch(Text);
-
     /// <summary>Never prints the key.</summary>
     public override string ToString() => $"line {Number}";
 
@@ -44,15 +41,6 @@ internal sealed partial record KeyLine(int Number, string Text)
 
     [GeneratedRegex(@"^(?>(([A-Z]?[a-z]{1,20})?([A-Z][a-z]{2,20})*|[A-Z]{1,20})\d{0,14}([\W_]+|$))+$")]
     private static partial Regex Words();
-
-    /// <summary>Four words or more, in small letters or all with a capital, as generators write them.</summary>
-    [GeneratedRegex(@"^([a-z]+\d{0,2}([ ._-]([a-z]+\d{0,2}|\d\d?)){3,}|[A-Z][a-z]+\d?([._-][A-Z][a-z]+\d?){3,})$")]
-    private static partial Regex PlainWords();
-
-    [GeneratedRegex(
-        @"key|backup|secret|password|crypt|paxos|prod|staging|cluster|restor|rotat|generated|created|do.not|below",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex TitleWord();
 
     [GeneratedRegex("[a-z]{4,}|[A-Z]{4,}")]
     private static partial Regex Word();

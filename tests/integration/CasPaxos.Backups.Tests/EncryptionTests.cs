@@ -71,8 +71,8 @@ public sealed class EncryptionTests : IDisposable
     [Theory]
     [InlineData("Backup key of the shop (production)\n{0}")]
     [InlineData("shop-production-backup-key-2026-12\r\n==================================\r\n{0}")]
-    [InlineData("the backup key of our shop in europe\n{0}")]
-    [InlineData("Handed to the platform team in March\n{0}")]
+    [InlineData("this file belongs to the operations team\n{0}")]
+    [InlineData("acme-webshop-europe-nightly-dumps\n{0}")]
     [InlineData("[CasPaxos.ContinuousBackupKeyFile]\n{0}")]
     [InlineData("-----BEGIN CASPAXOS BACKUP KEY-----\n{0}\n-----END CASPAXOS BACKUP KEY-----")]
     [InlineData("Cluster: a423b273a423b273a423b273a423b273\nKey: {0}")]
@@ -101,18 +101,6 @@ public sealed class EncryptionTests : IDisposable
 
         Assert.StartsWith("a long", Encoding.ASCII.GetString(keys.Current.Key));
         Assert.Contains("line 1", keys.Warning);
-    }
-
-    [Theory]
-    [InlineData("correct horse battery staple and a bit more")]
-    [InlineData("unsaid-tweezers-gravel-ointment-42-lumber")]
-    [InlineData("Unsaid-Tweezers7-Gravel-Ointment-Lumber")]
-    public void While_a_passphrase_and_a_generated_key_change_places_the_first_one_encrypts(string passphrase)
-    {
-        const string Key = "9f2c41d07be35a6688c1f0e4d2b7a953";
-
-        Assert.Equal(passphrase, Encoding.ASCII.GetString(Keys($"{passphrase}\n{Key}").Current.Key));
-        Assert.Equal(Key, Encoding.ASCII.GetString(Keys($"{Key}\n{passphrase}").Current.Key));
     }
 
     [Fact]

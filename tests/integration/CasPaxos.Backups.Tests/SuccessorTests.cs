@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using CasPaxos.Increments;
 using CasPaxos.Orleans;
@@ -16,18 +17,19 @@ public sealed class SuccessorTests : IDisposable
     private readonly MemoryStorage _storage = new();
 
     [Theory]
-    [InlineData(20, 21, false, true)]
-    [InlineData(0, 0, false, true)]
-    [InlineData(20, 18, true, true)]
-    [InlineData(20, 20, false, false)]
-    [InlineData(20, 3, true, false)]
-    [InlineData(1, 0, false, false)]
+    [InlineData(20, 18, "other", true, true)]
+    [InlineData(20, 20, "value", false, true)]
+    [InlineData(0, 0, "value", false, true)]
+    [InlineData(20, 50, "other", false, false)]
+    [InlineData(20, 3, "value", true, false)]
+    [InlineData(1, 0, "value", false, false)]
     public async Task The_latest_cluster_is_taken_if_its_registers_show_that_it_is_no_mistake(
-        int before, int after, bool wasImported, bool isTaken)
+        int before, int after, string value, bool wasImported, bool isTaken)
     {
         using var store = new ChainStore(_storage);
-        await WriteAsync(store, Record(Earlier), Start, before, silos: 0);
-        await WriteAsync(store, Record(Later, wasImported ? [Finished("import")] : []), Start.AddDays(1), after, 3);
+        var latest = Record(Later, wasImported ? [Finished("import")] : []);
+        await WriteAsync(store, Record(Earlier), Start, before, "value");
+        await WriteAsync(store, latest, Start.AddDays(1), after, value);
 
         var choice = new BackupCatalog(new("backups"), await store.ListAsync("", default))
             .ChooseAsync(store, time: null, own: null, default);
@@ -46,27 +48,9 @@ public sealed class SuccessorTests : IDisposable
     [Fact]
     public void A_cluster_descends_from_what_was_restored_or_imported_but_not_from_what_an_undo_has_used()
     {
-        var file = Header(Earlier, Start);
-
-        Assert.True(ClusterLineage.MayDescend(Record(Later, Finished("restore")), file));
-        Assert.True(ClusterLineage.MayDescend(Record(Later, Finished("import")), file));
-        Assert.False(ClusterLineage.MayDescend(Record(Later, $"{Finished("import")}, to undo a/b to now"), file));
-        Assert.False(ClusterLineage.MayDescend(Record(Later, Finished("restore")), Header(Guid.NewGuid(), Start)));
-    }
-
-    [Fact]
-    public void A_restore_that_has_left_the_history_still_counts_for_an_older_backup()
-    {
-        var restoredAt = Start.AddHours(1);
-        var busy = Record(Later, [Finished("restore"), .. Enumerable.Repeat("slot 1 moved", 100)]);
-        var restored = busy with
-        {
-            Configuration = busy.Configuration.RaiseVersionFloor(VersionClock.FindFloor(1, Start, restoredAt)!.Value),
-        };
-
-        Assert.True(ClusterLineage.MayDescend(restored, Header(Earlier, Start)));
-        Assert.False(ClusterLineage.MayDescend(restored, Header(Earlier, restoredAt.AddHours(1))));
-        Assert.False(ClusterLineage.MayDescend(busy, Header(Earlier, Start)));
+        Assert.Equal([Earlier], ClusterLineage.ListSources(Record(Later, Finished("restore"))));
+        Assert.Equal([Earlier], ClusterLineage.ListSources(Record(Later, Finished("import"))));
+        Assert.Empty(ClusterLineage.ListSources(Record(Later, $"{Finished("import")}, to undo a/b to now")));
     }
 
     public void Dispose() => _storage.Dispose();
@@ -81,7 +65,7 @@ public sealed class SuccessorTests : IDisposable
         new(ExportHeader.FormatNow, ExportKind.Backup, cluster, at, "", 0);
 
     private static Task WriteAsync(
-        ChainStore store, ConfigurationRecord record, DateTimeOffset at, int registers, int silos)
+        ChainStore store, ConfigurationRecord record, DateTimeOffset at, int registers, string value)
     {
         var cluster = record.Configuration.ClusterId;
         var file = new ChainFile(ChainFile.FolderOf(cluster), 1, at, cluster.ToString("n")[..16], Parent: null);
@@ -92,8 +76,8 @@ public sealed class SuccessorTests : IDisposable
             Configuration = JsonElement.Parse(ConfigurationCodec.Encode(record)),
         };
         var lines = Enumerable.Range(100, registers).Select(static i => $"key/{i}")
-            .Concat(Enumerable.Range(0, silos).Select(static i => $"{ReservedKeys.Membership}{i}"))
-            .Select(static key => ExportLine.Of(new(key), new ETag(Guid.NewGuid(), 1), "value"u8.ToArray()));
+            .Concat(Enumerable.Range(0, 3).Select(static i => $"{ReservedKeys.Membership}{i}"))
+            .Select(key => ExportLine.Of(new(key), new ETag(Guid.NewGuid(), 1), Encoding.UTF8.GetBytes(value)));
         return store.WriteAsync(file, new ExportContent(header, lines), new(TimeProvider.System), logs: null, default);
     }
 }
