@@ -30,7 +30,8 @@ internal sealed class BackupKeys
         else if (current != lines[0])
         {
             Warning = $"New files are encrypted with {current} of '{path}', because {lines[0]} looks like a title. " +
-                "Put a # before the title, unless files of release 0.4 still need it as their key.";
+                "Put a # before the title, unless files of release 0.4 still need it as their key. If it is a " +
+                $"passphrase, keep {current} too, because only that can open the new files.";
         }
     }
 

@@ -71,6 +71,8 @@ public sealed class EncryptionTests : IDisposable
     [Theory]
     [InlineData("Backup key of the shop (production)\n{0}")]
     [InlineData("shop-production-backup-key-2026-12\r\n==================================\r\n{0}")]
+    [InlineData("this file belongs to the operations team\n{0}")]
+    [InlineData("acme-webshop-europe-nightly-dumps\n{0}")]
     [InlineData("[CasPaxos.ContinuousBackupKeyFile]\n{0}")]
     [InlineData("-----BEGIN CASPAXOS BACKUP KEY-----\n{0}\n-----END CASPAXOS BACKUP KEY-----")]
     [InlineData("Cluster: a423b273a423b273a423b273a423b273\nKey: {0}")]
