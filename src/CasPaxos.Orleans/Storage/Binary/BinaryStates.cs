@@ -22,6 +22,7 @@ internal sealed partial class BinaryStates
         "Default serializer.";
 
     private readonly ConcurrentDictionary<MemberProblem, bool> _reported = [];
+    private readonly ConcurrentDictionary<MemberProblem, bool> _reportedReplaced = [];
     private readonly ConcurrentDictionary<Type, bool> _proven = [];
     private readonly Serializer _serializer;
     private readonly BinaryInspector _inspector;
@@ -94,8 +95,13 @@ internal sealed partial class BinaryStates
         var whole = kept.AddTo(
             record,
             new ShapeComparison(_inspector, new(shape, isShared: false), typeof(T), payload),
-            KeptMembers.Locate(state, session.ReferencedObjects));
+            kept.Locate(state, session.ReferencedObjects));
         _checked.Read<T>(whole); // Orleans has not written this payload, so prove that it can read it.
+        foreach (var member in kept.Replaced.Where(one => _reportedReplaced.TryAdd(one, true)))
+        {
+            LogReplaced(member.Type, member.Member);
+        }
+
         return whole;
     }
 
@@ -179,7 +185,13 @@ internal sealed partial class BinaryStates
     private partial void LogDoubt(string type, string member);
 
     [LoggerMessage(4030, LogLevel.Warning,
-        "Stored states have the member {Type}.{Member}, which this build does not have. Writes keep its value, or " +
-        "are refused if they cannot. If it was removed on purpose, name it in [RemovedMembers] on the type.")]
+        "Stored states have the member {Type}.{Member}, which this build does not have. Writes keep its value. If " +
+        "it was removed on purpose, name it in [RemovedMembers] on the type.")]
     private partial void LogUnknownMember(string type, string member);
+
+    [LoggerMessage(4031, LogLevel.Warning,
+        "A write has removed a {Type} with the stored member {Member}, which this build does not have, and has added " +
+        "another one without it. If the new one is meant as an edited copy, give the type a member named Id, or " +
+        "deploy a build that has the member.")]
+    private partial void LogReplaced(string type, string member);
 }

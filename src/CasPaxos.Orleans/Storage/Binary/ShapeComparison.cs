@@ -22,7 +22,7 @@ internal sealed class ShapeComparison
     public ShapeComparison(BinaryInspector types, StoredShape shape, Type type, ReadOnlyMemory<byte> payload)
     {
         _types = types;
-        Shape = shape;
+        (Shape, Declared) = (shape, type);
         try
         {
             Root = WireField.Parse(payload);
@@ -35,6 +35,9 @@ internal sealed class ShapeComparison
     }
 
     public StoredShape Shape { get; }
+
+    /// <summary>The type as which the payload is read.</summary>
+    public Type Declared { get; }
 
     /// <summary>Null if the payload is damaged.</summary>
     public WireField? Root { get; }
@@ -50,6 +53,11 @@ internal sealed class ShapeComparison
     private static string NameOf(Type type) => type.IsGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(NameOf))}>"
         : type.Name;
+
+    private static bool AreDistinctValues(List<WireField>? items, ShapeType set) =>
+        set.Arguments is [{ Kind: ShapeKind.Value, Name: var name }]
+        && items?.Select(one => WireValues.TryDecode(one.Content, name)).OfType<IComparable>().Distinct().Count()
+            == items?.Count;
 
     private void Refuse(Place place, string reason) =>
         Problems.Add(new(MemberProblemKind.Unreadable, NameOf(place.Type), place.Member, reason));
@@ -211,7 +219,8 @@ internal sealed class ShapeComparison
         var items = layout.TryList(fields);
         var isSame = stored.Kind == ShapeKind.Unknown || (WireCollection.Find(stored.Name) is { } former
             && WireCollection.TryListStored(stored, fields)?.Count == items?.Count
-            && (items is [] || (former.Arity == layout.Arity && (former.IsSet || !layout.IsSet || !layout.IsWrapped))));
+            && (items is [] || (former.Arity == layout.Arity
+                && (former.IsSet || !layout.IsSet || !layout.IsWrapped || AreDistinctValues(items, present)))));
         if (items is null || !isSame)
         {
             RefuseType(place, stored, present);
@@ -228,7 +237,7 @@ internal sealed class ShapeComparison
 
     private void CompareMembers(WireField owner, ShapeType stored, ShapeType present, Place place)
     {
-        if (owner.Groups.Count != present.Groups.Count
+        if ((owner.Groups.Count != present.Groups.Count && !KeepsPlaces(owner, present))
             || (stored.BaseCollection is not null && present.BaseCollection is null))
         {
             var names = owner.Groups.SelectMany((group, index) => group.Select(
@@ -257,6 +266,19 @@ internal sealed class ShapeComparison
             }
         }
     }
+
+    /// <summary>
+    /// Orleans reads the members of a class as the parameters of a record. On the way back, it leaves the end of the
+    /// record unread, which is harmless only if nothing follows.
+    /// </summary>
+    private bool KeepsPlaces(WireField owner, ShapeType present) => present.BaseCollection is null
+        && owner.Groups[0].TrueForAll(field => present.Find(0, field.Id) is not null)
+        && (owner.Groups, present.Groups.Count) switch
+        {
+            ([_], 2) => GeneratedMembers.ListGroups(present.Runtime!).Count == 2,
+            ([_, []], 1) => owner == Root,
+            _ => false,
+        };
 
     private void CompareMember(
         WireField owner, int group, WireField field, ShapeType stored, ShapeType present, Place outer)

@@ -11,10 +11,17 @@ internal sealed class WireWriter
     private const int LongId = 7;
 
     private readonly List<byte> _bytes = [];
-    private readonly Dictionary<WireField, int> _positions = [];
+    private readonly Dictionary<WireField, (int Position, WireField By)> _written = [];
+    private readonly Dictionary<WireField, WireField> _substitutes;
     private int _fields;
 
-    public WireWriter(WireField root) => Write(root, previousId: 0);
+    /// <param name="root">The outermost field.</param>
+    /// <param name="substitutes">The objects that are written in place of others.</param>
+    public WireWriter(WireField root, Dictionary<WireField, WireField>? substitutes = null)
+    {
+        _substitutes = substitutes ?? [];
+        Write(root, previousId: 0);
+    }
 
     /// <summary>The types that the payload names, in its order.</summary>
     public List<WireTypeName> Named { get; } = [];
@@ -26,13 +33,15 @@ internal sealed class WireWriter
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _fields++;
 
-        // The first field that needs an object contains it, and later ones refer to it.
-        var content = field.Content;
-        var isReference = field.IsNull || !_positions.TryAdd(content, _fields);
+        // The first field that needs an object contains it, and later ones refer to it. A field that occurs twice may
+        // be a number or a struct, to which nothing can refer.
+        var content = _substitutes.GetValueOrDefault(field.Content, field.Content);
+        var isReference = field.IsNull
+            || (!_written.TryAdd(content, (_fields, field)) && (content != field || _written[content].By != field));
         WriteHeader(isReference ? WireKind.Reference : content.Kind, field.Id - previousId, field.Type);
         if (isReference)
         {
-            WriteNumber((ulong)_positions.GetValueOrDefault(content));
+            WriteNumber((ulong)_written.GetValueOrDefault(content).Position);
             return;
         }
 

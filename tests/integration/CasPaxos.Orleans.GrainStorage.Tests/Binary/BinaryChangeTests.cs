@@ -14,6 +14,7 @@ public sealed class BinaryChangeTests
     [
         Change<TripWithIds>(Class, "!TripWithIds.From was stored before its type changed"),
         Change<TripClass>(Trip, "!TripClass.From"),
+        Change<TripSwapped>(Class, "!TripSwapped.From"),
         Change<TripWithIds>(Trip, "!TripWithIds.From has moved"),
         Change<TripSwapped>(Trip, "!TripSwapped.From was stored with the id or position 0, but now has 1"),
         Change<TripClassSwapped>(Class, "!TripClassSwapped.From"),
@@ -54,6 +55,9 @@ public sealed class BinaryChangeTests
         Change<StageRenamed>(Stage.Paid, "1"),
         Change<RightsAdded>(Rights.All, "3"),
         Change<Stage>(1, "1"),
+        Change<SortedSet<int>>(ImmutableList.Create(2, 1), "[1,2]"),
+        Change<Two<Trip, int>>(new Two<TripClass, int>(Class, 3), "{'Left':{'From':1,'To':2},'Right':3}"),
+        Change<Two<TripStruct, int>>(new Two<TripClass, int>(Class, 3), "{'Left':{'From':1,'To':2},'Right':3}"),
         Change<TripRenamed>(Trip, "{'Start':1,'End':2}"),
         Change<TripStruct>(Trip, "{'From':1,'To':2}"),
         Change<TripRetyped>(Trip, "{'From':1,'LegacyTo':2,'To':0}"),
@@ -74,15 +78,25 @@ public sealed class BinaryChangeTests
     public void A_changed_type_reads_the_stored_values_or_names_the_member(int format) => CheckChanges(new(), format);
 
     [Fact]
+    public void A_state_that_was_a_positional_record_is_read_as_a_class()
+    {
+        var build = new BinaryBuild();
+
+        var read = build.Read<TripClass>(build.Write(Trip));
+
+        Assert.Equal((1, 2), (read.From, read.To));
+    }
+
+    [Fact]
     public void A_payload_without_a_shape_shows_unknown_ids_and_other_groups()
     {
         var build = new BinaryBuild();
 
         var dropped = build.Inspector.Inspect(typeof(LeftOnly<int>), build.Write(Trip).Payload).Single();
-        var unreadable = build.Inspector.Inspect(typeof(Trip), build.Write(Class).Payload)[0];
+        var unreadable = build.Inspector.Inspect(typeof(TripWithIds), build.Write(Class).Payload)[0];
 
         Assert.Equal((MemberProblemKind.Dropped, "#1"), (dropped.Kind, dropped.Member));
-        Assert.Equal((MemberProblemKind.Unreadable, "Trip"), (unreadable.Kind, unreadable.Type));
+        Assert.Equal((MemberProblemKind.Unreadable, "TripWithIds"), (unreadable.Kind, unreadable.Type));
     }
 
     [Fact]

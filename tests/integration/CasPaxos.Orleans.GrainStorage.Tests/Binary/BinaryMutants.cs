@@ -45,7 +45,16 @@ public sealed class BinaryMutants
         new(
             "binary-copy-counts-as-deletion",
             "An object that was replaced by its copy loses the members of a newer build.",
-            new Patch("KeptMembers.cs", " || !_familiar.Contains(value)", "")),
+            new Patch("ItemMatcher.cs", "        PairBySharedInstances();", "")),
+        new(
+            "binary-new-item-inherits",
+            "A new item gets the members of a removed one whose texts are equal.",
+            new Patch("ItemMatcher.cs", "(member.Slot, member.Print.Origin)", "(member.Slot, member.Print.Value)"),
+            new Patch("ItemMatcher.cs", "tree.IsOnlyHolder(member)", "member.Shape.Type.Runtime == typeof(string)")),
+        new(
+            "binary-guesses-among-equal-structs",
+            "Equal structs get the members of a newer build in their former order.",
+            new Patch("ItemMatcher.cs", " && twins.Select(HashUnknown).Distinct().Count() == 1", "")),
     ];
 
     public static TheoryData<string> Names => [.. All.Select(static mutant => mutant.Name)];
@@ -67,6 +76,7 @@ public sealed class BinaryMutants
     {
         Assert.Null(BinaryStateTests.FindViolation(states));
         BinaryChangeTests.CheckChanges(new(states), format: 2);
-        BinaryRollbackTests.CheckEdits(new(states));
+        BinaryEditTests.CheckAll(new(states));
+        RandomEditTests.CheckAll(new(states), seeds: 10);
     }
 }

@@ -76,8 +76,38 @@ public sealed class BinaryRollbackTests
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_that_shares_an_object_sees_its_edits_and_keeps_it_after_its_removal(bool comesFirst)
+    {
+        var trip = new TripClass { From = 1, To = 2 };
+        var newer = new Selection { Before = comesFirst ? trip : null, Trips = [new(), trip], After = trip };
+        var older = _build.Read<PlainSelection>(_build.Write(newer));
+
+        older.Trips[1].To = 3;
+        older.Trips.RemoveAt(0);
+        var edited = new BinaryBuild().Read<Selection>(_build.Rewrite(older));
+        older.Trips.Clear();
+        var cleared = new BinaryBuild().Read<Selection>(_build.Rewrite(older));
+
+        Assert.Equal(3, edited.After!.To);
+        Assert.Same(edited.Trips.Single(), edited.After);
+        Assert.Same(comesFirst ? edited.After : null, edited.Before);
+        Assert.Equal((0, 1), (cleared.Trips.Count, cleared.After!.From));
+    }
+
     [Fact]
-    public void In_any_order_of_edits_each_object_keeps_its_members_or_the_write_is_refused() => CheckEdits(_build);
+    public void A_type_in_a_known_member_lets_the_write_keep_the_others()
+    {
+        var newer = new Two<object[], int>([new Item(2.5), typeof(Item)], 7);
+
+        var record = _build.Rewrite(_build.Read<LeftOnly<object[]>>(_build.Write(newer)));
+
+        var again = _build.Read<Two<object[], int>>(record);
+        Assert.Equal(newer.Left, again.Left);
+        Assert.Equal(7, again.Right);
+    }
 
     [Fact]
     public void A_member_that_was_removed_on_purpose_is_discarded()
@@ -92,8 +122,6 @@ public sealed class BinaryRollbackTests
     {
         var item = new Item(2.5);
 
-        AssertRefused(_build.Read<List<LeftStruct>>(_build.Write(new List<TwoStruct> { new(1, 2) })), "struct");
-        AssertRefused(_build.Read<LeftOnly<Item>>(_build.Write(new Two<Item, Item>(item, item))), "shares");
         AssertRefused(_build.Read<LeftOnly<object>>(_build.Write(new Two<object, Type>(item, typeof(Item)))), "Type");
         AssertRefused(new Square(_build.Read<LeftOnly<int>>(_build.Write(new Two<int, int>(1, 2))).Left), "another");
 
@@ -101,44 +129,24 @@ public sealed class BinaryRollbackTests
             $@"\.Right is stored.*RemovedMembers.*because.*{cause}",
             Assert.Throws<InvalidDataException>(() => _build.Rewrite(state)).Message);
     }
+}
 
-    /// <summary>The lines of the newer build have numbers from 0, and those that the older one adds from -1.</summary>
-    internal static void CheckEdits(BinaryBuild older)
-    {
-        var newer = new BinaryBuild();
-        for (var seed = 0; seed < 20; seed++)
-        {
-            var random = new Random(seed);
-            var record = newer.Write(Enumerable.Range(0, random.Next(25, 100)).Select(LineOf).ToList());
-            var lines = older.Read<List<LeftOnly<int>>>(record);
-            for (var step = 1; step <= 20; step++)
-            {
-                var at = random.Next(lines.Count);
-                switch (random.Next(5))
-                {
-                    case 0:
-                        lines.RemoveAt(at);
-                        break;
-                    case 1:
-                        lines.Insert(at, new(-step));
-                        break;
-                    case 2 when lines[at].Left >= 0:
-                        lines[at] = lines[at] with { };
-                        Assert.Throws<InvalidDataException>(() => older.Rewrite(lines));
-                        lines = older.Read<List<LeftOnly<int>>>(record);
-                        break;
-                    default:
-                        lines = [.. lines.OrderBy(_ => random.Next())];
-                        break;
-                }
+[GenerateSerializer]
+internal sealed class Selection
+{
+    [Id(0)]
+    public TripClass? Before { get; set; }
 
-                record = older.Rewrite(lines);
-                Assert.True(
-                    lines.Select(one => LineOf(one.Left)).SequenceEqual(newer.Read<List<Two<int, string?>>>(record)),
-                    $"Seed {seed}, step {step}: {BinaryBuild.TextOf(record)}");
-            }
-        }
+    [Id(1)]
+    public List<TripClass> Trips { get; set; } = [];
 
-        static Two<int, string?> LineOf(int number) => new(number, number < 0 ? null : string.Intern($"{number / 2}"));
-    }
+    [Id(2)]
+    public TripClass? After { get; set; }
+}
+
+[GenerateSerializer]
+internal sealed class PlainSelection
+{
+    [Id(1)]
+    public List<TripClass> Trips { get; set; } = [];
 }

@@ -37,7 +37,6 @@ internal sealed class GeneratedShape
         var changed = _random.Next(before.Count);
         Change = Enum.GetValues<Edit>()[seed % Enum.GetValues<Edit>().Length];
         var after = before.Select((type, depth) => depth == changed ? Apply(type) : type).ToList();
-        ChangesStruct = before[changed].IsStruct;
         Source = Print("old", before) + Print("new", after);
     }
 
@@ -56,8 +55,6 @@ internal sealed class GeneratedShape
     public Edit Change { get; }
 
     public bool IsHarmless => Change is Edit.Rename or Edit.Add or Edit.Remove;
-
-    public bool ChangesStruct { get; }
 
     /// <summary>Has the namespaces oldSEED and newSEED. In each, T0.Make() returns a state.</summary>
     public string Source { get; }

@@ -63,11 +63,7 @@ public sealed class GeneratedShapeTests
             dropped => leaf.Contains(dropped.Member, StringComparison.Ordinal)));
         Assert.Subset(LeavesOf(read).ToHashSet(), known.ToHashSet());
         Assert.InRange(problems.Count, 0, shape.IsHarmless && shape.Change != GeneratedShape.Edit.Rename ? 1 : 0);
-        if (problems is [{ Type: not "T0" }] && shape.ChangesStruct)
-        {
-            Assert.Throws<InvalidDataException>(() => build.Rewrite(read));
-        }
-        else if (shape.IsHarmless)
+        if (shape.IsHarmless)
         {
             var back = build.Read(writer, BinaryBuild.Rename(build.Rewrite(read), to, from));
             Assert.Equal(LeavesOf(state), LeavesOf(back));
