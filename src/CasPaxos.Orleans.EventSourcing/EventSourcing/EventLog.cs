@@ -145,6 +145,7 @@ internal sealed class EventLog<TView, TEvent>(
 
         _at = _at with { Next = _at.Next + batch.Count };
         _made.Count(batch.Count, batch.Bytes);
+        snapshots.MarkEffects(_state!.Root, events);
         snapshots.SaveIfDue(this);
         return true;
     }

@@ -15,6 +15,7 @@ internal sealed partial class EventReports(ILogger logger)
     private readonly ConcurrentDictionary<Type, int> _checks = [];
     private readonly ConcurrentDictionary<(Type, string Report), bool> _reported = [];
     private readonly ConcurrentDictionary<(HoldCause, string Name), bool> _reportedHolds = [];
+    private readonly ConcurrentDictionary<TrimHold, bool> _reportedExcuses = [];
     private long _quietUntil;
     private long _trimsQuietUntil;
 
@@ -31,6 +32,14 @@ internal sealed partial class EventReports(ILogger logger)
         if (isTrim)
         {
             Held.Add(log, $"{holds[0]}");
+        }
+    }
+
+    public void Excused(string log, TrimHold hold)
+    {
+        if (hold.Cause != HoldCause.UnknownFormat && _reportedExcuses.TryAdd(hold, true))
+        {
+            LogExcused(log, hold);
         }
     }
 
@@ -158,4 +167,8 @@ internal sealed partial class EventReports(ILogger logger)
         "Only this build will use the snapshots of journals such as log {Log}, so the next one replays their " +
         "events. {Reason}")]
     private partial void LogPrivateCache(LogLevel level, string log, TrimHold reason);
+
+    [LoggerMessage(4902, LogLevel.Information,
+        "Trims of journals such as log {Log} delete events that have no effect. {Reason}")]
+    private partial void LogExcused(string log, TrimHold reason);
 }

@@ -23,6 +23,7 @@ internal sealed class Replayer<TView, TEvent>(
     public async Task<Replayed<TView>> LoadAsync(LogState state, bool usesSnapshot)
     {
         RequirePlaces(state, includesState: false);
+        build.Effects?.Marks.Learn(state.Root.Metadata);
         var (loaded, refusal) = usesSnapshot ? await ReadSnapshotAsync(state) : default;
         var replayed = loaded ?? new(new TView(), default, new());
         await foreach (var entry in log.ReadAsync(state, Math.Max(replayed.At.Next, state.First), stop))
@@ -80,13 +81,13 @@ internal sealed class Replayer<TView, TEvent>(
     {
         try
         {
-            if (build.Effects is { } effects)
+            if (build.Effects is { } effects && raised is not null)
             {
-                effects.Apply(apply, view, raised, made.UnprovenKinds);
+                effects.Apply(apply, view, raised, made);
             }
             else
             {
-                apply(view, raised);
+                apply(view, raised!);
             }
         }
         catch (Exception failure)
@@ -94,6 +95,35 @@ internal sealed class Replayer<TView, TEvent>(
             var type = MemberLoss.NameOf(raised?.GetType() ?? typeof(TEvent));
             made.Add(new(HoldCause.ApplyThrows, type, Failure: failure));
         }
+    }
+
+    /// <summary>An event that sets what is already set changes nothing. On a new state, it shows its effect.</summary>
+    public void TryOnNewState(EventKind kind, Provenance made)
+    {
+        if (made.UnprovenKinds[kind] is not TEvent sample || kind.Hold.Cause == HoldCause.NoOverload)
+        {
+            return;
+        }
+
+        made.UnprovenKinds[kind] = null;
+        try
+        {
+            // A transition may initialize the state at its first event, whatever that is.
+            var view = new TView();
+            if (made.LastApplied is TEvent first)
+            {
+                apply(view, Copy(first));
+            }
+
+            build.Effects!.Apply(apply, view, Copy(sample), new(), mustProbe: true);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            // The event needs what earlier ones have done, so it proves nothing.
+        }
+
+        // The grain's state may share objects with its events.
+        TEvent Copy(TEvent raised) => records.ReadEvent<TEvent>(records.OfEvent(raised));
     }
 
     public TEvent ReadEvent(LogEntry entry) => Decode(entry, records.ReadEvent<TEvent>);

@@ -37,6 +37,9 @@ internal sealed class Snapshots<TView, TEvent>(
     /// <summary>The snapshot in flight. It never fails, and may outlast its activation.</summary>
     public Task Saving { get; private set; } = Task.CompletedTask;
 
+    /// <summary>The marks in flight. They may outlast their activation too.</summary>
+    public Task Marking { get; private set; } = Task.CompletedTask;
+
     public bool AreUsed => eventsMin > 0;
 
     /// <summary>
@@ -53,6 +56,32 @@ internal sealed class Snapshots<TView, TEvent>(
             Saving = SaveAsync(source, isDue);
         }
     }
+
+    /// <summary>The first effect of a kind shows only after its append, and no further append may follow.</summary>
+    public void MarkEffects(LogRoot appended, IEnumerable<TEvent> events)
+    {
+        if (build.Effects is { } effects && effects.AddTo(appended.Metadata, events) != appended.Metadata)
+        {
+            Marking = Task.WhenAll(Marking, MarkEffectsAsync([.. events]));
+        }
+    }
+
+    private async Task MarkEffectsAsync(TEvent[] events)
+    {
+        try
+        {
+            await log.Register.ChangeAsync(root => Mark(root, events), stop);
+        }
+        catch (Exception failure) when (stop.IsCancellationRequested || failure is LogException)
+        {
+            // The next append carries the marks.
+        }
+    }
+
+    private Step Mark(LogRoot? root, TEvent[] events) =>
+        root is not null && build.Marks.AddTo(root.Metadata, events) is var marks && marks != root.Metadata
+            ? new Step.Write(root with { Metadata = marks, MetadataTag = log.Register.Context.NewId() })
+            : new Step.Keep();
 
     private async Task SaveAsync(ISnapshotSource<TView> source, bool isDue)
     {
@@ -102,16 +131,11 @@ internal sealed class Snapshots<TView, TEvent>(
     /// <summary>Appends carry the marks. A build that only reads must keep others from trimming too.</summary>
     private async Task MarkAsync(ISnapshotSource<TView> source)
     {
-        if (trims.AreWanted && source.Confirmed.Log is { Next: > 0, Root: var seen } && Mark(seen) is Step.Write
-            && await log.Register.ChangeAsync(Mark, stop) is ({ } marked, _))
+        if (trims.AreWanted && source.Confirmed.Log is { Next: > 0, Root: var seen } && Mark(seen, []) is Step.Write
+            && await log.Register.ChangeAsync(root => Mark(root, []), stop) is ({ } marked, _))
         {
             source.TakeSaved(new(marked));
         }
-
-        Step Mark(LogRoot? root) =>
-            root is not null && build.Marks.AddTo(root.Metadata, events: []) is var marks && marks != root.Metadata
-                ? new Step.Write(root with { Metadata = marks, MetadataTag = log.Register.Context.NewId() })
-                : new Step.Keep();
     }
 
     private async Task SaveLastingAsync(
@@ -119,6 +143,7 @@ internal sealed class Snapshots<TView, TEvent>(
     {
         var at = now.At;
         await audit.CheckAllAsync(state, at, now.Made, () => lasting.Decode(at.Next, kept).State);
+        EventKind[] unproven = [.. now.Made.UnprovenKinds.Keys];
         if (Decide(state, now) == SavePermit.Everything)
         {
             var saved = await log.Trimmer.SaveSnapshotAsync(state.Root, at.Next, kept, before, stop, Fits);
@@ -127,7 +152,7 @@ internal sealed class Snapshots<TView, TEvent>(
         }
 
         // Another build may leave its marks while the snapshot is on its way.
-        bool Fits(LogRoot root) => !audit.ListMarkedHolds(root).Any();
+        bool Fits(LogRoot root) => audit.ListMarkedHolds(root, unproven).All(static hold => hold.IsExcused);
     }
 
     private async Task SaveCacheAsync(
@@ -135,13 +160,12 @@ internal sealed class Snapshots<TView, TEvent>(
     {
         var at = now.At;
         await audit.CheckEntriesAsync(state, now.Made);
-        var permit = Decide(state, now);
-        if (permit == SavePermit.Nothing)
+        if (Decide(state, now) == SavePermit.Nothing)
         {
             return;
         }
 
-        if (permit == SavePermit.PrivateCache || now.Made.IsPrivate)
+        if (now.Made.IsPrivate || audit.ListHolds(state.Root, now.Made).Exists(HoldRules.NeedsPrivateCache))
         {
             cache = codec.Encode(at, codec.Decode(at.Next, cache).State, build.Id);
         }
@@ -170,11 +194,15 @@ internal sealed class Snapshots<TView, TEvent>(
         if (permit == SavePermit.Nothing)
         {
             (now.Made.Unsaved, now.Made.LacksLasting) = (default, false);
-            reports.HeldBack(log.Name, holds, isTrim: !keepsAllEvents);
+            reports.HeldBack(log.Name, holds.FindAll(static hold => !hold.IsExcused), isTrim: !keepsAllEvents);
         }
         else if (permit == SavePermit.PrivateCache)
         {
-            reports.PrivateCache(typeof(TView), log.Name, holds[0]);
+            reports.PrivateCache(typeof(TView), log.Name, holds.First(HoldRules.NeedsPrivateCache));
+        }
+        else if (!keepsAllEvents)
+        {
+            holds.ForEach(hold => reports.Excused(log.Name, hold));
         }
 
         return permit;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.Journals.Tests.Tallies;
 
@@ -33,8 +34,21 @@ public sealed class HeldTrimTests(JournalSilos silos)
     }
 
     [Fact]
-    public async Task An_ignored_event_holds_the_trim_back_until_it_is_accepted()
+    public async Task An_event_that_no_build_has_applied_is_trimmed()
     {
+        silos.Providers[_key] = "keeps 10";
+
+        await Grain.RaiseAsync(new Audited());
+        await Grain.AddAsync(Range(0, 200));
+
+        await Eventually.ReachedAsync(() => Log.GetStateAsync(), state => state?.First == 191);
+        Assert.Equal(Range(0, 200), (await Grain.ReactivateAsync()).Numbers);
+    }
+
+    [Fact]
+    public async Task An_ignored_event_that_a_build_has_applied_holds_the_trim_back_until_it_is_accepted()
+    {
+        await Log.CreateAsync(new Dictionary<string, string> { ["effects"] = EffectMarks.MarkOf("Viewed=") });
         silos.Providers[_key] = "keeps 10";
 
         await Grain.RaiseAsync(new Viewed());
@@ -97,6 +111,9 @@ public sealed class HeldTrimTests(JournalSilos silos)
 [GenerateSerializer]
 public sealed class Viewed : Counted;
 
+[GenerateSerializer]
+public sealed class Audited : Counted;
+
 public sealed class FragileTallyGrain : TallyGrain<Tally>
 {
     /// <summary>By the key of a grain, whether it runs a faulty release.</summary>
@@ -109,7 +126,7 @@ public sealed class FragileTallyGrain : TallyGrain<Tally>
             throw new FormatException();
         }
 
-        if (@event is not Viewed)
+        if (@event is not (Viewed or Audited))
         {
             state.Apply(@event);
         }

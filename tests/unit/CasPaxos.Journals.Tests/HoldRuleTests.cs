@@ -103,15 +103,15 @@ public sealed class HoldRuleTests
     [Fact]
     public void An_event_without_an_effect_counts_once_another_of_its_kind_has_had_one()
     {
-        var (effects, unproven) = (new EventEffects(static _ => false, static _ => false), new HashSet<EventKind>());
+        var (effects, made) = (new EventEffects(static _ => Overload.Other, static _ => false), new Provenance());
         var cart = new Cart<Line> { Next = new() { Lines = [new(1, 5)] } };
         cart.Next.Next = cart;
 
-        effects.Apply(SetLine, cart, new Line(1, 5), unproven);
-        Assert.False(Assert.Single(unproven).IsProven);
+        effects.Apply(SetLine, cart, new Line(1, 5), made);
+        Assert.False(Assert.Single(made.UnprovenKinds.Keys).IsProven);
 
-        effects.Apply(SetLine, cart, new Line(1, 6), unproven);
-        Assert.True(Assert.Single(unproven).IsProven);
+        effects.Apply(SetLine, cart, new Line(1, 6), made);
+        Assert.True(Assert.Single(made.UnprovenKinds.Keys).IsProven);
 
         static void SetLine(Cart<Line> cart, Line line) => cart.Next!.Lines[0] = line;
     }

@@ -22,7 +22,15 @@ public sealed class RolloutTests
         new(
             "trim-takes-ignored-events",
             "An event counts as applied if nothing was thrown.",
-            new Patch("EventEffects.cs", "unproven.UnionWith(kinds);", "")),
+            new Patch("EventEffects.cs", "made.UnprovenKinds.TryAdd(kind, raised)", "{ }")),
+        new(
+            "trim-ignores-marked-effects",
+            "An event counts as ignored on purpose, although another build has applied it.",
+            new Patch("JournalAudit.cs", "IsExcused = !WasApplied(kind, root)", "IsExcused = true")),
+        new(
+            "first-effect-waits-for-append",
+            "Only the next append tells other builds that an event has had an effect.",
+            new Patch("EventLog.cs", "snapshots.MarkEffects(_state!.Root, events);", "")),
         new(
             "trim-drops-event-members",
             "Stored events are not compared with the build's types.",
@@ -34,7 +42,8 @@ public sealed class RolloutTests
         new(
             "append-leaves-no-marks",
             "Other builds learn of a member or a version only from a snapshot.",
-            new Patch("EventLog.cs", "marks.AddTo(stored, events)", "stored")),
+            new Patch("EventLog.cs", "marks.AddTo(stored, events)", "stored"),
+            new Patch("EventLog.cs", "snapshots.MarkEffects(_state!.Root, events);", "")),
         new(
             "trim-ignores-marked-version",
             "Only the version in the snapshot keeps an older build from trimming.",
@@ -42,7 +51,7 @@ public sealed class RolloutTests
         new(
             "trim-overtakes-marks",
             "The marks are checked before the trim, and not in its change.",
-            new Patch("Snapshots.cs", "!audit.ListMarkedHolds(root).Any()", "true")),
+            new Patch("Snapshots.cs", ".All(static hold => hold.IsExcused)", " is not null")),
         new(
             "trim-trusts-cache",
             "A state from a cache becomes a lasting snapshot without a replay.",
@@ -50,7 +59,10 @@ public sealed class RolloutTests
         new(
             "trim-trusts-other-trim",
             "Events that another activation has trimmed count as understood by this one.",
-            new Patch("HoldRules.cs", " || neededSnapshot > knownSnapshot", "")),
+            new Patch("HoldRules.cs", " || neededSnapshot > knownSnapshot", ""))
+        {
+            From = RolloutRun.FirstOvertakenSeed,
+        },
         new(
             "private-cache-is-shared",
             "Every build uses the cache of one that has ignored events.",
@@ -61,6 +73,10 @@ public sealed class RolloutTests
 
     [Fact]
     public void A_few_seeds_with_several_builds_have_no_violation() => Run(first: 0, count: 200);
+
+    [Fact]
+    public void A_trim_that_overtakes_a_faulty_build_loses_nothing() =>
+        SeedLoop.Require(RolloutRun.Run, RolloutRun.FirstOvertakenSeed, count: 10);
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -74,7 +90,7 @@ public sealed class RolloutTests
         var mutant = All.Single(one => one.Name == name);
         var broken = MutantCompiler.Build(mutant, typeof(RolloutRun), typeof(Log).Assembly);
 
-        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
+        var (seed, violation) = SeedLoop.Hunt(broken, mutant.From, SearchMax);
 
         Assert.Matches("^the right build (does not have the sum|has lost)", violation);
         Assert.Null(RolloutRun.Run(seed).Violation);

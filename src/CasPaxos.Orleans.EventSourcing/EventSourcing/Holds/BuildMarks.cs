@@ -7,8 +7,8 @@ namespace CasPaxos.Orleans.EventSourcing;
 
 /// <summary>
 /// What the builds that have used a journal leave in its metadata: the highest version of snapshots, and the members
-/// of their states. A snapshot cannot tell this, because a build may be rolled back before its first one. With the
-/// binary serializer, whose payloads have no names, they also leave the members of their events.
+/// of their states. A snapshot cannot tell this, because a build may be rolled back before its first one. Where
+/// payloads may have no names, as with the binary serializer, they also leave the members of their events.
 /// </summary>
 internal sealed class BuildMarks(Type state, int version, bool isBinary)
 {
@@ -25,6 +25,11 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
     private readonly ConcurrentDictionary<(Type Type, string Stored), string> _merged = [];
     private readonly ConcurrentDictionary<(string Key, string Stored), MemberGap[]> _gaps = [];
 
+    /// <summary>True for a serializer of the application, whose payloads may not be JSON.</summary>
+    public bool HasOwnSerializer { get; init; }
+
+    public EventEffects? Effects { get; init; }
+
     /// <summary>Adds the marks of this build. Returns the same object if they are all there.</summary>
     public Metadata AddTo(Metadata marks, IEnumerable<object?> events)
     {
@@ -34,7 +39,7 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
         }
 
         // The name of a generic type changes with the versions of assemblies.
-        foreach (var type in isBinary ? events.Select(static one => one?.GetType()).Distinct() : [])
+        foreach (var type in isBinary || HasOwnSerializer ? events.Select(static one => one?.GetType()).Distinct() : [])
         {
             if (type is { IsGenericType: false }
                 && marks.Sum(static mark => mark.Key.Length + mark.Value.Length) < CharsMax)
@@ -43,12 +48,12 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
             }
         }
 
-        return Merge(marks, StateKey, state);
+        return Merge(Effects?.AddTo(marks, events) ?? marks, StateKey, state);
     }
 
     /// <summary>Removes the marks of all builds, for a journal that is cleared.</summary>
-    public static Metadata RemoveFrom(Metadata marks) =>
-        marks.RemoveRange(marks.Keys.Where(static key => key is VersionKey or StateKey || IsOfEvent(key)));
+    public static Metadata RemoveFrom(Metadata marks) => marks.RemoveRange(
+        marks.Keys.Where(static key => key is VersionKey or StateKey or EffectMarks.Key || IsOfEvent(key)));
 
     /// <summary>Returns what other builds need, and a snapshot of this one would not keep.</summary>
     public IEnumerable<TrimHold> FindHolds(Metadata marks)
@@ -67,6 +72,17 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
         from gap in Compare(mark.Key, mark.Value)
         where gap.Hold.Cause == HoldCause.MovedMember
         select gap.Hold;
+
+    /// <summary>Returns the members that the events of other builds have, and those of this one lack.</summary>
+    public IEnumerable<TrimHold> FindLostInEvents(Metadata marks) =>
+        from mark in marks
+        where IsOfEvent(mark.Key)
+        from gap in Compare(mark.Key, mark.Value)
+        where !gap.IsRemoved
+        select gap.Hold with { Cause = HoldCause.LostMember };
+
+    /// <summary>True if <see cref="FindHolds"/> would name a member of the state, had a build stored it.</summary>
+    public bool Covers(string path) => _paths.Covers(state, path);
 
     /// <summary>Gives a lost member of a binary payload its name; none if it was removed on purpose.</summary>
     public IEnumerable<TrimHold> Name(Metadata marks, TrimHold lost)

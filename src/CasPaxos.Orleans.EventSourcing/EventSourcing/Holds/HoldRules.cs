@@ -20,22 +20,26 @@ internal static class HoldRules
     /// <param name="keepsAllEvents">True if the journal is not trimmed, and no setting asks for that.</param>
     public static SavePermit Decide(IReadOnlyCollection<TrimHold> holds, bool keepsAllEvents)
     {
-        if (holds.Count == 0)
+        if (!keepsAllEvents)
         {
-            return SavePermit.Everything;
+            return holds.All(static hold => hold.IsExcused) ? SavePermit.Everything : SavePermit.Nothing;
         }
 
         // The same build may not throw next time, so not even its own cache can stand for a replay.
-        if (!keepsAllEvents || holds.Any(static hold => hold.Cause == HoldCause.ApplyThrows))
+        if (holds.Any(static hold => hold.Cause == HoldCause.ApplyThrows))
         {
             return SavePermit.Nothing;
         }
 
-        // Other builds discard a cache with other members or another version anyway.
-        return holds.Any(static hold => hold.Cause is HoldCause.IgnoredEvent or HoldCause.LostMember)
-            ? SavePermit.PrivateCache
-            : SavePermit.Everything;
+        return holds.Any(NeedsPrivateCache) ? SavePermit.PrivateCache : SavePermit.Everything;
     }
+
+    /// <summary>
+    /// True if a later build may get another state from the events, even where the hold is excused. Other builds
+    /// discard a cache with other members or another version anyway.
+    /// </summary>
+    public static bool NeedsPrivateCache(TrimHold hold) =>
+        hold.Cause is HoldCause.IgnoredEvent or HoldCause.NoOverload or HoldCause.LostMember;
 
     /// <summary>True if the application has agreed to a loss. Two causes need other code instead.</summary>
     public static bool IsAccepted(TrimHold hold, IEnumerable<string> names) =>

@@ -14,15 +14,21 @@ internal sealed class JournalAudit<TView, TEvent>(
     where TEvent : class
 {
     /// <summary>Returns the holds that are known so far. It reads nothing.</summary>
-    public List<TrimHold> ListHolds(LogRoot root, Provenance made) =>
-    [
-        .. made.Holds,
-        .. made.UnprovenKinds.Where(static kind => !kind.IsProven).Select(static kind => kind.Hold).Distinct(),
-        .. ListMarkedHolds(root),
-    ];
+    public List<TrimHold> ListHolds(LogRoot root, Provenance made)
+    {
+        EventKind[] kinds = [.. made.UnprovenKinds.Keys];
+        foreach (var kind in kinds.Where(kind => !kind.IsProven && WasApplied(kind, root)))
+        {
+            replayer.TryOnNewState(kind, made);
+        }
 
-    public IEnumerable<TrimHold> ListMarkedHolds(LogRoot root) =>
-        build.Marks.FindHolds(root.Metadata).Where(hold => !build.IsAccepted(hold));
+        return [.. made.Holds, .. ListMarkedHolds(root, kinds)];
+    }
+
+    /// <summary>Returns the holds that the marks of other builds decide.</summary>
+    public IEnumerable<TrimHold> ListMarkedHolds(LogRoot root, EventKind[] unproven) => unproven
+        .Where(static kind => !kind.IsProven).Select(kind => kind.Hold with { IsExcused = !WasApplied(kind, root) })
+        .Distinct().Concat(build.Marks.FindHolds(root.Metadata).Where(hold => !build.IsAccepted(hold)));
 
     /// <summary>Looks for lost members in the entries that another activation has written.</summary>
     public async Task CheckEntriesAsync(LogState state, Provenance made)
@@ -84,12 +90,18 @@ internal sealed class JournalAudit<TView, TEvent>(
         }
     }
 
+    private bool WasApplied(EventKind kind, LogRoot root) => build.Effects!.Marks.WasApplied(kind, root.Metadata);
+
     private async Task CompareWithReplayAsync(LogState state, Provenance made, TView view, bool usesSnapshot)
     {
         var replay = await replayer.LoadAsync(state, usesSnapshot);
         await CheckEntriesAsync(state, replay.Made);
         AddAll(made, replay.Made.Holds);
-        made.UnprovenKinds.UnionWith(replay.Made.UnprovenKinds);
+        foreach (var (kind, raised) in replay.Made.UnprovenKinds)
+        {
+            made.UnprovenKinds.TryAdd(kind, raised);
+        }
+
         var other = new TrimHold(HoldCause.OtherState, MemberLoss.NameOf(typeof(TView)));
         if (!build.IsAccepted(other) && StateGraph.FindDifference(replay.View, view) is not null)
         {

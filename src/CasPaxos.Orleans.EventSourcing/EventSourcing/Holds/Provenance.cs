@@ -10,8 +10,14 @@ internal sealed class Provenance
     /// <summary>They last as long as the state.</summary>
     public IReadOnlyList<TrimHold> Holds => _holds;
 
-    /// <summary>The kinds of its events that had not shown an effect yet. Any journal may still show one.</summary>
-    public HashSet<EventKind> UnprovenKinds { get; } = [];
+    /// <summary>
+    /// The kinds of its events that had not shown an effect yet. Any journal may still show one. Each has one of its
+    /// events, until that was tried on a new state.
+    /// </summary>
+    public Dictionary<EventKind, object?> UnprovenKinds { get; } = [];
+
+    /// <summary>The latest event whose kinds were all proven.</summary>
+    public object? LastApplied { get; set; }
 
     /// <summary>Covers the entries that were read from the log, and not yet compared with this build's types.</summary>
     public (long From, long To) Unchecked { get; private set; }
@@ -42,7 +48,7 @@ internal sealed class Provenance
     public void Add(TrimHold hold)
     {
         if ((_holds.Count < HoldsMax || hold.Cause == HoldCause.ApplyThrows)
-            && !_holds.Exists(one => (one.Cause, one.Type, one.Member) == (hold.Cause, hold.Type, hold.Member)))
+            && !_holds.Exists(one => one with { Failure = hold.Failure } == hold))
         {
             _holds.Add(hold);
         }

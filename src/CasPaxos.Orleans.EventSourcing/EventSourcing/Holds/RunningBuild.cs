@@ -13,15 +13,20 @@ internal sealed class RunningBuild
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     private readonly CasPaxosLogConsistencyOptions _options;
+    private readonly Type _state;
     private readonly BinaryInspector? _binary;
 
     public RunningBuild(Type grain, Type state, Type events, CasPaxosLogConsistencyOptions options, Serializer binary)
     {
-        _options = options;
+        (_options, _state) = (options, state);
         _binary = options.GrainStorageSerializer is OrleansGrainStorageSerializer ? new(binary) : null;
         Id = string.Concat(new[] { grain, state, events }.Select(one => $"{one.Module.ModuleVersionId:N}").Distinct());
-        Marks = new(state, options.SnapshotVersion, isBinary: _binary is not null);
-        Effects = options.SnapshotEvents == 0 ? null : new(type => HasOwnApply(grain, state, type), IsAccepted);
+        Effects = options.SnapshotEvents == 0 ? null : new(type => FindOverload(grain, state, type), IsAccepted);
+        Marks = new(state, options.SnapshotVersion, isBinary: _binary is not null)
+        {
+            HasOwnSerializer = _binary is null && options.GrainStorageSerializer is not JsonGrainStorageSerializer,
+            Effects = Effects,
+        };
     }
 
     /// <summary>Changes when the assembly of the grain, the state or the events does.</summary>
@@ -37,21 +42,57 @@ internal sealed class RunningBuild
     /// <summary>Returns what a stored event or state has, and this build would lose without consent.</summary>
     public IEnumerable<TrimHold> FindLosses<T>(LogState log, ReadOnlyMemory<byte> payload)
     {
-        var serializer = _options.GrainStorageSerializer;
         var holds = _binary is not null
             ? _binary.Inspect(typeof(T), payload)
                 .SelectMany(one => Marks.Name(log.Root.Metadata, new(HoldCause.LostMember, one.Type, one.Member)))
-            : from loss in PayloadComparison.FindLosses<T>(serializer, payload)
-              select loss.Kind == LossKind.Unchecked
-                  ? new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(serializer.GetType()))
-                  : new TrimHold(HoldCause.LostMember, loss.Type, loss.Member);
+            : PayloadComparison.FindLosses<T>(_options.GrainStorageSerializer, payload)
+                .SelectMany(loss => Judge<T>(log, payload, loss));
         return holds.Where(hold => !IsAccepted(hold));
     }
 
     /// <summary>Unless the grain overrides the transition, Orleans calls the state's overload for the event.</summary>
-    private static bool HasOwnApply(Type grain, Type state, Type raised) =>
-        grain.GetMethods(Instance).Any(static method => method.Name == "TransitionState"
-            && method.DeclaringType!.Assembly == typeof(JournaledGrain<>).Assembly)
-        && state.GetMethods().Any(method => method.Name == "Apply"
-            && method.GetParameters() is [var only] && only.ParameterType == raised);
+    private static Overload FindOverload(Type grain, Type state, Type raised)
+    {
+        var taken = (
+            from level in GeneratedMembers.LevelsOf(state)
+            from method in level.GetMethods(GeneratedMembers.Declared | BindingFlags.Static)
+            where method.Name == "Apply" && method.GetParameters() is not []
+            select (method.IsPublic, method.GetParameters()[0].ParameterType)).ToList();
+        var isDynamic = grain.GetMethods(Instance).Any(static method => method.Name == "TransitionState"
+            && method.DeclaringType!.Assembly == typeof(JournaledGrain<>).Assembly);
+        if (isDynamic && taken.Contains((true, raised)))
+        {
+            return Overload.Exact;
+        }
+
+        // An overload that Orleans cannot call is a mistake, and does not show that the event may be ignored.
+        return !isDynamic || taken.Exists(
+            one => one.ParameterType.ContainsGenericParameters || raised.IsAssignableTo(one.ParameterType))
+            ? Overload.Other
+            : Overload.None;
+    }
+
+    private IEnumerable<TrimHold> Judge<T>(LogState log, ReadOnlyMemory<byte> payload, MemberLoss loss)
+    {
+        var serializer = _options.GrainStorageSerializer;
+        if (loss.Kind == LossKind.Unchecked)
+        {
+            // A new member makes a payload longer, and encryption changes it each time. The marks name lost members.
+            var written = Rewrite<T>(payload);
+            var isExcused = written.Length > payload.Length
+                || (written.Length == payload.Length && !written.Span.SequenceEqual(Rewrite<T>(written).Span));
+            var hold = new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(serializer.GetType()));
+            return isExcused && Marks.HasOwnSerializer && !IsAccepted(hold)
+                ? [hold with { IsExcused = true }, .. Marks.FindLostInEvents(log.Root.Metadata)]
+                : [hold];
+        }
+
+        // The writer has computed it too, unless its marks list the member. One that differs each time holds no data.
+        var wasComputed = loss.Kind == LossKind.Recomputed && ((typeof(T) == _state && Marks.Covers(loss.Member))
+            || PayloadComparison.FindLosses<T>(serializer, Rewrite<T>(payload)).Contains(loss));
+        return wasComputed ? [] : [new(HoldCause.LostMember, loss.Type, loss.Member)];
+    }
+
+    private ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> payload) => _options.GrainStorageSerializer
+        .Serialize(_options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload))).ToMemory();
 }

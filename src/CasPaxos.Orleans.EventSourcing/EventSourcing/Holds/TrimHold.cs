@@ -12,6 +12,9 @@ internal enum HoldCause
     /// <summary>No event of a kind was seen to change a state, so a switch may lack its case.</summary>
     IgnoredEvent,
 
+    /// <summary>The state has no <c>Apply</c> for a type of event.</summary>
+    NoOverload,
+
     /// <summary>A stored event or snapshot has a value that this build drops or changes.</summary>
     LostMember,
 
@@ -38,18 +41,26 @@ internal enum HoldCause
 /// <param name="Failure">What the transition has thrown.</param>
 internal sealed record TrimHold(HoldCause Cause, string Type, string Member = "", Exception? Failure = null)
 {
+    /// <summary>True if nothing shows that the builds differ in this. It then holds no trim back.</summary>
+    public bool IsExcused { get; init; }
+
     /// <summary>Its name in <see cref="CasPaxosLogConsistencyOptions.AcceptedChanges"/>.</summary>
     public string Name => MemberLoss.Join(Type, Member);
 
     private string Accept => $"add \"{Name}\" to {nameof(CasPaxosLogConsistencyOptions.AcceptedChanges)}.";
+
+    private string Remedy => IsExcused
+        ? ", and no build is known to have applied them. They count as ignored on purpose, and hold no trim back."
+        : $", but a build has applied them before. Apply them. If they need no effect, {Accept}";
 
     public override string ToString() => Cause switch
     {
         HoldCause.ApplyThrows =>
             $"Applying {Name} throws {Failure?.GetType().Name}. Deploy code that applies every stored event.",
         HoldCause.IgnoredEvent =>
-            $"Events of type {Type}{(Member is "" ? "" : $" with a certain {Member}")} have not changed any state. " +
-            $"Apply them. If they need no effect, {Accept}",
+            $"Events of type {Type}{(Member is "" ? "" : $" with a certain {Member}")} have not changed any state" +
+            Remedy,
+        HoldCause.NoOverload => $"The state has no Apply for events of type {Type}{Remedy}",
         HoldCause.LostMember =>
             $"{Name} is stored, but this build does not keep it. Put it back. If it may go, {Accept}",
         HoldCause.UnknownMember =>

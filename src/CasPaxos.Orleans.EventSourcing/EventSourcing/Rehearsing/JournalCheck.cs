@@ -87,7 +87,9 @@ internal sealed class JournalCheck<TView, TEvent>(
         }
 
         var trims = options.KeepEvents is not null || options.KeepEventsFor is not null || state.First > 0;
-        return [.. found, .. holds.Select(Describe).Where(seen => trims || seen.Kind != FindingKind.TrimHeld)];
+        var held = holds.Where(static hold => hold is not { Cause: HoldCause.UnknownFormat, IsExcused: true })
+            .Select(Describe).Where(seen => trims || seen.Kind is not (FindingKind.TrimHeld or FindingKind.NotChecked));
+        return [.. found, .. held];
     }
 
     private static async Task<Replayed<TView>?> TryLoadAsync(JournalParts<TView, TEvent> parts, LogState state)
@@ -106,10 +108,10 @@ internal sealed class JournalCheck<TView, TEvent>(
     {
         var kind = hold.Cause switch
         {
-            HoldCause.ApplyThrows => FindingKind.ApplyFails,
+            HoldCause.ApplyThrows or HoldCause.NoOverload => FindingKind.ApplyFails,
             HoldCause.LostMember => FindingKind.Dropped,
             HoldCause.OtherState => FindingKind.Changed,
-            _ => FindingKind.TrimHeld,
+            _ => hold.IsExcused ? FindingKind.NotChecked : FindingKind.TrimHeld,
         };
         return new(kind, hold.Type, hold.Member, hold.ToString());
     }

@@ -10,9 +10,13 @@ namespace CasPaxos.Journals.Tests.Simulated;
 /// <summary>
 /// One seed. Up to three processes activate one journaled grain at once, each time with the right build or a faulty
 /// one, while they pause, die and lose messages. Afterwards the right build must have the sum of all events, and trim.
+/// It may lack only refunds that were trimmed before it had applied any, since these looked ignored on purpose.
 /// </summary>
 internal sealed class RolloutRun
 {
+    /// <summary>From here on, seeds begin with a trim that overtakes an activation. That is rare by chance.</summary>
+    public const long FirstOvertakenSeed = 1_000_000;
+
     private const long Second = TimeSpan.TicksPerSecond;
 
     private readonly EventQueue _events = new();
@@ -25,6 +29,10 @@ internal sealed class RolloutRun
 
     /// <summary>The events before this index were in a lasting snapshot before the right build first wrote.</summary>
     private long? _pointsFrom;
+
+    /// <summary>The same for its first refund.</summary>
+    private long? _refundsFrom;
+    private long _lasting;
     private long _first;
     private int _trims;
     private string? _violation;
@@ -44,8 +52,9 @@ internal sealed class RolloutRun
             if (key == LogKeys.Of(Activation.LogName))
             {
                 _history.TakeRoot(state);
-                var first = LogRootFormat.Decode(state.Payload).First;
-                (_trims, _first) = (_trims + (first > _first ? 1 : 0), first);
+                var root = LogRootFormat.Decode(state.Payload);
+                (_trims, _first) = (_trims + (root.First > _first ? 1 : 0), root.First);
+                _lasting = root.First > 0 ? root.Snapshot!.Value.Index : 0;
             }
         };
     }
@@ -54,13 +63,14 @@ internal sealed class RolloutRun
     public static (string? Violation, int Events, int Trims) Run(long seed)
     {
         var run = new RolloutRun(seed);
-        var violation = run._operator.Threads.Play(run.PlayAsync, () => run._violation);
+        var violation = run._operator.Threads.Play(() => run.PlayAsync(seed), () => run._violation);
         return (violation, run._history.Entries.Count, run._trims);
     }
 
-    private async Task<string?> PlayAsync()
+    private async Task<string?> PlayAsync(long seed)
     {
-        var hasWrongCache = _random.Chance(0.3) && await BeginOnFormerReleaseAsync();
+        var hasWrongCache = seed < FirstOvertakenSeed && _random.Chance(0.3) && await BeginOnFormerReleaseAsync();
+        await (seed < FirstOvertakenSeed ? Task.CompletedTask : OvertakeAsync());
         _store.Faults = _random.Pick([0, 0.02]);
         var silos = Enumerable.Range(0, _random.Between(1, 3)).Select(_ => StartSilo()).ToList();
         for (var step = 0; step < 10; step++)
@@ -103,6 +113,26 @@ internal sealed class RolloutRun
         return hasWrongCache;
     }
 
+    /// <summary>A faulty build has read an event, which is trimmed before that build has checked it.</summary>
+    private async Task OvertakeAsync()
+    {
+        var (log, json) = (_operator.OpenLog(Activation.LogName), new PlainJson());
+        var sale = NewSale() with { Kind = "sale", Tip = 1 };
+        await log.AppendAsync(new LogBatch(_random.NextGuid(), [new EventRecords(json).OfEvent(sale)]), 0);
+        var parts = Builds.Assemble<Ledger, ShortSale>(_operator, Build.LacksTip, keepEvents: 1);
+        var journal = parts.Open();
+        journal.View = new();
+        await journal.RefreshAsync();
+        await parts.Snapshots.Saving;
+
+        var snapshot = new LastingCodec<Ledger>(json, [], Builds.Version)
+            .Encode(new EventPosition(1, 0, 0), new() { Sum = Builds.ValueOf(sale), Points = 1 });
+        await log.SaveSnapshotAsync((await log.GetStateAsync())!, 1, snapshot, trim: true);
+        ShortSale[] later = [new(_random.NextInt64(), "sale", 1), new(_random.NextInt64(), "sale", 2)];
+        await journal.TryAppendAsync(journal.NewBatch([.. later.Select(journal.Encode)]), later);
+        await parts.Snapshots.Saving;
+    }
+
     private Process StartSilo()
     {
         var silo = new Process(_events, _store, _random);
@@ -127,7 +157,8 @@ internal sealed class RolloutRun
         where TView : ShortLedger, new()
         where TEvent : ShortSale
     {
-        var journal = Builds.Assemble<TView, TEvent>(silo, build, _random.Chance(_trimming) ? 1 : null).Open();
+        var parts = Builds.Assemble<TView, TEvent>(silo, build, _random.Chance(_trimming) ? 1 : null);
+        var journal = parts.Open();
         journal.View = new();
         try
         {
@@ -143,6 +174,11 @@ internal sealed class RolloutRun
                 else if (build == Build.Right && journal.Confirmed.Log is { } state)
                 {
                     _pointsFrom ??= state.First > 0 ? state.SnapshotIndex : 0;
+                    if (sale.Kind == "refund" && _refundsFrom is null)
+                    {
+                        await parts.Snapshots.Marking;
+                        _refundsFrom ??= _lasting;
+                    }
                 }
             }
         }
@@ -161,14 +197,18 @@ internal sealed class RolloutRun
 
     private async Task<string?> CheckAsync(int version)
     {
+        var excused = _builds.Contains(Build.IgnoresRefunds) ? (int)(_refundsFrom ?? _lasting) : 0;
         var parts = Builds.Assemble<Ledger, Sale>(_operator, Build.Right, keepEvents: 1, version);
         var journal = parts.Open();
         journal.View = new();
         await journal.RefreshAsync();
         await parts.Snapshots.Saving;
         var sales = _history.Entries.Select(static text => JsonSerializer.Deserialize<Sale>(text)!).ToList();
-        return journal.View.Sum != sales.Sum(Builds.ValueOf) ? "the right build does not have the sum of all events"
-            : journal.View.Points < sales.Count - _pointsFrom ? "the right build has lost points"
+        var refunds = sales.Take(excused).Where(static sale => sale.Kind == "refund").ToList();
+        var surplus = journal.View.Sum - sales.Sum(Builds.ValueOf);
+        return surplus < 0 || surplus > refunds.Sum(static sale => sale.Amount)
+            ? "the right build does not have the sum of all events"
+            : journal.View.Points + refunds.Count < sales.Count - _pointsFrom ? "the right build has lost points"
             : sales.Count - _first > 2 ? "the right build does not trim"
             : null;
     }

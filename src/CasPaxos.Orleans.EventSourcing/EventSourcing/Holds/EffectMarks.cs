@@ -1,0 +1,79 @@
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Metadata = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
+
+namespace CasPaxos.Orleans.EventSourcing;
+
+/// <summary>
+/// Records in a journal's metadata which kinds of events some build has applied. An event that this build ignores
+/// holds a trim back only if its kind is among them. Without that, the application ignores it on purpose.
+/// </summary>
+internal sealed class EffectMarks
+{
+    public const string Key = "effects";
+
+    /// <summary>Stands for every kind, in a journal that has too many.</summary>
+    private const string Everything = "*";
+
+    private const int CharsPerKind = 7;
+
+    /// <summary>Each append writes the marks again. Up to this number, they include kinds of other journals.</summary>
+    private const int SharedMax = 64;
+
+    private const int KindsMax = 512;
+
+    /// <summary>From all journals that this process has seen, so that they protect a new journal too.</summary>
+    private readonly ConcurrentDictionary<string, bool> _learnt = [];
+
+    private ImmutableArray<string> _applied = [];
+
+    /// <summary>A hash is short, and shows no stored value. A collision can only hold a trim back.</summary>
+    public static string MarkOf(string kind) =>
+        Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(kind)))[..(CharsPerKind - 1)];
+
+    /// <summary>Notes that this build applies a kind.</summary>
+    public void Add(string mark) => ImmutableInterlocked.Update(
+        ref _applied, all => all.Length < SharedMax && !all.Contains(mark) ? all.Add(mark) : all);
+
+    /// <summary>Adds the kinds that this build applies. Returns the same object if they are all there.</summary>
+    /// <param name="marks">The journal's metadata.</param>
+    /// <param name="own">The marks that the journal needs for its own events.</param>
+    public Metadata AddTo(Metadata marks, IEnumerable<string> own)
+    {
+        var stored = marks.GetValueOrDefault(Key, "");
+        var merged = Merge(Merge(stored, own, KindsMax), _applied, SharedMax);
+        merged = merged.Length >= KindsMax * CharsPerKind ? Everything : merged;
+        return stored == merged || stored == Everything ? marks : marks.SetItem(Key, merged);
+    }
+
+    public void Learn(Metadata marks)
+    {
+        foreach (var mark in marks.GetValueOrDefault(Key, "").Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            _learnt.TryAdd(mark, true);
+        }
+    }
+
+    /// <summary>True if this journal or another one shows that some build has applied a kind.</summary>
+    public bool WasApplied(EventKind kind, Metadata marks)
+    {
+        Learn(marks);
+        return _learnt.ContainsKey(kind.Mark) || _learnt.ContainsKey(Everything);
+    }
+
+    private static string Merge(string text, IEnumerable<string> marks, int kindsMax)
+    {
+        foreach (var mark in marks)
+        {
+            if (text.Length < kindsMax * CharsPerKind && !text.Contains(mark, StringComparison.Ordinal))
+            {
+                text += $"{mark} ";
+            }
+        }
+
+        return text;
+    }
+}
