@@ -76,6 +76,9 @@ internal static class UndoCommand
         using var undo = new UndoSession(service.Client, target, new Deactivation(service.Client), pace)
         {
             AcceptsOtherCluster = context.Get(OtherCluster),
+            Request = MomentRequest.Of(
+                context.Get(ExportSource.At), "undo", context.Get(Grain), context.Get(GrainType), context.Get(OneKey),
+                GlobalOptions.FindServiceId(context), $"{GrainOptions.ReadNotation(context)}"),
         };
         var file = await undo.PlanAsync(ExportSource.Read(context), context.Get(Apply), context.Token);
         GrainOptions.NoteNumber(context, target.Grains, undo.Plan.Owner);

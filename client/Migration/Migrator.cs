@@ -19,7 +19,7 @@ internal sealed class MigrationCounts
 
 /// <summary>
 /// The steps of <c>caspaxos migrate</c>, each for all databases before the next. Each step is atomic or continues where
-/// it was interrupted. docs/upgrade.md says why they are safe.
+/// it was interrupted. docs/older-releases.md says why they are safe.
 /// </summary>
 /// <param name="context">The command.</param>
 /// <param name="pending">The databases that are not migrated yet.</param>

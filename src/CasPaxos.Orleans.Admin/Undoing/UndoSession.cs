@@ -148,11 +148,12 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         }
 
         var record = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(stop);
-        if (!RestoreState.ListOrigins(record).Contains(file.ClusterId))
+        if (!RestoreState.ListSources(record).Contains(file.ClusterId))
         {
             throw AdminException.Refuse(
                 $"The backup is of cluster {file.ClusterId}, but this is cluster {record.Configuration.ClusterId}, " +
-                "whose history shows no restore from there. Check both. If you mean it, add --other-cluster.");
+                "whose history shows no restore or import from there. Check both. If you mean it, add " +
+                "--other-cluster.");
         }
     }
 

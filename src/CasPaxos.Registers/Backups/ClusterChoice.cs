@@ -157,7 +157,7 @@ internal sealed class ClusterChoice(BackupPlace place, List<ChainFolder> folders
             return false;
         }
 
-        var isImported = await ReadRecordsAsync(store, latest, stop).SelectMany(ClusterLineage.ListSources)
+        var isImported = await ReadRecordsAsync(store, latest, stop).SelectMany(RestoreState.ListSources)
             .AnyAsync(source => ChainFile.FolderOf(source) == NameOf(earlier), stop);
         using var before = await OpenAsync(earlier, earlier.Files[^1]);
         using var after = await OpenAsync(latest, latest.Restorable.Last(one => !(one.Moment > time)));

@@ -103,12 +103,17 @@ internal static partial class RestoreState
         return [.. events.Where(one => one.Name == name).Reverse().TakeWhile(static one => !one.IsFinished).Reverse()];
     }
 
-    /// <summary>Returns the clusters from whose backups this one was restored, the latest last.</summary>
-    public static IEnumerable<Guid> ListOrigins(ConfigurationRecord record) =>
-        from one in ListImports(record) where one is { IsRestore: true, IsFinished: true } select one.Cluster;
+    /// <summary>Returns the clusters whose files were restored or imported here. An undo does not count.</summary>
+    public static List<Guid> ListSources(ConfigurationRecord record) =>
+    [
+        .. from one in ListImports(record)
+           where one is { IsFinished: true, Purpose: null } && one.Cluster != record.Configuration.ClusterId
+           select one.Cluster,
+    ];
 
-    /// <summary>Returns the last of <see cref="ListOrigins"/>; null if the history shows none.</summary>
-    public static Guid? FindOrigin(ConfigurationRecord record) => ListOrigins(record).Cast<Guid?>().LastOrDefault();
+    /// <summary>Returns the cluster that this one was last restored from; null if the history shows none.</summary>
+    public static Guid? FindOrigin(ConfigurationRecord record) =>
+        ListImports(record).LastOrDefault(static one => one is { IsRestore: true, IsFinished: true })?.Cluster;
 
     /// <summary>Says why silos must wait; null if they need not.</summary>
     public static string? FindPending(ConfigurationRecord record) =>

@@ -48,9 +48,9 @@ public sealed class SuccessorTests : IDisposable
     [Fact]
     public void A_cluster_descends_from_what_was_restored_or_imported_but_not_from_what_an_undo_has_used()
     {
-        Assert.Equal([Earlier], ClusterLineage.ListSources(Record(Later, Finished("restore"))));
-        Assert.Equal([Earlier], ClusterLineage.ListSources(Record(Later, Finished("import"))));
-        Assert.Empty(ClusterLineage.ListSources(Record(Later, $"{Finished("import")}, to undo a/b to now")));
+        Assert.Equal([Earlier], RestoreState.ListSources(Record(Later, Finished("restore"))));
+        Assert.Equal([Earlier], RestoreState.ListSources(Record(Later, Finished("import"))));
+        Assert.Empty(RestoreState.ListSources(Record(Later, $"{Finished("import")}, to undo a/b to now")));
     }
 
     public void Dispose() => _storage.Dispose();
