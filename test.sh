@@ -106,6 +106,7 @@ declare -A commands=(
     [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
     [evictions]="$simulator --evictions --seeds $((SEEDS / 5 + 1))"
     [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
+    [damage]="$simulator --damage --seeds $SEEDS"
     [teams]="$simulator --teams --seeds $((SEEDS / 20 + 1))"
     [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
     [weights]="$simulator --first 500000000 --seeds $((SEEDS / 5 + 1))"
@@ -115,7 +116,7 @@ declare -A commands=(
     [model]="$simulator --model"
 )
 every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
-every_simulation+=(evictions weights weighted-cuts weighted-teams)
+every_simulation+=(damage evictions weights weighted-cuts weighted-teams)
 for name in "${every_simulation[@]}"; do
     folders[$name]=tests/tools/CasPaxos.Simulation
 done

@@ -45,6 +45,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task An_application_with_the_package_of_Orleans_runs_a_register()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);

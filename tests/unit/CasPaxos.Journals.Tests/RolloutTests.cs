@@ -72,7 +72,7 @@ public sealed class RolloutTests
     public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
 
     [Fact]
-    public void A_few_seeds_with_several_builds_have_no_violation() => Run(first: 0, count: 200);
+    public void A_few_seeds_with_several_builds_have_no_violation() => Run(first: 0, count: 50);
 
     [Fact]
     public void A_trim_that_overtakes_a_faulty_build_loses_nothing() =>
@@ -80,7 +80,7 @@ public sealed class RolloutTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_with_several_builds_have_no_violation() => Run(first: 200, count: 2000);
+    public void Many_seeds_with_several_builds_have_no_violation() => Run(first: 50, count: 2000);
 
     [Theory]
     [MemberData(nameof(Mutants))]

@@ -38,7 +38,7 @@ internal static class SimulationCommand
 
     private static readonly Option<bool> Sample = new("--sample")
     {
-        Description = "With --mutants: run only a few mutants.",
+        Description = "With --mutants: run only one mutant.",
     };
 
     private static readonly Option<string?> Mutant = new("--mutant")

@@ -13,8 +13,8 @@ internal static class MutantCatalog
         .. DamageMutants.All,
     ];
 
-    /// <summary>Mutants that are caught soon, for the default test run.</summary>
-    public static readonly Mutant[] Sample = [ProposerMutants.All[0], RecordMutants.All[0], CoordinationMutants.All[0]];
+    /// <summary>A mutant that is caught soon, for the default test run.</summary>
+    public static readonly Mutant[] Sample = [RecordMutants.All[0]];
 
     /// <summary>The mutant with a name; null if there is none.</summary>
     public static Mutant? Find(string name) =>
