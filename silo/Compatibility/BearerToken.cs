@@ -72,6 +72,6 @@ internal sealed partial class BearerToken
 
     [LoggerMessage(7200, LogLevel.Warning,
         "Silo:BearerToken protects only the HTTP API, and without https it is sent unencrypted. Rules in " +
-        "CasPaxos:Access replace it: see docs/upgrade.md.")]
+        "CasPaxos:Access replace it: see docs/older-releases.md.")]
     private static partial void LogOutdated(ILogger logger);
 }

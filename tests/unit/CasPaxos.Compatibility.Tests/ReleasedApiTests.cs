@@ -57,7 +57,7 @@ public sealed class ReleasedApiTests
     /// <summary>The names in the first column of the page's table.</summary>
     private static HashSet<string> ListedMembers()
     {
-        var page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "upgrade.md"));
+        var page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "older-releases.md"));
         var section = page.Split("\n#").Single(part => part.Contains("# Members that cannot return\n"));
         return
         [
