@@ -109,13 +109,60 @@ public sealed class ExcusedHoldTests
     });
 
     [Fact]
-    public void A_property_that_was_always_computed_holds_nothing_back()
+    public void A_serializer_that_encrypts_holds_the_trim_back_for_events_without_marks() => Play(async () =>
+    {
+        var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new SaltedJson() };
+        var build = new RunningBuild(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Binary);
+        var log = _process.OpenLog(Activation.LogName);
+        var plain = options.GrainStorageSerializer.Serialize(new Sale(1, "sale", 2, 3));
+        var generic = options.GrainStorageSerializer.Serialize(new Boxed<int>(1));
+        var none = ImmutableSortedDictionary<string, string>.Empty;
+        await log.AppendAsync(new LogBatch(new byte[] { 1 }));
+
+        var marked = (await log.SetMetadataAsync(build.Marks.AddTo(none, []))).State!;
+        var former = (await log.SetMetadataAsync(build.Marks.AddTo(none.Add("state", "Sum"), []))).State!;
+
+        Assert.True(Assert.Single(build.FindLosses<Sale>(marked, plain)).IsExcused);
+        Assert.False(Assert.Single(build.FindLosses<Sale>(former, plain)).IsExcused);
+        Assert.False(Assert.Single(build.FindLosses<Boxed<int>>(marked, generic)).IsExcused);
+    });
+
+    [Fact]
+    public void An_ignored_event_holds_the_trim_back_if_a_build_has_not_recorded_its_effects() => Play(async () =>
+    {
+        var (log, faulty) = (_process.OpenLog(Activation.LogName), NewBuild());
+        await TrimsAsync(NewBuild(), Add, "view");
+        await log.SetMetadataAsync((await log.GetStateAsync())!.Root.Metadata.Remove(EffectMarks.Key));
+
+        Assert.False(await TrimsAsync(faulty, IgnoreViews, "sale", "view", "sale"));
+        Assert.False(await TrimsAsync(NewBuild(), IgnoreViews, "sale", "sale"));
+        Assert.True(await TrimsAsync(NewBuild(), Add, "sale", "sale"));
+    });
+
+    [Fact]
+    public void A_build_without_snapshots_leaves_only_its_own_journal_unrecorded_until_a_clear()
+    {
+        var (build, none) = (NewBuild(), ImmutableSortedDictionary<string, string>.Empty);
+        var kind = new EventKind(new(HoldCause.IgnoredEvent, "Other"));
+        var recorded = build.Marks.AddTo(build.Marks.AddTo(none, []), []);
+
+        var interrupted = new BuildMarks(typeof(Ledger), version: 0, isBinary: false).AddTo(recorded, []);
+
+        Assert.True(build.Effects!.Marks.WasApplied(kind, interrupted));
+        Assert.False(build.Effects.Marks.WasApplied(kind, recorded));
+        Assert.Empty(BuildMarks.RemoveFrom(interrupted));
+    }
+
+    [Fact]
+    public void A_computed_property_with_another_value_is_lost_unless_it_differs_each_time()
     {
         var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new PlainJson() };
         var build = new RunningBuild(typeof(Builds), typeof(Offer), typeof(Ping), options, Builds.Binary);
         var stored = ImmutableSortedDictionary<string, string>.Empty.Add("state", "Day IsOver");
 
-        Assert.Empty(build.FindLosses<Offer>(null!, new BinaryData("""{"Day":1,"IsOver":false}""")));
+        var lost = Assert.Single(build.FindLosses<Offer>(null!, new BinaryData("""{"Day":1,"IsOver":false}""")));
+
+        Assert.Equal((HoldCause.LostMember, false), (lost.Cause, lost.IsExcused));
         Assert.Empty(build.FindLosses<Ping>(null!, options.GrainStorageSerializer.Serialize(new Ping(1))));
         Assert.Equal("Offer.IsOver", Assert.Single(build.Marks.FindHolds(stored)).Name);
     }
@@ -176,6 +223,8 @@ public sealed class ExcusedHoldTests
     {
         public bool IsOver => Day > 0;
     }
+
+    private sealed record Boxed<T>(T Value);
 
     private sealed record Ping(int Number)
     {

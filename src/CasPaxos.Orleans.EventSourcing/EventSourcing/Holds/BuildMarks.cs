@@ -12,8 +12,9 @@ namespace CasPaxos.Orleans.EventSourcing;
 /// </summary>
 internal sealed class BuildMarks(Type state, int version, bool isBinary)
 {
+    public const string StateKey = "state";
+
     private const string VersionKey = "snapshot-version";
-    private const string StateKey = "state";
     private const string EventKey = "event ";
 
     /// <summary>Each append writes the marks again. Beyond this size, they get no further type of event.</summary>
@@ -48,12 +49,12 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
             }
         }
 
-        return Merge(Effects?.AddTo(marks, events) ?? marks, StateKey, state);
+        return Merge(Effects?.AddTo(marks, events) ?? EffectMarks.Interrupt(marks), StateKey, state);
     }
 
     /// <summary>Removes the marks of all builds, for a journal that is cleared.</summary>
-    public static Metadata RemoveFrom(Metadata marks) => marks.RemoveRange(
-        marks.Keys.Where(static key => key is VersionKey or StateKey or EffectMarks.Key || IsOfEvent(key)));
+    public static Metadata RemoveFrom(Metadata marks) => marks.RemoveRange(marks.Keys.Where(
+        static key => key is VersionKey or StateKey or EffectMarks.Key or EffectMarks.UnrecordedKey || IsOfEvent(key)));
 
     /// <summary>Returns what other builds need, and a snapshot of this one would not keep.</summary>
     public IEnumerable<TrimHold> FindHolds(Metadata marks)
@@ -80,9 +81,6 @@ internal sealed class BuildMarks(Type state, int version, bool isBinary)
         from gap in Compare(mark.Key, mark.Value)
         where !gap.IsRemoved
         select gap.Hold with { Cause = HoldCause.LostMember };
-
-    /// <summary>True if <see cref="FindHolds"/> would name a member of the state, had a build stored it.</summary>
-    public bool Covers(string path) => _paths.Covers(state, path);
 
     /// <summary>Gives a lost member of a binary payload its name; none if it was removed on purpose.</summary>
     public IEnumerable<TrimHold> Name(Metadata marks, TrimHold lost)

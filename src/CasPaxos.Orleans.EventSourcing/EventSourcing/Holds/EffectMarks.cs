@@ -15,6 +15,8 @@ internal sealed class EffectMarks
 {
     public const string Key = "effects";
 
+    public const string UnrecordedKey = "unrecorded";
+
     /// <summary>Stands for every kind, in a journal that has too many.</summary>
     private const string Everything = "*";
 
@@ -34,6 +36,17 @@ internal sealed class EffectMarks
     public static string MarkOf(string kind) =>
         Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(kind)))[..(CharsPerKind - 1)];
 
+    /// <summary>
+    /// True if a build has used the journal without recording what it applies: one of release 0.5, or one that saves no
+    /// snapshots. Release 0.4 has left no marks at all, and has trimmed without a check.
+    /// </summary>
+    public static bool IsUnrecorded(Metadata marks) =>
+        marks.ContainsKey(UnrecordedKey) || (marks.ContainsKey(BuildMarks.StateKey) && !marks.ContainsKey(Key));
+
+    /// <summary>For a build that records nothing, notes that the record of other builds is incomplete.</summary>
+    public static Metadata Interrupt(Metadata marks) =>
+        marks.ContainsKey(Key) ? marks.SetItem(UnrecordedKey, "true") : marks;
+
     /// <summary>Notes that this build applies a kind.</summary>
     public void Add(string mark) => ImmutableInterlocked.Update(
         ref _applied, all => all.Length < SharedMax && !all.Contains(mark) ? all.Add(mark) : all);
@@ -43,7 +56,13 @@ internal sealed class EffectMarks
     /// <param name="own">The marks that the journal needs for its own events.</param>
     public Metadata AddTo(Metadata marks, IEnumerable<string> own)
     {
-        var stored = marks.GetValueOrDefault(Key, "");
+        // Even an empty mark shows that the builds have kept the record.
+        if (!marks.TryGetValue(Key, out var stored))
+        {
+            stored = "";
+            marks = (IsUnrecorded(marks) ? marks.SetItem(UnrecordedKey, "true") : marks).SetItem(Key, stored);
+        }
+
         var merged = Merge(Merge(stored, own, KindsMax), _applied, SharedMax);
         merged = merged.Length >= KindsMax * CharsPerKind ? Everything : merged;
         return stored == merged || stored == Everything ? marks : marks.SetItem(Key, merged);
@@ -57,11 +76,11 @@ internal sealed class EffectMarks
         }
     }
 
-    /// <summary>True if this journal or another one shows that some build has applied a kind.</summary>
+    /// <summary>True if this journal or another one shows that some build may have applied a kind.</summary>
     public bool WasApplied(EventKind kind, Metadata marks)
     {
         Learn(marks);
-        return _learnt.ContainsKey(kind.Mark) || _learnt.ContainsKey(Everything);
+        return IsUnrecorded(marks) || _learnt.ContainsKey(kind.Mark) || _learnt.ContainsKey(Everything);
     }
 
     private static string Merge(string text, IEnumerable<string> marks, int kindsMax)

@@ -78,28 +78,6 @@ internal sealed class MemberPaths(bool isBinary)
     }
 
     /// <summary>
-    /// True if a path leads to a property of the declared types, and their list is complete. A build that stores this
-    /// property has then listed it.
-    /// </summary>
-    public bool Covers(Type root, string path)
-    {
-        var type = root;
-        foreach (var name in path.Split('.').Select(static step => step.Split('[')[0]))
-        {
-            var owner = Unwrap(type).Type;
-            if (MembersOf(owner).Find(one => GeneratedMembers.AreAlike(one.Name, name)) is not { } member)
-            {
-                return owner.GetProperties().Any(one => GeneratedMembers.AreAlike(one.Name, name))
-                    && List(root).Sum(static one => one.Length + 1) < CharsMax;
-            }
-
-            type = member.Type;
-        }
-
-        return false;
-    }
-
-    /// <summary>
     /// A member may keep its id as LegacyPrice, and leave the name Price to a new one. But UnitPrice beside a Price of
     /// the same type may as well have been inserted before it.
     /// </summary>

@@ -82,16 +82,22 @@ internal sealed class RunningBuild
             var isExcused = written.Length > payload.Length
                 || (written.Length == payload.Length && !written.Span.SequenceEqual(Rewrite<T>(written).Span));
             var hold = new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(serializer.GetType()));
-            return isExcused && Marks.HasOwnSerializer && !IsAccepted(hold)
+            return isExcused && Marks.HasOwnSerializer && !IsAccepted(hold) && CanBeMarked<T>(log, payload)
                 ? [hold with { IsExcused = true }, .. Marks.FindLostInEvents(log.Root.Metadata)]
                 : [hold];
         }
 
-        // The writer has computed it too, unless its marks list the member. One that differs each time holds no data.
-        var wasComputed = loss.Kind == LossKind.Recomputed && ((typeof(T) == _state && Marks.Covers(loss.Member))
-            || PayloadComparison.FindLosses<T>(serializer, Rewrite<T>(payload)).Contains(loss));
+        // A property that differs each time holds no data. Any other may have been a stored member for its writer.
+        var wasComputed = loss.Kind == LossKind.Recomputed
+            && PayloadComparison.FindLosses<T>(serializer, Rewrite<T>(payload)).Contains(loss);
         return wasComputed ? [] : [new(HoldCause.LostMember, loss.Type, loss.Member)];
     }
+
+    /// <summary>Release 0.5 has not marked the events of such a serializer, and no build marks generic ones.</summary>
+    private bool CanBeMarked<T>(LogState log, ReadOnlyMemory<byte> payload) =>
+        !EffectMarks.IsUnrecorded(log.Root.Metadata) && (typeof(T) == _state
+            || _options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload))?.GetType()
+                is not { IsGenericType: true });
 
     private ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> payload) => _options.GrainStorageSerializer
         .Serialize(_options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload))).ToMemory();

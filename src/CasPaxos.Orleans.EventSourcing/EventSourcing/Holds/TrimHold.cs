@@ -51,7 +51,7 @@ internal sealed record TrimHold(HoldCause Cause, string Type, string Member = ""
 
     private string Remedy => IsExcused
         ? ", and no build is known to have applied them. They count as ignored on purpose, and hold no trim back."
-        : $", but a build has applied them before. Apply them. If they need no effect, {Accept}";
+        : $", but a build may have applied them before. Apply them. If they need no effect, {Accept}";
 
     public override string ToString() => Cause switch
     {

@@ -7,7 +7,8 @@ namespace CasPaxos.Orleans.Storage;
 /// <remarks>
 /// An object is itself. A struct has no identity, and a <c>with</c> expression makes a new one. So an item that is gone
 /// lives on in a new one of its type that has, in this order: its instance of a text or object; its id; its values and
-/// its place; its values, if it is a struct; or its place and half of its values, if it is a struct or a record.
+/// its place; its member or key, or else its values, if it is a struct; or its place and half of its values, if it is a
+/// struct or a record.
 /// </remarks>
 internal sealed class ItemMatcher
 {
@@ -34,7 +35,14 @@ internal sealed class ItemMatcher
                 parents.Add(parent);
             }
 
-            PairMoved();
+            PairMovedIds();
+
+            // A struct that was edited in place may equal what another one was.
+            parents.ForEach(parent => PairStructsInPlace(parent, _partners[parent]));
+            if (_open.Count == 0)
+            {
+                PairMovedStructs();
+            }
 
             // The weakest evidence comes last, and each new pair may give better evidence for its children.
             if (_open.Count == 0)
@@ -209,10 +217,36 @@ internal sealed class ItemMatcher
         };
     }
 
-    private void PairMoved()
+    private void PairMovedIds()
     {
-        Pair(Join(_before.Items, _after.Items, static one => one.Id), (before, _) => MayHaveMoved(before));
+        // Ids that repeat are unique only within a parent, so elsewhere they need a second value.
+        var local = ListRepeating(_before).Concat(ListRepeating(_after)).ToHashSet();
+        Pair(
+            Join(_before.Items, _after.Items, static one => one.Id),
+            (was, now) => MayHaveMoved(was) && (!local.Contains(was.Type) || ShareValue(was, now)));
 
+        static IEnumerable<Type> ListRepeating(PayloadTree tree) => tree.Items.Where(static one => one.Id is not null)
+            .CountBy(static one => (one.Type, one.Id)).Where(static one => one.Value > 1)
+            .Select(static one => one.Key.Type);
+
+        static bool ShareValue(PayloadItem before, PayloadItem after) => before.Members.Exists(
+            one => !one.IsEmpty && !one.HasFewValues && one.Print.Value != before.Id
+                && after.Members.Exists(other => other.Slot == one.Slot && other.Print.Value == one.Print.Value));
+    }
+
+    /// <summary>A struct is known by its member or its key, unless it has another id.</summary>
+    private void PairStructsInPlace(PayloadItem before, PayloadItem after)
+    {
+        if (before.Children.Exists(one => one.Type.IsValueType && IsFree(one)))
+        {
+            Pair(
+                Join(before.Children, after.Children, static one => one.Place),
+                static (was, now) => was.Type.IsValueType && (was.Id is null || was.Id == now.Id));
+        }
+    }
+
+    private void PairMovedStructs()
+    {
         var found = ListStructs(_after).ToLookup(static one => (one.Type, one.Print.Exact));
         var gone = ListStructs(_before).Where(MayHaveMoved).ToLookup(static one => (one.Type, one.Print.Exact));
         foreach (var twins in gone)

@@ -42,6 +42,34 @@ public sealed class BinaryEditTests
     }
 
     [Fact]
+    public void An_edited_struct_keeps_its_member_although_another_has_its_former_values()
+    {
+        var build = new BinaryBuild();
+        var stored = new Dictionary<int, NotedStruct<int>> { [0] = new(0, 1, 1), [1] = new(0, 2, 2) };
+        var state = build.Read<Dictionary<int, PlainStruct<int>>>(build.Write(stored));
+
+        (state[0], state[1], state[2]) = (new(0, 2), new(0, 3), new(0, 1));
+
+        var again = build.Read<Dictionary<int, NotedStruct<int>>>(build.Rewrite(state));
+        Assert.Equal((1, 2, 0), (again[0].Note, again[1].Note, again[2].Note));
+    }
+
+    [Theory]
+    [InlineData(7, 3)]
+    [InlineData(8, 0)]
+    public void An_id_that_is_unique_only_in_its_parent_needs_a_second_value_to_move(int count, int note)
+    {
+        var build = new BinaryBuild();
+        List<List<NotedEntity>> stored = [[new(1, 5, 1), new(2, 7, 3)], [new(1, 6, 2)]];
+        var orders = build.Read<List<List<PlainEntity>>>(build.Write(stored));
+
+        orders[0].RemoveAt(1);
+        orders[1].Add(new(2, count));
+
+        Assert.Equal(note, build.Read<List<List<NotedEntity>>>(build.Rewrite(orders))[1][1].Note);
+    }
+
+    [Fact]
     public void The_copies_that_transactions_make_of_a_state_keep_its_members()
     {
         using var silo = OptionsTests.Build(static _ => { }); // Only a silo can serialize references to grains.
@@ -125,6 +153,8 @@ public sealed class BinaryEditTests
     private static void CheckNamedPlaces(BinaryBuild build)
     {
         Check<PlainStruct<int>>(new NotedStruct<int>(5, 6, 1), item => item with { Key = 7 }, "1");
+        Check<PlainStruct<int>>(new NotedStruct<int>(0, 6, 1), item => item with { Count = 7 }, "1");
+        Check<PlainStruct<int>>(new NotedStruct<int>(5, 6, 1), _ => new(7, 8), "1");
         Check<PlainRecord<int>>(new NotedRecord<int>(5, 6, 1), item => item with { Count = 7 }, "1");
         Check<PlainRecord<string>>(new NotedRecord<string>("a", 0, 1), item => item with { Count = 7 }, "1");
         Check<PlainRecord<int>>(new NotedRecord<int>(5, 6, 1), _ => new(7, 8), "0");
