@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -27,6 +28,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         OrleansCheck.AddTo(services);
         ClockWatch.AddTo(services);
         EarlyCalls.AddTo(services);
+        TransactionGuard.AddTo(services);
         services.TryAddSingleton<ProviderHosts>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
             static provider => provider.GetRequiredService<ProviderHosts>()));

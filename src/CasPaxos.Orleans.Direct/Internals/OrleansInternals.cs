@@ -25,6 +25,8 @@ namespace CasPaxos.Orleans;
 /// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
 /// <item>The resolvers of grain directories are asked in their order, and once for each grain type.</item>
 /// <item>A silo whose vote evicts another one lists itself twice among the suspectors.</item>
+/// <item>A transactional state asks its storage for a write in the turn in which it decides to commit.</item>
+/// <item>It releases a transaction's lock if <c>PrepareAndCommit</c> or <c>Prepare</c> has the wrong counts.</item>
 /// </list>
 /// </remarks>
 internal static class OrleansInternals

@@ -45,6 +45,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
         services.AddStorageParts(name, Make);
         services.AddStorageMove(name);
         ExpiryHosting.AddTo(services, name);
+        TransactionWarnings.AddTo(services, name);
         services.AddGrainStorage(name, StorageServices.StorageOf);
         AddedProvider.Record<IGrainStorage, CasPaxosGrainStorageOptions>(services, name);
         services.AddSingleton(provider =>

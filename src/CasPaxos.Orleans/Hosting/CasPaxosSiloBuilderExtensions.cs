@@ -7,6 +7,7 @@ using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;
@@ -65,6 +66,7 @@ public static class CasPaxosSiloBuilderExtensions
         ServiceSettings.AddDefaults(builder);
         ServiceHost.AddTo(services);
         EarlyCalls.AddTo(services);
+        TransactionGuard.AddTo(services);
         services.AddSingleton<SlotLabels>();
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Proposers;
 using CasPaxos.Registers;
@@ -65,6 +66,7 @@ internal sealed partial class CasPaxosGrainStorage(
     public async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
+        StorageProbe.Answer(options.GuardTransactions);
         var call = CallOf(stateName, grainId, grainState, "read", cancellationToken);
         var found = await ReadAsync(call);
         var (state, exists, version) = codec.Open<T>(call.Key, found, grainState);

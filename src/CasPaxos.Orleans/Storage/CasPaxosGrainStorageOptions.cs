@@ -37,6 +37,12 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     public bool SealedReads { get; set; } = true;
 
     /// <summary>
+    /// True to guard Orleans' transactions on the states of this storage, so that each one is applied to all of its
+    /// grains or to none. Default true. False leaves the faults of Orleans' own protocol. It changes no stored format.
+    /// </summary>
+    public bool GuardTransactions { get; set; } = true;
+
+    /// <summary>
     /// The beginning of the register keys of all states. Default <c>grains</c>; 1 to 64 printable ASCII characters,
     /// without <c>/</c> and <c>%</c>. Two storages with the same prefix and registers share the states that have the
     /// same grain and name. Do not change it once there are states.

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Direct.Transactions;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
@@ -31,6 +32,9 @@ internal sealed class MovingGrainStorage(
     IActivatorProvider activators,
     MoveProof proof) : IGrainStorage
 {
+    /// <summary>It applies before the move too, because an activation may outlast that.</summary>
+    public bool GuardTransactions { get; init; }
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
@@ -47,6 +51,7 @@ internal sealed class MovingGrainStorage(
     {
         var call = new Call(stateName, grainId, cancellationToken);
         RequireNoVersion<T>(call);
+        StorageProbe.Answer(GuardTransactions);
         if (!gate.HasMoved)
         {
             var seen = await ReadSourceAsync<T>(call);

@@ -72,6 +72,9 @@ internal sealed class StorageParts : SiloMove
         var change = new Lazy<SerializerChange>(() => SerializerChange.From(source.Value, name, serializer, services));
         var proof = new MoveProof(change, Gate, services.GetRequiredService<ILogger<MoveProof>>());
         Watch.Converts = () => change.Value.IsOtherKind;
-        return new(source, target, Gate, serializer, Activators, proof);
+        return new(source, target, Gate, serializer, Activators, proof)
+        {
+            GuardTransactions = Options.GuardTransactions,
+        };
     }
 }

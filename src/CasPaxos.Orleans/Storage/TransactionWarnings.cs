@@ -1,0 +1,63 @@
+using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Overviews;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace CasPaxos.Orleans.Storage;
+
+/// <summary>Warns at the start of a silo if transactions on one of its storages are less safe than they seem.</summary>
+internal sealed partial class TransactionWarnings(IServiceProvider services, string name)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly ILogger _logger = services.GetRequiredService<ILogger<TransactionWarnings>>();
+    private bool _participates;
+    private string? _problem;
+
+    /// <summary>A storage can be added twice.</summary>
+    public static void AddTo(IServiceCollection services, string name)
+    {
+        services.TryAddKeyedSingleton(name, (provider, _) => new TransactionWarnings(provider, name));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
+        services.AddSingleton<SetupPart>(provider => Find(provider).Report);
+
+        TransactionWarnings Find(IServiceProvider provider) =>
+            provider.GetRequiredKeyedService<TransactionWarnings>(name);
+    }
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        var guard = services.GetRequiredService<TransactionGuard>();
+        if (Interlocked.Exchange(ref _participates, true) || !guard.HasTransactions)
+        {
+            return;
+        }
+
+        var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
+        if (options.GuardTransactions && guard.Problem is { } problem)
+        {
+            _problem = "Transactions are not guarded. Log event 4040 has the remedy.";
+            LogUnguarded(name, problem);
+        }
+
+        if (!options.SealedReads)
+        {
+            LogUnsealed(name);
+        }
+    }
+
+    /// <summary>Shows the warning to <c>caspaxos check production</c>.</summary>
+    private SiloSetup Report(SiloSetup setup) =>
+        _problem is null ? setup : setup with { Warnings = [.. setup.Warnings.Union([_problem])] };
+
+    [LoggerMessage(4040, LogLevel.Warning,
+        "Storage {Name}: its transactions are not guarded, so Orleans can apply one to only some of its grains. " +
+        "{Problem}")]
+    private partial void LogUnguarded(string name, string problem);
+
+    [LoggerMessage(4041, LogLevel.Warning,
+        "Storage {Name} has SealedReads = false, and this silo uses transactions. If the storage has transactional " +
+        "states, a transaction can be applied to only some of its grains. Remove the setting.")]
+    private partial void LogUnsealed(string name);
+}
