@@ -95,9 +95,12 @@ internal abstract class Scene
                 Bank.Silos[silo], Bank.Silos[silo].GetRequiredService<T>().GetType(), with);
     }
 
-    /// <summary>Tries until the account answers.</summary>
+    /// <summary>Tries until the account answers. It must show each transfer that was acknowledged before.</summary>
     public async Task<int[]> ReadAsync(char account)
     {
+        var acknowledged = _transfers.Where(one => one.Value.Writes.Contains(account, StringComparison.Ordinal)
+                && one.Value.Told is { IsCompletedSuccessfully: true, Result: Told.Acknowledged })
+            .Select(static one => one.Key).ToList();
         using var limit = new CancellationTokenSource(Bank.Patience);
         while (!limit.IsCancellationRequested)
         {
@@ -108,7 +111,9 @@ internal abstract class Scene
             await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (read.IsCompletedSuccessfully)
             {
-                return numbers;
+                return acknowledged.Except(numbers).ToList() is [var missing, ..]
+                    ? throw new InvalidOperationException($"{Wrong} {missing}: acknowledged, but not in '{account}'.")
+                    : numbers;
             }
 
             await Task.Delay(50);

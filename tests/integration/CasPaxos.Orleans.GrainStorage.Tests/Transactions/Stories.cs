@@ -78,12 +78,17 @@ internal static class Stories
         await story.TransferAsync(9, "ab");
         story.Fail("write b");
         var read = story.Hold("read b");
+        var loaded = new TaskCompletionSource();
+
+        // Anything that reached b between the two loads would make the second one fail, and so mend the state.
+        story.LoseUntil(loaded.Task, "Confirm b 9", "CommitReadOnly b 2", "CommitReadOnly b 3");
         confirm.Open();
         await read.ReachedAsync();
         var waiting = Task.WhenAll(story.TransferAsync(2, "", reads: "b"), story.TransferAsync(3, "", reads: "b"));
         await story.SeenAsync("got ReadAsync b 2", "got ReadAsync b 3");
         read.Fail();
         await waiting;
+        loaded.SetResult();
         await story.ReadAsync('b');
     }
 
@@ -311,7 +316,7 @@ internal static class Stories
         var commit = story.Hold("PrepareAndCommit x 1");
         var told = story.TransferAsync(1, "xb");
         await story.SeenAsync("did Prepared x 1");
-        story.LoseUntil("Ping x 1", told);
+        story.LoseUntil(told, "Ping x 1");
         await story.ReactivateAsync('b');
         return (commit, told);
     }

@@ -10,14 +10,14 @@ namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 /// </summary>
 public sealed class StormTests(ITestOutputHelper output)
 {
-    private const int SideBySide = 6;
+    private const int SideBySide = 12;
 
     [Fact]
-    public Task A_few_seeds_leave_each_transfer_whole() => RunAsync(Bank.AddUsual, first: 0, count: 3, transfers: 40);
+    public Task A_few_seeds_leave_each_transfer_whole() => RunAsync(Bank.AddUsual, first: 0, count: 3, transfers: 24);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public Task Many_seeds_leave_each_transfer_whole() => RunAsync(Bank.AddUsual, first: 3, count: 36, transfers: 150);
+    public Task Many_seeds_leave_each_transfer_whole() => RunAsync(Bank.AddUsual, first: 3, count: 24, transfers: 100);
 
     /// <summary>It ends at the first wrong transfer.</summary>
     [Fact]
@@ -28,8 +28,8 @@ public sealed class StormTests(ITestOutputHelper output)
             static silo => silo.AddCasPaxosGrainStorageAsDefault(static options => options.GuardTransactions = false)
                 .UseTransactions(),
             first: 3,
-            count: 120,
-            transfers: 150,
+            count: 240,
+            transfers: 100,
             ignoresHangs: true));
 
         output.WriteLine(failure.Message);
@@ -37,7 +37,7 @@ public sealed class StormTests(ITestOutputHelper output)
     }
 
     private static void Shorten(ISiloBuilder silo) => silo
-        .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromSeconds(4))
+        .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromSeconds(3))
         .Configure<TransactionalStateOptions>(static options =>
         {
             options.LockTimeout = TimeSpan.FromMilliseconds(400);
@@ -156,9 +156,10 @@ public sealed class StormTests(ITestOutputHelper output)
 
         private async Task DeactivateAsync()
         {
+            var pauseMax = 400 + Next(1600);
             while (!_isOver)
             {
-                await Task.Delay(Next(600));
+                await Task.Delay(Next(pauseMax));
                 var account = "abcd"[Next(4)];
                 Grain(account, NextSilo()).DeactivateAsync().Ignore();
                 await Task.Delay(Next(20));

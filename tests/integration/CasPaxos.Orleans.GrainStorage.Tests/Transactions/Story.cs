@@ -35,7 +35,7 @@ internal sealed class Story(Bank bank) : Scene(bank)
     }
 
     /// <summary>Fails every such step until a task has ended.</summary>
-    public void LoseUntil(string step, Task end) => _losses[step] = end;
+    public void LoseUntil(Task end, params string[] steps) => Array.ForEach(steps, step => _losses[step] = end);
 
     /// <summary>Waits until these things have happened at least once.</summary>
     public Task SeenAsync(params string[] happenings) =>
