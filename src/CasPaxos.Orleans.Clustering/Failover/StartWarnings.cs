@@ -53,8 +53,9 @@ internal sealed partial class StartWarnings(
 
     [LoggerMessage(3034, LogLevel.Warning,
         "This silo uses transactions with Orleans' own grain directory. After the death of a silo, a transactional " +
-        "grain can then hang for {Hours} hours. Use the directory in registers (CasPaxos:Cluster:GrainDirectory = " +
-        "Registers, after a stop of all silos), or lower SiloMessagingOptions.MaxRequestProcessingTime to a little " +
-        "more than your longest grain call.")]
+        "grain can then hang for several response timeouts, or for {Hours} hours if its states lack the guard of " +
+        "CASPaxos grain storage. Use the directory in registers (CasPaxos:Cluster:GrainDirectory = Registers, after " +
+        "a stop of all silos), or lower SiloMessagingOptions.MaxRequestProcessingTime to a little more than your " +
+        "longest grain call.")]
     private partial void LogTransactions(double hours);
 }
