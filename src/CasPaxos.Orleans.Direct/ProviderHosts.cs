@@ -28,7 +28,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         OrleansCheck.AddTo(services);
         ClockWatch.AddTo(services);
         EarlyCalls.AddTo(services);
-        TransactionGuard.AddTo(services);
+        TransactionGuard.AddTo(services, expectsStorage: false);
         services.TryAddSingleton<ProviderHosts>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProviderHosts>(
             static provider => provider.GetRequiredService<ProviderHosts>()));

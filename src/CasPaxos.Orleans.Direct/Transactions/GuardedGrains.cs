@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
 
@@ -10,8 +11,8 @@ internal sealed class GuardedGrains : IActivationWorkingSetObserver
 
     private readonly ConcurrentDictionary<string, bool> _storages = new(StringComparer.Ordinal);
 
-    private readonly ConcurrentDictionary<object, TaskCompletionSource> _grains =
-        new(ReferenceEqualityComparer.Instance);
+    /// <summary>Weak, because a first read can end after its activation has.</summary>
+    private readonly ConditionalWeakTable<object, TaskCompletionSource> _grains = [];
 
     /// <summary>
     /// A read that a wrapper answers from its cache counts like the last one that has reached a storage.
@@ -21,22 +22,14 @@ internal sealed class GuardedGrains : IActivationWorkingSetObserver
         : _storages.GetValueOrDefault(storageName ?? "");
 
     /// <summary>Completes shortly after the activation has begun to deactivate.</summary>
-    public Task WhenOverdue(IGrainContext grain) =>
-        _grains.GetOrAdd(grain, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    public Task WhenOverdue(object grain) =>
+        _grains.GetValue(grain, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
     public void OnDeactivating(IActivationWorkingSetMember member)
     {
         if (_grains.TryGetValue(member, out var overdue))
         {
             _ = Task.Delay(Grace).ContinueWith(_ => overdue.TrySetResult(), TaskScheduler.Default);
-        }
-    }
-
-    public void OnDeactivated(IActivationWorkingSetMember member)
-    {
-        if (_grains.ContainsKey(member))
-        {
-            _grains.TryRemove(member, out _);
         }
     }
 }

@@ -22,31 +22,36 @@ internal sealed class TransactionGuard(IServiceCollection services)
     private static readonly string? Mismatch = FindMismatch();
 
     private ServiceDescriptor? _factory;
+    private volatile bool _wasResolved;
 
     /// <summary>Ask it when the services are complete.</summary>
     public bool HasTransactions => services.Any(static service => service.ServiceType.FullName == StateFactory);
 
-    /// <summary>Why the guard is not in place, with the remedy; null if it is.</summary>
-    public string? Problem =>
-        Mismatch is not null
-            ? $"The package Microsoft.Orleans.Transactions is not what CasPaxos expects: {Mismatch} Use version " +
-                $"{OrleansCheck.Tested} of all packages of Orleans, or a newer CasPaxos.Orleans."
-        : FindFactory() != _factory
-            ? $"An {_factory!.ServiceType.Name} was added after the last CASPaxos provider, and has replaced the " +
-                "guard. Add it before that provider."
-        : null;
-
     /// <summary>Each call puts the guard around the factory that the application has added since.</summary>
-    public static void AddTo(IServiceCollection services)
+    /// <param name="services">The services of a silo.</param>
+    /// <param name="expectsStorage">
+    /// True to add Orleans' factory if there is none yet. A later <c>TryAdd</c> of the application then adds nothing,
+    /// so providers that bring no storage do not do it.
+    /// </param>
+    public static void AddTo(IServiceCollection services, bool expectsStorage)
     {
         services.TryAddSingleton(new TransactionGuard(services));
         var guard = (TransactionGuard)services
             .First(static service => service.ServiceType == typeof(TransactionGuard)).ImplementationInstance!;
         if (Mismatch is null)
         {
-            guard.Wrap();
+            guard.Wrap(expectsStorage);
         }
     }
+
+    /// <summary>Says why the guard is not in place, with the remedy; null if it is.</summary>
+    public string? FindProblem(IServiceProvider provider) =>
+        Mismatch is not null
+            ? $"The package Microsoft.Orleans.Transactions is not what CasPaxos expects: {Mismatch} Use version " +
+                $"{OrleansCheck.Tested} of all packages of Orleans, or a newer CasPaxos.Orleans."
+        : IsInUse(provider) ? null
+        : "An INamedTransactionalStateStorageFactory without the guard was added after the last CASPaxos provider. " +
+            "Add that factory and UseTransactions() before the providers.";
 
     /// <summary>Names the methods that only the interfaces have, or only the class; null if there are none.</summary>
     public static string? Compare(Type guard, params Type[] interfaces)
@@ -88,11 +93,33 @@ internal sealed class TransactionGuard(IServiceCollection services)
     private ServiceDescriptor? FindFactory() => services.LastOrDefault(static service =>
         service.ServiceType == typeof(INamedTransactionalStateStorageFactory) && !service.IsKeyedService);
 
+    /// <summary>A later factory may be a decorator of ours. That shows when it is made.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Wrap()
+    private bool IsInUse(IServiceProvider provider)
+    {
+        if (FindFactory() == _factory)
+        {
+            return true;
+        }
+
+        try
+        {
+            using var scope = provider.CreateScope();
+            scope.ServiceProvider.GetService<INamedTransactionalStateStorageFactory>();
+        }
+        catch (Exception)
+        {
+            // The application's factory may need an activation. That must not stop the silo.
+        }
+
+        return _wasResolved;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Wrap(bool expectsStorage)
     {
         var inner = FindFactory();
-        if (inner is not null && inner == _factory)
+        if (inner is null ? !expectsStorage : inner == _factory)
         {
             return;
         }
@@ -106,9 +133,12 @@ internal sealed class TransactionGuard(IServiceCollection services)
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, GuardedGrains>(
             static provider => provider.GetRequiredService<GuardedGrains>()));
         services.Add(_factory = ServiceDescriptor.Transient<INamedTransactionalStateStorageFactory>(provider =>
-            new GuardedStorageFactory(
+        {
+            _wasResolved = true;
+            return new GuardedStorageFactory(
                 provider.GetRequiredKeyedService<INamedTransactionalStateStorageFactory>(key),
                 provider.GetRequiredService<IGrainContextAccessor>(),
-                provider.GetRequiredService<GuardedGrains>())));
+                provider.GetRequiredService<GuardedGrains>());
+        }));
     }
 }

@@ -66,7 +66,7 @@ public static class CasPaxosSiloBuilderExtensions
         ServiceSettings.AddDefaults(builder);
         ServiceHost.AddTo(services);
         EarlyCalls.AddTo(services);
-        TransactionGuard.AddTo(services);
+        TransactionGuard.AddTo(services, expectsStorage: true);
         services.AddSingleton<SlotLabels>();
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();

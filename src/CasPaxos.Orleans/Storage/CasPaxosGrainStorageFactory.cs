@@ -40,6 +40,7 @@ public static class CasPaxosGrainStorageFactory
         ArgumentNullException.ThrowIfNull(options);
         options.GrainStorageSerializer ??= services.GetKeyedService<IGrainStorageSerializer>(name)
             ?? services.GetRequiredService<IGrainStorageSerializer>();
+        new TransactionWarnings(services, name).Check(options);
         return FindProblem(services, name, options) is { } problem
             ? throw new OrleansConfigurationException($"The grain storage '{name}' cannot be created. {problem}")
             : Assemble(services, name, options).Storage;

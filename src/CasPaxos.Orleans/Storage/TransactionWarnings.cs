@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>Warns at the start of a silo if transactions on one of its storages are less safe than they seem.</summary>
+/// <summary>Warns if transactions on a storage are less safe than they seem.</summary>
 internal sealed partial class TransactionWarnings(IServiceProvider services, string name)
     : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -15,9 +15,10 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
     private bool _participates;
     private string? _problem;
 
-    /// <summary>A storage can be added twice.</summary>
+    /// <summary>Adds the guard and its warnings. A storage can be added twice.</summary>
     public static void AddTo(IServiceCollection services, string name)
     {
+        TransactionGuard.AddTo(services, expectsStorage: true);
         services.TryAddKeyedSingleton(name, (provider, _) => new TransactionWarnings(provider, name));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
         services.AddSingleton<SetupPart>(provider => Find(provider).Report);
@@ -28,14 +29,20 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        var guard = services.GetRequiredService<TransactionGuard>();
-        if (Interlocked.Exchange(ref _participates, true) || !guard.HasTransactions)
+        if (!Interlocked.Exchange(ref _participates, true))
+        {
+            Check(services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name));
+        }
+    }
+
+    public void Check(CasPaxosGrainStorageOptions options)
+    {
+        if (services.GetService<TransactionGuard>() is not { HasTransactions: true } guard)
         {
             return;
         }
 
-        var options = services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name);
-        if (options.GuardTransactions && guard.Problem is { } problem)
+        if (options.GuardTransactions && guard.FindProblem(services) is { } problem)
         {
             _problem = "Transactions are not guarded. Log event 4040 has the remedy.";
             LogUnguarded(name, problem);

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
@@ -17,6 +19,8 @@ namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 public sealed class GuardHostingTests
 {
     private const string Guarded = "9 aborted";
+
+    private static readonly Type Factory = typeof(INamedTransactionalStateStorageFactory);
 
     private int _ownStorages;
 
@@ -66,6 +70,59 @@ public sealed class GuardHostingTests
             .Aggregate(new SiloSetup(), static (seen, part) => part(seen));
         Assert.Contains("4040", Assert.Single(setup.Warnings), StringComparison.Ordinal);
     });
+
+    [Fact]
+    public async Task A_decorator_of_the_guard_is_not_reported()
+    {
+        var log = new RecordingLogger();
+
+        await RequireAsync(Guarded, silo =>
+        {
+            Bank.AddUsual(silo.ConfigureLogging(logging => logging.AddProvider(log)));
+            var ours = silo.Services.Last(static one => one.ServiceType == Factory).ImplementationFactory!;
+            silo.Services.AddTransient(Factory, provider => ours(provider));
+        });
+
+        Assert.DoesNotContain(4040, log.Ids);
+    }
+
+    [Fact]
+    public Task Other_providers_leave_room_for_the_factory_and_a_created_storage_then_warns() =>
+        new Bank().RunAsync(static async bank =>
+        {
+            var log = new RecordingLogger();
+            await bank.AddSiloAsync("blue", silo =>
+            {
+                ProviderHosts.AddTo(silo.Services);
+                Assert.DoesNotContain(silo.Services, static service => service.ServiceType == Factory);
+                silo.UseTransactions().ConfigureLogging(logging => logging.AddProvider(log));
+            });
+            Assert.DoesNotContain(4040, log.Ids);
+
+            CasPaxosGrainStorageFactory.Create(bank.Silos[0], "tenant", new());
+
+            Assert.Contains(4040, log.Ids);
+        });
+
+    [Fact]
+    public void The_guard_keeps_no_activation_alive()
+    {
+        var grains = new GuardedGrains();
+        var activation = Watch(grains);
+
+        GC.Collect();
+
+        Assert.False(activation.IsAlive);
+        GC.KeepAlive(grains);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static WeakReference Watch(GuardedGrains grains)
+        {
+            var activation = new object();
+            _ = grains.WhenOverdue(activation);
+            return new(activation);
+        }
+    }
 
     [Fact]
     public Task Silos_with_and_without_the_guard_read_each_others_records() => new Bank().RunAsync(static async bank =>
