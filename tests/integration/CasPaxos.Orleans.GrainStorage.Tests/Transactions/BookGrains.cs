@@ -25,7 +25,7 @@ public sealed class Book
     public List<int> Numbers { get; set; } = [];
 }
 
-/// <summary>Tells its scene when an activation ends.</summary>
+/// <summary>Tells its scene when an activation begins and ends.</summary>
 internal abstract class SceneGrain(Bank bank) : Grain, IBookGrain
 {
     protected Bank Bank => bank;
@@ -39,6 +39,12 @@ internal abstract class SceneGrain(Bank bank) : Grain, IBookGrain
     public Task DeactivateAsync()
     {
         DeactivateOnIdle();
+        return Task.CompletedTask;
+    }
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        bank.Find(this.GetPrimaryKeyString()).Scene?.Activations.Enqueue(GrainContext);
         return Task.CompletedTask;
     }
 

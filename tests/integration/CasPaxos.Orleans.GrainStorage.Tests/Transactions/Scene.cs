@@ -42,7 +42,12 @@ internal abstract class Scene
     /// <summary>The numbers that the committer has booked.</summary>
     public ConcurrentQueue<int> Outside { get; } = [];
 
+    public ConcurrentQueue<IGrainContext> Activations { get; } = [];
+
     protected Bank Bank { get; }
+
+    /// <summary>The silo that reads the accounts.</summary>
+    protected int Reader { get; set; }
 
     protected Type GrainClass { get; init; } = typeof(PlainBookGrain);
 
@@ -105,9 +110,10 @@ internal abstract class Scene
         while (!limit.IsCancellationRequested)
         {
             int[] numbers = [];
-            var read = Bank.Silos[0].GetRequiredService<ITransactionClient>().RunTransaction(
+            var read = Bank.Silos[Reader].GetRequiredService<ITransactionClient>().RunTransaction(
                 TransactionOption.Create,
-                async () => { numbers = await Grain(account).ReadAsync(StateOf(account)); }).WaitAsync(limit.Token);
+                async () => { numbers = await Grain(account, Reader).ReadAsync(StateOf(account)); })
+                .WaitAsync(limit.Token);
             await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (read.IsCompletedSuccessfully)
             {

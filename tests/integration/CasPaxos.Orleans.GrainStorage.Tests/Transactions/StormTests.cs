@@ -108,10 +108,15 @@ public sealed class StormTests(ITestOutputHelper output)
             }
 
             await deactivations;
+            if (GrainClass == typeof(SplitBookGrain))
+            {
+                await EndDuplicatesAsync();
+            }
+
             var verdicts = await JudgeAsync();
 
             // No account may stay unable to commit.
-            while (await TransferAsync(++_number, "abBcd") != Told.Acknowledged)
+            while (await TransferAsync(++_number, "abBcd", silo: Reader) != Told.Acknowledged)
             {
                 Assert.InRange(_number, 0, transfers + 500);
             }
@@ -151,6 +156,26 @@ public sealed class StormTests(ITestOutputHelper output)
                 var chosen = string.Concat(Next(8) == 0 ? accounts : accounts.Order());
                 var writes = Next(4) == 0 ? Next(chosen.Length) : chosen.Length;
                 await TransferAsync(number, chosen[..writes], chosen[writes..], NextSilo());
+            }
+        }
+
+        /// <summary>
+        /// A real directory ends duplicates, but the split one could send votes and answers to the wrong activation for
+        /// good. So all activations end, and the cluster of one silo takes over.
+        /// </summary>
+        private async Task EndDuplicatesAsync()
+        {
+            Reader = 3;
+            while (!Activations.IsEmpty)
+            {
+                var ends = new List<Task>();
+                while (Activations.TryDequeue(out var activation))
+                {
+                    activation.Deactivate(new(DeactivationReasonCode.DuplicateActivation, "The storm is over."));
+                    ends.Add(activation.Deactivated);
+                }
+
+                await Task.WhenAll(ends).WaitAsync(Bank.Patience);
             }
         }
 
