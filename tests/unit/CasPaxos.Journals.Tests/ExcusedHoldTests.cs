@@ -98,7 +98,7 @@ public sealed class ExcusedHoldTests
         var log = _process.OpenLog(Activation.LogName);
         var payload = options.GrainStorageSerializer.Serialize(new Sale(1, "sale", 2, 3));
         var marks = build.Marks.AddTo(ImmutableSortedDictionary<string, string>.Empty, [new Sale(1, "sale", 2, 3)]);
-        await log.AppendAsync(new LogBatch(new byte[] { 1 }));
+        await log.AppendAsync(new LogBatch("x"u8.ToArray()));
 
         var same = (await log.SetMetadataAsync(marks)).State!;
         var wider = (await log.SetMetadataAsync(marks.ToDictionary(one => one.Key, one => one.Value + " Fee"))).State!;

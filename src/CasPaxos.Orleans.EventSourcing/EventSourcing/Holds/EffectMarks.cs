@@ -70,7 +70,7 @@ internal sealed class EffectMarks
         {
             if (text.Length < kindsMax * CharsPerKind && !text.Contains(mark, StringComparison.Ordinal))
             {
-                text += $"{mark} ";
+                text = text is "" ? mark : $"{text} {mark}";
             }
         }
 

@@ -43,12 +43,6 @@ internal sealed record Two<TLeft, TRight>(TLeft Left, TRight Right);
 internal sealed record LeftOnly<T>(T Left);
 
 [GenerateSerializer]
-internal record struct TwoStruct(int Left, int Right);
-
-[GenerateSerializer]
-internal record struct LeftStruct(int Left);
-
-[GenerateSerializer]
 internal record Item(double Weight);
 
 [GenerateSerializer]
