@@ -41,7 +41,7 @@ internal static class MutantCompiler
     /// <param name="replaced">The libraries whose whole source is embedded.</param>
     public static Type Build(Mutant mutant, Type type, params Assembly[] replaced)
     {
-        var whole = Folders.GetOrAdd(FolderOf(mutant.Patches[0].File), CompileFolder);
+        var whole = Folders.GetOrAdd(mutant.Patches is [var first, ..] ? FolderOf(first.File) : "", CompileFolder);
         var compilation = whole.RemoveReferences(whole.References.Where(
             reference => Array.Exists(replaced, library => library.Location == reference.Display)));
         return Load(mutant, compilation, new AssemblyLoadContext(mutant.Name)).GetType(type.FullName!)!;
