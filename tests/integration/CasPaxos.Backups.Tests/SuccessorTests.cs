@@ -64,7 +64,7 @@ public sealed class SuccessorTests : IDisposable
     private static ExportHeader Header(Guid cluster, DateTimeOffset at) =>
         new(ExportHeader.FormatNow, ExportKind.Backup, cluster, at, "", 0);
 
-    private static Task WriteAsync(
+    private static async Task WriteAsync(
         ChainStore store, ConfigurationRecord record, DateTimeOffset at, int registers, string value)
     {
         var cluster = record.Configuration.ClusterId;
@@ -78,6 +78,6 @@ public sealed class SuccessorTests : IDisposable
         var lines = Enumerable.Range(100, registers).Select(static i => $"key/{i}")
             .Concat(Enumerable.Range(0, 3).Select(static i => $"{ReservedKeys.Membership}{i}"))
             .Select(key => ExportLine.Of(new(key), new ETag(Guid.NewGuid(), 1), Encoding.UTF8.GetBytes(value)));
-        return store.WriteAsync(file, new ExportContent(header, lines), new(TimeProvider.System), logs: null, default);
+        await store.WriteAsync(file, new ExportContent(header, lines), new(TimeProvider.System), logs: null, default);
     }
 }

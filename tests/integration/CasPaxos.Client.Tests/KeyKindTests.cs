@@ -160,8 +160,9 @@ public sealed class KeyKindTests
         }
     }
 
-    private Task StoreAsync(IEnumerable<string> grains) => Task.WhenAll(grains.Distinct().Select(async grain =>
-        await _registers.ExecuteAsync(new($"grains/shop/{grain}/state"), new Change.Put(new byte[] { 1, 0 }))));
+    private Task<Outcome[]> StoreAsync(IEnumerable<string> grains) => Task.WhenAll(grains.Distinct().Select(
+        async grain =>
+            await _registers.ExecuteAsync(new($"grains/shop/{grain}/state"), new Change.Put(new byte[] { 1, 0 }))));
 
     /// <returns>The key of the grain whose data would be deleted.</returns>
     private Task<string?> ForgetAsync(string text) => KeyOfAsync(async () =>

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 

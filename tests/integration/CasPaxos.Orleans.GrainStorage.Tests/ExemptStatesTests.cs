@@ -11,13 +11,15 @@ using Orleans.Transactions.Abstractions;
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 /// <summary>Only Orleans' own records are exempt from expiry, and a warning names each one that may surprise.</summary>
-public sealed class ExemptStatesTests
+public sealed class ExemptStatesTests : IDisposable
 {
     private static readonly AgeRule All = new(null, null, ExpiringSilo.Age);
     private static readonly AgeRule OfType = new("test", null, ExpiringSilo.Age);
 
     private readonly GrainId _grain = Storages.NewGrain();
     private readonly RecordingLogger _log = new();
+
+    public void Dispose() => _log.Dispose();
 
     [Theory]
     [InlineData(null)]

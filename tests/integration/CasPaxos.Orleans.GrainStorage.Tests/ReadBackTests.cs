@@ -18,7 +18,7 @@ public sealed class ReadBackTests : IDisposable
 
     private readonly RecordingLogger _log = new();
     private readonly IHost _host;
-    private readonly IGrainStorage _storage;
+    private readonly CasPaxosGrainStorage _storage;
 
     /// <summary>The silo never starts. It only provides the serializer, with its default settings.</summary>
     public ReadBackTests()

@@ -1,7 +1,5 @@
 using System.Net;
-using CasPaxos.Changes;
 using CasPaxos.Orleans.Failover;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Simulation;

@@ -1,7 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
-using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Simulation.Damage;
 
