@@ -7,6 +7,7 @@ namespace CasPaxos.Console.Tests;
 public sealed class GrainScriptTests
 {
     [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task String_keys_with_digits_need_no_option_and_a_repeated_purge_is_told_from_a_misspelt_one()
     {
         using var folder = new TemporaryFolder("caspaxos-script-");

@@ -25,6 +25,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         ["Restored {result.Restored.Count}"] = ("Restored 1 registers. …", "Restored 0 registers. …"),
         ["The report is done."] = ("The report is done.", ""),
         ["account.DepositAsync(10)"] = ("10", "20"),
+        ["(\"bob\").GetAsync()"] = ("10", "20"),
         ["Ordering {"] = ("Ordering apples", "Ordering apples"),
         ["Deleted: {"] = ("Deleted: ", "Deleted: "),
         ["basket.AddAsync(\"apple\")"] = ("apple", "apple, apple"),

@@ -108,6 +108,6 @@ public sealed partial class ReleasedCommandTests
     [GeneratedRegex("`(caspaxos [^`A-Z…]+)`")]
     private static partial Regex InSentence();
 
-    [GeneratedRegex(@"^\| `?(--[\w-]+|\d+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\| `?(--\w[\w-]*|\d+)", RegexOptions.Multiline)]
     private static partial Regex RowName();
 }

@@ -29,6 +29,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void Many_seeds_with_trims_have_no_violation() => Run(JournalRun.FirstTrimmingSeed + 20, count: 3000);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() => Assert.All(
         Enumerable.Range(0, 10).Concat(Enumerable.Range((int)JournalRun.FirstTrimmingSeed, 10)),
         static seed => Assert.Equal(JournalRun.Run(seed), JournalRun.Run(seed)));

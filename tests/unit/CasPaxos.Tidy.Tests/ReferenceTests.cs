@@ -56,6 +56,7 @@ public sealed class ReferenceTests
         ["CasPaxos.Orleans.Direct"] =
         [
             "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk",
+            "Microsoft.Orleans.Transactions",
         ],
         ["CasPaxos.Orleans.Reminders"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk"],
