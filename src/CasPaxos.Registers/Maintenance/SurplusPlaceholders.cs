@@ -6,7 +6,7 @@ namespace CasPaxos.Registers.Maintenance;
 /// Deletes the empty queues that running silos have beyond those of a restored file. They would take new events before
 /// they have inherited the older ones of their streams, which consumers would then skip.
 /// </summary>
-internal sealed class SurplusPlaceholders(RegisterClient registers, ISiloWrites silos)
+internal sealed class SurplusPlaceholders(IRegisterClient registers, ISiloWrites silos)
 {
     /// <param name="restored">The keys of the file that start work. They must be written already.</param>
     /// <param name="stop">Stops the work, which can be repeated.</param>
@@ -24,12 +24,14 @@ internal sealed class SurplusPlaceholders(RegisterClient registers, ISiloWrites 
     /// <summary>The deletion is conditional, so an event that arrives meanwhile stays.</summary>
     private async Task DeleteAsync(RegisterKey key, CancellationToken stop)
     {
-        while (await registers.Slots.ExecuteOrThrowAsync(key, new Change.Read(), stop) is ({ Exists: true } present, _)
+        while (await ExecuteAsync(new Change.Read()) is ({ Exists: true } present, _)
             && silos.IsPlaceholder(key, present)
-            && await registers.Slots.ExecuteOrThrowAsync(key, new Change.Delete(present.ETag), stop)
-                is (_, RefusalReason.ETagMismatch))
+            && await ExecuteAsync(new Change.Delete(present.ETag)) is (_, RefusalReason.ETagMismatch))
         {
             // Its silo has changed the metadata.
         }
+
+        async Task<(Snapshot, RefusalReason?)> ExecuteAsync(Change change) => registers.AnswerOrThrow(
+            key, await registers.ExecuteAsync(key, RegisterClient.NewOperation(change), timeout: null, stop));
     }
 }
