@@ -13,6 +13,7 @@ public sealed partial class ReleasedProgramTests(ProgramDatabases databases) : I
     private const string NotRun = "src/CasPaxos.Aspire.Hosting/README.md 1";
 
     private const int Crashed = 134;
+    private const int Killed = 137;
 
     /// <summary>Its state lacks [GenerateSerializer], so it is written and cannot be read.</summary>
     private static readonly Result[] OfView = [new("0"), new("", Crashed, "Type \"Order\" is not allowed")];
@@ -30,8 +31,11 @@ public sealed partial class ReleasedProgramTests(ProgramDatabases databases) : I
         ["docs/forgetting.md 1"] = Twice("Deleted: "),
         ["docs/grain-storage.md 1"] = [new("apple"), new("apple, apple")],
         ["docs/http.md 1"] = [new("OK: …1…"), new("OK: …2…")],
-        ["docs/logs.md 1"] =
-            [new("The new entry has the index 0.\n0: paid"), new("The new entry has the index 1.\n0: paid\n1: paid")],
+        ["docs/logs.md 1"] = // It follows its log without a token, so only a kill ends it.
+        [
+            new("The new entry has the index 0.\n0: paid", Killed),
+            new("The new entry has the index 1.\n0: paid\n1: paid", Killed),
+        ],
         ["docs/queries.md 1"] = OfView,
         ["docs/registers.md 1"] =
             [new("5 tickets are left.\nYou have two tickets."), new("3 tickets are left.\nYou have two tickets.")],
@@ -93,7 +97,7 @@ public sealed partial class ReleasedProgramTests(ProgramDatabases databases) : I
         foreach (var (start, former) in Results.GetValueOrDefault(name, Twice("")).Index())
         {
             var until = !Endless().IsMatch(text) ? null : former.Printed is "" ? ProgramRunner.Started : former.Printed;
-            var running = program.RunAsync(until, arguments: servers.ArgumentsOf(start == 0));
+            var running = program.RunAsync(until, kill: former.ExitCode == Killed, servers.ArgumentsOf(start == 0));
             await Task.WhenAny(running, start == 0 ? servers.InitializeAsync() : running);
             var run = await running;
 
