@@ -179,7 +179,7 @@ chosen_projects() {
     for name in "${chosen[@]}"; do
         echo "${folders[$name]}"
         case $name in
-            *.Docs.Tests | *.Fault.Tests) printf '%s\n' src/* client silo ;;
+            *.Docs.Tests | *.Fault.Tests) printf '%s\n' src/* client silo templates ;;
             *.Packages.Tests) printf '%s\n' src/* ;;
         esac
     done | grep . | sort -u

@@ -45,7 +45,7 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
     [MemberData(nameof(Manuals))]
     public async Task A_new_user_gets_from_the_packages_to_a_backup_of_a_cluster_that_has_lost_a_node(string manual)
     {
-        await using var shell = await NewUserAsync();
+        await using var shell = await NewUser.OpenShellAsync();
         var shop = Path.Combine(shell.Folder.FullName, "shop");
         var (blocks, seen) = (Manual.Named(manual).BlocksOf(Page), new List<string>());
         Assert.Equal(Pack, blocks[0].Text);
@@ -69,21 +69,6 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
         Assert.DoesNotContain("[6100]", Logs(shop)); // A setting without an effect.
         var silo = await shell.RunAsync("caspaxos-silo run --Silo:SiloPort=0");
         Assert.True(silo.ExitCode == 1 && silo.Printed.Contains("Silo:SiloPort"), silo.Printed);
-    }
-
-    /// <summary>Packs what is built, because the first block would build the checkout again.</summary>
-    private static async Task<PageShell> NewUserAsync()
-    {
-        using var feed = new LocalFeed();
-        await feed.PackWithToolsAsync();
-        var shell = PageShell.OfNewUser(await feed.FindPackagesOfOthersAsync());
-        var folder = shell.Folder.CreateSubdirectory("caspaxos-feed").FullName;
-        foreach (var package in feed.Packages)
-        {
-            File.Move(package, Path.Combine(folder, Path.GetFileName(package)));
-        }
-
-        return shell;
     }
 
     /// <summary>Does what the page asks for between the previous block and this one.</summary>

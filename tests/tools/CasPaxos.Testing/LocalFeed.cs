@@ -24,9 +24,12 @@ public sealed class LocalFeed : IDisposable
     /// <summary>Packs the projects under <c>src</c> that are built in Release.</summary>
     public Task PackAsync() => PackAsync(Version);
 
-    /// <summary>Packs the two tools too, which takes longer. The version is one that users get by default.</summary>
-    public Task PackWithToolsAsync() =>
-        PackAsync("0.0.1", "client\\CasPaxos.Client.csproj", "silo\\CasPaxos.Silo.csproj");
+    /// <summary>Packs the tools and the template too. The version is one that users get by default.</summary>
+    public Task PackWithToolsAsync() => PackAsync(
+        "0.0.1",
+        "client\\CasPaxos.Client.csproj",
+        "silo\\CasPaxos.Silo.csproj",
+        "templates\\CasPaxos.Templates.csproj");
 
     /// <summary>The folder in which the build of this repository has put the packages of others.</summary>
     public async Task<string> FindPackagesOfOthersAsync() =>

@@ -142,6 +142,7 @@ public sealed class ReferenceTests
     {
         var projects = Repository.Files("*.csproj").Select(Repository.Relative)
             .Where(project => !project.Contains("/Consumers/", StringComparison.Ordinal)) // Built by a test.
+            .Where(project => !project.StartsWith("templates/caspaxos/", StringComparison.Ordinal))
             .ToHashSet();
         var solution = File.ReadLines(Path.Combine(Repository.Root, "CasPaxos.Orleans.sln"))
             .Where(line => line.Contains(".csproj", StringComparison.Ordinal))

@@ -1,0 +1,25 @@
+# For the Helm chart in deploy/helm/caspaxos of CasPaxos.Orleans. It runs three nodes and a spare.
+image:
+  repository: registry.example/shop
+  tag: "1.0"
+
+# The same as in appsettings.json.
+clusterId: shop
+serviceId: shop
+
+# An image with the command 'caspaxos', which initialises the cluster once. deploy/Dockerfile builds it.
+cli:
+  image: registry.example/caspaxos-silo:0.6
+
+# The application serves plain HTTP, so let an ingress end HTTPS. All other ports use TLS.
+tls:
+  http: false
+
+backup:
+  destination: s3://my-backups/shop
+  keySecret: shop-backup-key
+  credentialsSecret: shop-backup-credentials
+
+# The chart sets all that appsettings.Production.json has, so that file must not be read.
+env:
+  - {name: ASPNETCORE_ENVIRONMENT, value: Kubernetes}
