@@ -1,48 +1,105 @@
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Follows the readme of <c>dotnet new caspaxos</c> as a new user, on the packed packages.</summary>
+/// <summary>Uses <c>dotnet new caspaxos</c> as a new user does.</summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
 public sealed class TemplateTests
 {
     /// <summary>No namespace can have this name.</summary>
-    private const string Name = "2nd-café shop";
+    private const string Name = "2nd-café store";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly string Source = Checkout.PathOf("templates", "caspaxos");
+
+    [Fact]
+    public async Task The_application_gets_its_name_everywhere()
+    {
+        await using var shell = PageShell.OfNewUser(packages: "");
+
+        await RunAsync(shell, $"dotnet new install '{Source}' && dotnet new caspaxos -o '{Name}'");
+
+        var folder = Path.Combine(shell.Folder.FullName, Name);
+        var projects = XDocument.Load(Path.Combine(folder, $"{Name}.slnx")).Descendants("Project")
+            .Select(project => Path.Combine(folder, project.Attribute("Path")!.Value));
+        Assert.Equal(Directory.GetFiles(folder, "*.csproj", SearchOption.AllDirectories).Order(), projects.Order());
+        Assert.All(
+            Directory.GetFiles(folder, "*", SearchOption.AllDirectories),
+            file => Assert.DoesNotContain("shop", File.ReadAllText(file), StringComparison.OrdinalIgnoreCase));
+    }
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task The_application_runs_keeps_its_data_and_passes_its_test()
+    public async Task The_application_keeps_its_data_passes_its_test_and_runs_with_its_production_settings()
     {
         await using var shell = await NewUser.OpenShellAsync();
-        var (port, readme) = (FreePorts.NextTen(), Checkout.PathOf("templates", "caspaxos", "README.md"));
-        var blocks = CommandBlock.Find("README.md", File.ReadAllLines(readme))
-            .Select(block => $"cd ~/'{Name}'\n" + block.Text.Replace("localhost:5080", $"127.0.0.1:{port}")).ToList();
+        var port = FreePorts.NextTen();
+        var blocks = CommandBlock.Find("README.md", File.ReadAllLines(Path.Combine(Source, "README.md")))
+            .Select(block => block.Text.Replace("localhost:5080", $"127.0.0.1:{port}")).ToList();
         var run = $"{blocks[0]} -- --urls=http://127.0.0.1:{port} " +
             $"--Orleans:Endpoints:SiloPort={port + 1} --Orleans:Endpoints:GatewayPort={port + 2}";
-        await RunAsync("dotnet nuget add source ~/caspaxos-feed && dotnet new install CasPaxos.Templates");
-        await RunAsync($"dotnet new caspaxos -o ~/'{Name}'");
+        await RunAsync(shell, "dotnet nuget add source ~/caspaxos-feed && dotnet new install CasPaxos.Templates");
+        await RunAsync(shell, $"dotnet new caspaxos -o '{Name}' && cd '{Name}'");
 
         foreach (var expected in (string[])["""["apples"]{"apples":1}""", """["apples","apples"]{"apples":2}"""])
         {
             var started = await shell.StartAsync(run, until: "Application started");
             Assert.False(Regex.IsMatch(started, ": warning |warn: CasPaxos|fail: "), started);
-            Assert.Equal(expected, await RunAsync(blocks[1].Replace("curl", "curl -fsS")));
-            Assert.Contains("1 of 1", await RunAsync($"curl -fsSL http://127.0.0.1:{port}/"));
+            Assert.Equal(expected, await RunAsync(shell, blocks[1].Replace("curl", "curl -fsS")));
+            Assert.Contains("1 of 1", await RunAsync(shell, $"curl -fsSL http://127.0.0.1:{port}/"));
             Assert.Equal([0], await shell.InterruptAsync());
         }
 
-        Assert.Matches(@"Failed: +0, Passed: +1,", await RunAsync($"export DOTNET_CLI_UI_LANGUAGE=en\n{blocks[2]}"));
+        Assert.Matches("Failed: +0, Passed: +1,", await RunAsync(shell, $"DOTNET_CLI_UI_LANGUAGE=en {blocks[2]}"));
+        await DeployAsync(shell);
+    }
 
-        async Task<string> RunAsync(string commands)
-        {
-            var (exitCode, printed) = await shell.RunAsync(commands, Patience);
-            Assert.True(exitCode == 0 && !printed.Contains(": warning "), $"{commands}\n{printed}");
-            return printed;
-        }
+    /// <summary>Only addresses and paths differ from the production settings, and the nodes share a machine.</summary>
+    private static async Task DeployAsync(PageShell shell)
+    {
+        var (folder, root) = (shell.Folder.CreateSubdirectory("machine").FullName, TestCertificate.Root());
+        var (silo, operators) = (root.Issue("silo.example", days: 25), root.Issue("ops.example"));
+        await File.WriteAllTextAsync(Path.Combine(folder, "ca.crt"), root.Pem);
+        await File.WriteAllTextAsync(Path.Combine(folder, "tls.crt"), silo.Pem);
+        await File.WriteAllTextAsync(Path.Combine(folder, "tls.key"), silo.Key);
+        await File.WriteAllTextAsync(Path.Combine(folder, "ops.pem"), operators.Pem + operators.Key);
+        var (node, http, orleans) = (FreePorts.NextTen() / 10, FreePorts.NextTen() / 10, FreePorts.NextTen() / 10);
+
+        var printed = await RunAsync(shell, $$"""
+            dotnet tool install CasPaxos.Client --tool-path ~/tools
+            cd ~/machine && cp ~/'{{Name}}'/appsettings.json .
+            sed -E 's#/run/secrets/|/etc/tls/##; s#s3://[^"]*#backups#; s#node(.):7070#127.0.0.1:{{node}}\1#g' \
+              ~/'{{Name}}'/appsettings.Production.json >appsettings.Production.json
+            for name in cluster client ops backup-key; do (umask 077; openssl rand -hex 32 >$name); done
+            export CasPaxos__Cluster__AllowSharedServer=true CasPaxos__Cluster__AllowAnyFileSystem=true
+            for i in 0 1 2; do
+              dotnet ~/'{{Name}}/bin/Debug/net10.0/{{Name}}.dll' --Silo:HttpUrl=http://127.0.0.1:{{http}}$i \
+                --CasPaxos:Cluster:Node=https://127.0.0.1:{{node}}$i --CasPaxos:Cluster:Zone=zone-$i \
+                --CasPaxos:Cluster:DataDirectory=node$i --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 \
+                --Orleans:Endpoints:SiloPort={{orleans}}$i --Orleans:Endpoints:GatewayPort={{orleans}}$((i + 5)) &
+            done
+            export CASPAXOS_TLS_CA=ca.crt CASPAXOS_TLS_HOST=silo.example
+            ~/tools/caspaxos init --direct "$(echo https://127.0.0.1:{{node}}{0,1,2})" --secret-file cluster \
+              --tls-certificate tls.crt --tls-key tls.key --allow-shared-server
+            for i in 0 1 2; do curl -fs --retry 180 --retry-delay 1 http://127.0.0.1:{{http}}$i/health/ready; done
+            curl -fsS -X POST http://127.0.0.1:{{http}}0/baskets/ada/pears
+            curl -fsS http://127.0.0.1:{{http}}1/items
+            ~/tools/caspaxos check production --nodes https://127.0.0.1:{{node}}0 --secret-file client \
+              --cluster-id "$(sed -n 's/.*"ClusterId": "\(.*\)"/\1/p' appsettings.json)" --token-file ops \
+              --tls-certificate ops.pem --timeout 60 --skip replicas,spare,disks,backup,settings
+            """);
+
+        Assert.Contains("""{"pears":1}""", printed);
+        Assert.Matches("tls +pass", printed);
+    }
+
+    private static async Task<string> RunAsync(PageShell shell, string commands)
+    {
+        var (exitCode, printed) = await shell.RunAsync(commands, TimeSpan.FromMinutes(10));
+        Assert.True(exitCode == 0 && !printed.Contains(": warning "), $"{commands}\n{printed}");
+        return printed;
     }
 }
