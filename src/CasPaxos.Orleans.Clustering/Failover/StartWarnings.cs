@@ -2,8 +2,6 @@ using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
-using Orleans.GrainDirectory;
 
 namespace CasPaxos.Orleans.Failover;
 
@@ -34,15 +32,6 @@ internal sealed partial class StartWarnings(
             _found = ["PauseLimit has no effect. Log event 3033 says why."];
         }
 
-        var longest = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.MaxRequestProcessingTime;
-        if (hasTransactions && longest == new SiloMessagingOptions().MaxRequestProcessingTime
-            && services.GetService<IMembershipTable>() is CasPaxosMembershipTable { UsesOrleansDirectory: not false }
-            && services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
-        {
-            LogTransactions(longest.TotalHours);
-            _found = [.. _found, "Transactions can hang after a silo dies. Log event 3034 has the remedies."];
-        }
-
         return Task.CompletedTask;
     }
 
@@ -50,12 +39,4 @@ internal sealed partial class StartWarnings(
         "PauseLimit = {Seconds} s does not decide when a silent silo is evicted, because the application sets " +
         "Orleans' probes in ClusterMembershipOptions, or has another membership. Remove one of the settings.")]
     private partial void LogOverridden(double seconds);
-
-    [LoggerMessage(3034, LogLevel.Warning,
-        "This silo uses transactions with Orleans' own grain directory. After the death of a silo, a transactional " +
-        "grain can then hang for several response timeouts, or for {Hours} hours if its states lack the guard of " +
-        "CASPaxos grain storage. Use the directory in registers (CasPaxos:Cluster:GrainDirectory = Registers, after " +
-        "a stop of all silos), or lower SiloMessagingOptions.MaxRequestProcessingTime to a little more than your " +
-        "longest grain call.")]
-    private partial void LogTransactions(double hours);
 }

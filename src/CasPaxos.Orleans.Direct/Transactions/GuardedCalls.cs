@@ -11,9 +11,7 @@ namespace CasPaxos.Orleans.Direct.Transactions;
 /// own extensions. Unlike a call filter, it costs other calls nothing. Only the activation's scheduler uses it.
 /// </summary>
 /// <param name="grain">The activation.</param>
-/// <param name="overdue">
-/// T7: ends all waits. A deactivating grain takes no further call, but stays until its running calls have ended.
-/// </param>
+/// <param name="overdue">T7: ends all waits. A deactivating grain stays until its running calls have ended.</param>
 internal sealed class GuardedCalls(IGrainContext grain, Task overdue)
     : ITransactionalResourceExtension, ITransactionManagerExtension
 {
@@ -21,6 +19,8 @@ internal sealed class GuardedCalls(IGrainContext grain, Task overdue)
     private static readonly AccessCounter Impossible = new() { Reads = -1, Writes = -1 };
 
     private readonly Dictionary<string, IGuardedState> _states = new(1, StringComparer.Ordinal);
+
+    internal Task Overdue => overdue;
 
     // These are made at their first use, because they need what Orleans registers for each state.
     private ITransactionalResourceExtension Resource => field ??= Extension<ITransactionalResourceExtension>();
@@ -31,7 +31,9 @@ internal sealed class GuardedCalls(IGrainContext grain, Task overdue)
     {
         if (grain.GetComponent<ITransactionManagerExtension>() is not GuardedCalls calls)
         {
-            calls = new(grain, silo.WhenOverdue(grain));
+            var drain = new GuardedDrain(grain);
+            silo.Add(grain, drain);
+            calls = new(grain, drain.Overdue);
             grain.SetComponent<ITransactionManagerExtension>(calls);
             grain.SetComponent<ITransactionalResourceExtension>(calls);
         }
@@ -77,7 +79,8 @@ internal sealed class GuardedCalls(IGrainContext grain, Task overdue)
 
     public Task Prepare(
         string name, Guid id, AccessCounter count, DateTime time, ParticipantId coordinator, CancellationToken stop) =>
-        count.Writes > 0 && _states.TryGetValue(name, out var state) && state.Ledger.IsRecovering
+        overdue.IsCompleted ? Resource.Prepare(name, id, Impossible, time, coordinator, stop)
+        : count.Writes > 0 && _states.TryGetValue(name, out var state) && state.Ledger.IsRecovering
             ? PrepareLaterAsync(state, count, later => Resource.Prepare(name, id, later, time, coordinator, stop))
             : Resource.Prepare(name, id, count, time, coordinator, stop);
 
@@ -99,7 +102,7 @@ internal sealed class GuardedCalls(IGrainContext grain, Task overdue)
             return Manager.PrepareAndCommit(name, id, count, time, writers, participants, stop);
         }
 
-        var claimed = state.Ledger.Claim(time, id) ? count : Impossible;
+        var claimed = !overdue.IsCompleted && state.Ledger.Claim(time, id) ? count : Impossible;
         return DecideAsync(
             state, name, id, time, Manager.PrepareAndCommit(name, id, claimed, time, writers, participants, stop));
     }

@@ -3,16 +3,30 @@ using System.Runtime.CompilerServices;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
 
-/// <summary>What the guards of one silo share: which storages are ours, and which activations are ending.</summary>
+/// <summary>What a silo needs of a <see cref="GuardedDrain"/>.</summary>
+internal interface IDrain
+{
+    IGrainContext Grain { get; }
+
+    /// <summary>Orleans calls this under the activation's lock, when the deactivation begins.</summary>
+    void Begin();
+
+    /// <summary>Completes when the activation is drained. It ends only after <paramref name="stay"/>.</summary>
+    Task DeactivateAsync(DeactivationReason reason, Task stay);
+}
+
+/// <summary>What the guards of one silo share: which storages are ours, and which activations are guarded.</summary>
 internal sealed class GuardedGrains : IActivationWorkingSetObserver
 {
-    /// <summary>The time in which a deactivating grain can still finish the writes that its calls wait for.</summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
-
     private readonly ConcurrentDictionary<string, bool> _storages = new(StringComparer.Ordinal);
 
     /// <summary>Weak, because a first read can end after its activation has.</summary>
-    private readonly ConditionalWeakTable<object, TaskCompletionSource> _grains = [];
+    private readonly ConditionalWeakTable<object, IDrain> _drains = [];
+
+    /// <summary>Raised under the activation's lock.</summary>
+    public event Action<IDrain>? Activated;
+
+    public IEnumerable<IDrain> Drains => _drains.Select(static entry => entry.Value);
 
     /// <summary>
     /// A read that a wrapper answers from its cache counts like the last one that has reached a storage.
@@ -21,15 +35,22 @@ internal sealed class GuardedGrains : IActivationWorkingSetObserver
         ? _storages[storageName ?? ""] = wanted
         : _storages.GetValueOrDefault(storageName ?? "");
 
-    /// <summary>Completes shortly after the activation has begun to deactivate.</summary>
-    public Task WhenOverdue(object grain) =>
-        _grains.GetValue(grain, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    public void Add(object grain, IDrain drain) => _drains.AddOrUpdate(grain, drain);
+
+    public void OnAdded(IActivationWorkingSetMember member)
+    {
+        if (Activated is { } tell && _drains.TryGetValue(member, out var drain))
+        {
+            tell(drain);
+        }
+    }
 
     public void OnDeactivating(IActivationWorkingSetMember member)
     {
-        if (_grains.TryGetValue(member, out var overdue))
+        if (_drains.TryGetValue(member, out var drain))
         {
-            _ = Task.Delay(Grace).ContinueWith(_ => overdue.TrySetResult(), TaskScheduler.Default);
+            _drains.Remove(member);
+            drain.Begin();
         }
     }
 }

@@ -38,6 +38,7 @@ internal sealed class GuardedStorage<T>(
     private TransactionalStateMetaData _metadata = new();
     private TaskCompletionSource? _recovery;
     private Exception? _failure;
+    private GuardedWatch? _watch;
     private bool? _isGuarded;
 
     /// <summary>The ETag of the stored record. A rewrite changes it behind Orleans' back.</summary>
@@ -106,7 +107,9 @@ internal sealed class GuardedStorage<T>(
         _isGuarded = silo.IsGuarded(storageName, probe);
         if (_isGuarded == true)
         {
-            GuardedCalls.Of(grain, silo).Add(name, this);
+            var calls = GuardedCalls.Of(grain, silo);
+            calls.Add(name, this);
+            _watch = new(grain, name, calls.Overdue);
         }
 
         return found;
@@ -121,7 +124,7 @@ internal sealed class GuardedStorage<T>(
         (_storedETag, _orleansETag, _metadata) = (found.ETag, found.ETag, Copy(found.Metadata));
         Ledger.EndRead(
             live.Select(RecordOf).Where(static one => !one.IsOwn), _metadata.TimeStamp, _metadata.CommitRecords.Keys);
-        NoteRecovery();
+        NoteProgress();
         return new(found.ETag, found.CommittedState, found.CommittedSequenceId, found.Metadata, live);
     }
 
@@ -144,7 +147,7 @@ internal sealed class GuardedStorage<T>(
             (_storedETag, _orleansETag, _metadata) = (etag, batch is null ? _orleansETag : etag, metadata);
             Ledger.EndWrite(
                 added, batch?.CommitUpTo, batch?.AbortAfter, metadata.TimeStamp, metadata.CommitRecords.Keys);
-            NoteRecovery();
+            NoteProgress();
             return etag;
         }
         catch (Exception failure) when (Ledger.MayWrite)
@@ -159,8 +162,9 @@ internal sealed class GuardedStorage<T>(
         }
     }
 
-    private void NoteRecovery()
+    private void NoteProgress()
     {
+        _watch!.Note(Ledger.Oldest);
         if (_recovery is { } waiting && !Ledger.IsRecovering)
         {
             _recovery = null;

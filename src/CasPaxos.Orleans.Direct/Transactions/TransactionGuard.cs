@@ -1,8 +1,8 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Orleans.Transactions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Transactions.Abstractions;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
@@ -21,37 +21,42 @@ internal sealed class TransactionGuard(IServiceCollection services)
 
     private static readonly string? Mismatch = FindMismatch();
 
-    private ServiceDescriptor? _factory;
-    private volatile bool _wasResolved;
+    private readonly List<Func<IServiceProvider, bool>> _storages = [];
+    private bool _expectsStorage;
 
     /// <summary>Ask it when the services are complete.</summary>
     public bool HasTransactions => services.Any(static service => service.ServiceType.FullName == StateFactory);
 
-    /// <summary>Each call puts the guard around the factory that the application has added since.</summary>
+    /// <summary>Says why the guard is not in place, with the remedy; null if it is.</summary>
+    public static string? Problem => Mismatch is null ? null
+        : $"Orleans or its package Microsoft.Orleans.Transactions is not what CasPaxos expects: {Mismatch} Use " +
+            $"version {OrleansCheck.Tested} of all packages of Orleans, or a newer CasPaxos.Orleans.";
+
     /// <param name="services">The services of a silo.</param>
-    /// <param name="expectsStorage">
-    /// True to add Orleans' factory if there is none yet. A later <c>TryAdd</c> of the application then adds nothing,
-    /// so providers that bring no storage do not do it.
-    /// </param>
-    public static void AddTo(IServiceCollection services, bool expectsStorage)
+    /// <param name="expectsStorage">True if the application may make storages without registering them.</param>
+    public static TransactionGuard AddTo(IServiceCollection services, bool expectsStorage)
     {
-        services.TryAddSingleton(new TransactionGuard(services));
-        var guard = (TransactionGuard)services
-            .First(static service => service.ServiceType == typeof(TransactionGuard)).ImplementationInstance!;
-        if (Mismatch is null)
+        if (services.FirstOrDefault(static service => service.ServiceType == typeof(TransactionGuard))
+            ?.ImplementationInstance is not TransactionGuard guard)
         {
-            guard.Wrap(expectsStorage);
+            services.AddSingleton(guard = new TransactionGuard(services)).AddSingleton<GuardedGrains>();
+            DrainBeforeStop.AddTo(services);
+            if (Mismatch is null)
+            {
+                guard.Install();
+            }
         }
+
+        guard._expectsStorage |= expectsStorage;
+        return guard;
     }
 
-    /// <summary>Says why the guard is not in place, with the remedy; null if it is.</summary>
-    public string? FindProblem(IServiceProvider provider) =>
-        Mismatch is not null
-            ? $"The package Microsoft.Orleans.Transactions is not what CasPaxos expects: {Mismatch} Use version " +
-                $"{OrleansCheck.Tested} of all packages of Orleans, or a newer CasPaxos.Orleans."
-        : IsInUse(provider) ? null
-        : "An INamedTransactionalStateStorageFactory without the guard was added after the last CASPaxos provider. " +
-            "Add that factory and UseTransactions() before the providers.";
+    /// <param name="wantsGuard">Reads the setting of one registered storage.</param>
+    public void AddStorage(Func<IServiceProvider, bool> wantsGuard) => _storages.Add(wantsGuard);
+
+    /// <summary>False if this silo expects no guarded state. Its transactions then stay as they are.</summary>
+    public bool IsWanted(IServiceProvider provider) =>
+        _storages is [] ? _expectsStorage : _storages.Exists(wantsGuard => wantsGuard(provider));
 
     /// <summary>Names the methods that only the interfaces have, or only the class; null if there are none.</summary>
     public static string? Compare(Type guard, params Type[] interfaces)
@@ -78,67 +83,27 @@ internal sealed class TransactionGuard(IServiceCollection services)
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static string? CompareWithOrleans() =>
         Compare(typeof(GuardedCalls), typeof(ITransactionalResourceExtension), typeof(ITransactionManagerExtension))
-        ?? Compare(typeof(GuardedStorageFactory), typeof(INamedTransactionalStateStorageFactory));
-
-    /// <summary>Makes a service available under a key, with its lifetime.</summary>
-    private static ServiceDescriptor Keyed(ServiceDescriptor service, object key) => service switch
-    {
-        { ImplementationInstance: { } instance } => new(service.ServiceType, key, instance),
-        { ImplementationFactory: { } make } =>
-            new(service.ServiceType, key, (provider, _) => make(provider), service.Lifetime),
-        _ => new(service.ServiceType, key, service.ImplementationType!, service.Lifetime),
-    };
+        ?? Compare(typeof(GuardedStorageFactory), typeof(INamedTransactionalStateStorageFactory))
+        ?? (GuardInstaller.ScopeField is null ? "An activation has no field with its services." : null);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private ServiceDescriptor? FindFactory() => services.LastOrDefault(static service =>
-        service.ServiceType == typeof(INamedTransactionalStateStorageFactory) && !service.IsKeyedService);
-
-    /// <summary>A later factory may be a decorator of ours. That shows when it is made.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private bool IsInUse(IServiceProvider provider)
+    private void Install()
     {
-        if (FindFactory() == _factory)
-        {
-            return true;
-        }
+        services.AddSingleton<IConfigureGrainContextProvider, GuardInstaller>();
+        services.AddSingleton<IActivationWorkingSetObserver>(
+            static provider => provider.GetRequiredService<GuardedGrains>());
 
-        try
-        {
-            using var scope = provider.CreateScope();
-            scope.ServiceProvider.GetService<INamedTransactionalStateStorageFactory>();
-        }
-        catch (Exception)
-        {
-            // The application's factory may need an activation. That must not stop the silo.
-        }
-
-        return _wasResolved;
+        // It comes first, so that the application's own values win wherever it sets them.
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<TransactionalStateOptions>>(provider =>
+            new ConfigureOptions<TransactionalStateOptions>(IsWanted(provider) ? Hasten : null)));
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Wrap(bool expectsStorage)
+    /// <summary>With Orleans' 60 s and 30 s, one lost message blocks a grain for a minute or more.</summary>
+    private static void Hasten(TransactionalStateOptions options)
     {
-        var inner = FindFactory();
-        if (inner is null ? !expectsStorage : inner == _factory)
-        {
-            return;
-        }
-
-        var key = new object();
-        services.Add(Keyed(
-            inner ?? ServiceDescriptor.Transient<INamedTransactionalStateStorageFactory>(static provider =>
-                new NamedTransactionalStateStorageFactory(provider.GetRequiredService<IGrainContextAccessor>())),
-            key));
-        services.TryAddSingleton<GuardedGrains>();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, GuardedGrains>(
-            static provider => provider.GetRequiredService<GuardedGrains>()));
-        services.Add(_factory = ServiceDescriptor.Transient<INamedTransactionalStateStorageFactory>(provider =>
-        {
-            _wasResolved = true;
-            return new GuardedStorageFactory(
-                provider.GetRequiredKeyedService<INamedTransactionalStateStorageFactory>(key),
-                provider.GetRequiredService<IGrainContextAccessor>(),
-                provider.GetRequiredService<GuardedGrains>());
-        }));
+        // Not less than a lock lasts, so a coordinator without the guard is asked only when it has dropped that lock.
+        options.RemoteTransactionPingFrequency =
+            TimeSpan.FromSeconds(Math.Min(10, options.RemoteTransactionPingFrequency.TotalSeconds));
+        options.ConfirmationRetryDelay = TimeSpan.FromSeconds(2);
     }
 }

@@ -21,7 +21,7 @@ internal enum Confirmation
 }
 
 /// <summary>
-/// What one activation knows of one transactional state, and the rules T1 to T8 that follow from it. It has no I/O and
+/// What one activation knows of one transactional state, and the rules T1 to T9 that follow from it. It has no I/O and
 /// no clock.
 /// </summary>
 internal sealed class TransactionLedger
@@ -46,6 +46,9 @@ internal sealed class TransactionLedger
     /// it and prepares the next number would leave it in front of a record that votes.
     /// </summary>
     public bool IsRecovering => _prepared.Exists(static one => one.WasLoaded);
+
+    /// <summary>T9: the transaction of the first stored prepare record; null if there is none.</summary>
+    public Guid? Oldest => _prepared is [var first, ..] ? first.Record.Id : null;
 
     /// <summary>
     /// T2: leaves out each record that is older than one with a lower number. It was aborted before that one was made.

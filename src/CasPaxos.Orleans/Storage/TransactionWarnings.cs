@@ -18,7 +18,8 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
     /// <summary>Adds the guard and its warnings. A storage can be added twice.</summary>
     public static void AddTo(IServiceCollection services, string name)
     {
-        TransactionGuard.AddTo(services, expectsStorage: true);
+        TransactionGuard.AddTo(services, expectsStorage: true).AddStorage(provider =>
+            provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).GuardTransactions);
         services.TryAddKeyedSingleton(name, (provider, _) => new TransactionWarnings(provider, name));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
         services.AddSingleton<SetupPart>(provider => Find(provider).Report);
@@ -37,15 +38,20 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
 
     public void Check(CasPaxosGrainStorageOptions options)
     {
-        if (services.GetService<TransactionGuard>() is not { HasTransactions: true } guard)
+        if (services.GetService<TransactionGuard>() is not { HasTransactions: true })
         {
             return;
         }
 
-        if (options.GuardTransactions && guard.FindProblem(services) is { } problem)
+        if (options.GuardTransactions && TransactionGuard.Problem is { } problem)
         {
             _problem = "Transactions are not guarded. Log event 4040 has the remedy.";
             LogUnguarded(name, problem);
+        }
+        else if (options.GuardTransactions && DrainInternals.Missing is [_, ..] missing)
+        {
+            _problem = "Transactions are not drained. Log event 4050 has the remedy.";
+            LogUndrained(name, string.Join(", ", missing), OrleansCheck.Tested);
         }
 
         if (!options.SealedReads)
@@ -67,4 +73,9 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
         "Storage {Name} has SealedReads = false, and this silo uses transactions. If the storage has transactional " +
         "states, a transaction can be applied to only some of its grains. Remove the setting.")]
     private partial void LogUnsealed(string name);
+
+    [LoggerMessage(4050, LogLevel.Warning,
+        "Storage {Name}: its transactions stay whole, but a deactivation aborts them and can take minutes, because " +
+        "Orleans lacks {Missing}. Use version {Tested} of all packages of Orleans, or a newer CasPaxos.Orleans.")]
+    private partial void LogUndrained(string name, string missing, string tested);
 }

@@ -1,0 +1,69 @@
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Direct.Transactions;
+
+/// <summary>
+/// The private names of Orleans that the drain needs. If one is missing, the guard works without the drain.
+/// </summary>
+internal static class DrainInternals
+{
+    public const string Activation = "Orleans.Runtime.ActivationData, Orleans.Runtime";
+    public const string Registry = "Orleans.Transactions.ResourceFactoryRegistry`1, Orleans.Transactions";
+
+    private const string Directory = "Orleans.Runtime.GrainDirectory.LocalGrainDirectory, Orleans.Runtime";
+    private const string Resolver = "Orleans.Runtime.GrainDirectory.GrainDirectoryResolver, Orleans.Runtime";
+    private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance;
+
+    private static readonly (string Type, string Members)[] Names =
+    [
+        (Activation, "_lock _runningRequests _waitingRequests _workSignal IsValid DeactivationReason"),
+        ("Orleans.Runtime.Message, Orleans.Core", "BodyObject IsAlwaysInterleave IsLocalOnly"),
+        (Directory, "GetPrimaryForGrain"),
+        (Resolver, "IsUsingDefaultDirectory"),
+        (Registry, "Count"),
+        ("Orleans.Transactions.State.TransactionManager`1, Orleans.Transactions", "queue"),
+        ("Orleans.Transactions.State.TransactionQueue`1, Orleans.Transactions", "commitQueue RWLock"),
+        ("Orleans.Transactions.CommitQueue`1, Orleans.Transactions", "Count"),
+        ("Orleans.Transactions.State.ReadWriteLock`1, Orleans.Transactions", "currentGroup AbortQueuedTransactions"),
+        ("Orleans.Transactions.State.ReadWriteLock`1+LockGroup, Orleans.Transactions", "Next"),
+    ];
+
+    /// <summary>The names that the loaded Orleans lacks.</summary>
+    public static IReadOnlyList<string> Missing { get; } =
+    [
+        .. from one in Names
+           from member in one.Members.Split(' ')
+           where Type.GetType(one.Type)?.GetMember(member, Any) is not [_]
+           select $"{one.Type.Split(',')[0]}.{member}",
+    ];
+
+    /// <summary>Returns the silo that has a grain's entry in Orleans' own directory; null with another one.</summary>
+    public static SiloAddress? FindDirectoryOwner(IServiceProvider silo, GrainId grain) =>
+        Call(silo.GetRequiredService(Type.GetType(Resolver)!), "IsUsingDefaultDirectory", grain.Type) is true
+            ? (SiloAddress?)Call(silo.GetRequiredService(Type.GetType(Directory)!), "GetPrimaryForGrain", grain)
+            : null;
+
+    /// <summary>Reads a property or a field, also a private one of a base class. Null if there is none.</summary>
+    public static object? Read(object owner, string member)
+    {
+        for (var type = owner.GetType(); type is not null; type = type.BaseType)
+        {
+            switch (type.GetMember(member, Any))
+            {
+                case [FieldInfo field]:
+                    return field.GetValue(owner);
+                case [PropertyInfo property]:
+                    return property.GetValue(owner);
+            }
+        }
+
+        return null;
+    }
+
+    public static void Write(object owner, string property, object value) =>
+        owner.GetType().GetProperty(property, Any)!.SetValue(owner, value);
+
+    public static object? Call(object owner, string method, params object[] arguments) =>
+        owner.GetType().GetMethod(method, Any)!.Invoke(owner, arguments);
+}

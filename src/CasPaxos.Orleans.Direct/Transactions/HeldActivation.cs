@@ -1,0 +1,94 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+using Orleans.Serialization.Invocation;
+
+namespace CasPaxos.Orleans.Direct.Transactions;
+
+/// <summary>
+/// Keeps a deactivating activation from ending, and lets it take chosen calls. Orleans ends an activation when it has
+/// no running call, and until then runs only local messages from the front of its queue.
+/// </summary>
+internal sealed class HeldActivation
+{
+    private readonly Lock _gate;
+    private readonly IDictionary _running;
+    private readonly IList _waiting;
+    private readonly object _signal;
+    private readonly object _hold;
+    private readonly HashSet<object> _admitted = [];
+
+    private HeldActivation(IGrainContext grain)
+    {
+        _gate = (Lock)DrainInternals.Read(grain, "_lock")!;
+        _running = (IDictionary)DrainInternals.Read(grain, "_runningRequests")!;
+        _waiting = (IList)DrainInternals.Read(grain, "_waitingRequests")!;
+        _signal = DrainInternals.Read(grain, "_workSignal")!;
+        Reason = (DeactivationReason)DrainInternals.Read(grain, "DeactivationReason")!;
+        var entry = _running.GetType().GetGenericArguments();
+        _hold = Activator.CreateInstance(entry[0], nonPublic: true)!;
+        DrainInternals.Write(_hold, "IsAlwaysInterleave", true);
+        lock (_gate)
+        {
+            _running.Add(_hold, Activator.CreateInstance(entry[1]));
+        }
+    }
+
+    public DeactivationReason Reason { get; }
+
+    public bool RunsCalls
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _running.Count > 1;
+            }
+        }
+    }
+
+    /// <summary>Call it while Orleans announces the deactivation. Null if the grain has never taken calls.</summary>
+    public static HeldActivation? TryHold(IGrainContext grain) =>
+        DrainInternals.Missing is [] && DrainInternals.Read(grain, "IsValid") is true ? new(grain) : null;
+
+    /// <summary>Call it on the activation's scheduler. The calls keep their order, and their interleaving.</summary>
+    public void Admit(Func<IInvokable, bool> isWanted)
+    {
+        var front = 0;
+        lock (_gate)
+        {
+            for (var place = 0; place < _waiting.Count; place++)
+            {
+                var entry = (ITuple)_waiting[place]!;
+                var message = entry[0]!;
+                if (DrainInternals.Read(message, "BodyObject") is IInvokable request && isWanted(request))
+                {
+                    DrainInternals.Write(message, "IsLocalOnly", true);
+                    _admitted.Add(message);
+                    _waiting.RemoveAt(place);
+                    _waiting.Insert(front++, entry);
+                }
+            }
+        }
+
+        if (front > 0)
+        {
+            DrainInternals.Call(_signal, "Signal");
+        }
+    }
+
+    /// <summary>Orleans would drop a local message that has not run, instead of forwarding it.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            foreach (var message in _admitted)
+            {
+                DrainInternals.Write(message, "IsLocalOnly", false);
+            }
+
+            _running.Remove(_hold);
+        }
+
+        DrainInternals.Call(_signal, "Signal");
+    }
+}
