@@ -15,6 +15,9 @@ internal static class DrainInternals
     private const string Resolver = "Orleans.Runtime.GrainDirectory.GrainDirectoryResolver, Orleans.Runtime";
     private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance;
 
+    private static readonly Type? DirectoryType = Type.GetType(Directory);
+    private static readonly Type? ResolverType = Type.GetType(Resolver);
+
     private static readonly (string Type, string Members)[] Names =
     [
         (Activation, "_lock _runningRequests _waitingRequests _workSignal IsValid DeactivationReason"),
@@ -40,8 +43,8 @@ internal static class DrainInternals
 
     /// <summary>Returns the silo that has a grain's entry in Orleans' own directory; null with another one.</summary>
     public static SiloAddress? FindDirectoryOwner(IServiceProvider silo, GrainId grain) =>
-        Call(silo.GetRequiredService(Type.GetType(Resolver)!), "IsUsingDefaultDirectory", grain.Type) is true
-            ? (SiloAddress?)Call(silo.GetRequiredService(Type.GetType(Directory)!), "GetPrimaryForGrain", grain)
+        Call(silo.GetRequiredService(ResolverType!), "IsUsingDefaultDirectory", grain.Type) is true
+            ? (SiloAddress?)Call(silo.GetRequiredService(DirectoryType!), "GetPrimaryForGrain", grain)
             : null;
 
     /// <summary>Reads a property or a field, also a private one of a base class. Null if there is none.</summary>

@@ -11,7 +11,8 @@ namespace CasPaxos.Orleans.Direct.Transactions;
 /// </summary>
 /// <remarks>
 /// A registration of that service would lose against a later <c>Add</c> of the application, and defeat a later
-/// <c>TryAdd</c>. So the activation gets other services instead, only for the stage in which states are set up.
+/// <c>TryAdd</c>. So the activation gets other services instead, only while its lifecycle starts. Orleans can set up a
+/// transactional state at no other time.
 /// </remarks>
 internal sealed class GuardInstaller(TransactionGuard guard, GuardedGrains silo)
     : IConfigureGrainContextProvider, IConfigureGrainContext
@@ -33,14 +34,12 @@ internal sealed class GuardInstaller(TransactionGuard guard, GuardedGrains silo)
         if (ScopeField!.DeclaringType!.IsInstanceOfType(context))
         {
             var scope = new Scope(silo, context, (IServiceScope)ScopeField.GetValue(context)!);
-            context.ObservableLifecycle.Subscribe(
-                nameof(GuardInstaller), GrainLifecycleStage.SetupState - 1, scope.EnterAsync);
-            context.ObservableLifecycle.Subscribe(
-                nameof(GuardInstaller), GrainLifecycleStage.SetupState + 1, scope.LeaveAsync);
+            context.ObservableLifecycle.Subscribe(nameof(GuardInstaller), GrainLifecycleStage.First, scope.EnterAsync);
+            context.ObservableLifecycle.Subscribe(nameof(GuardInstaller), GrainLifecycleStage.Last, scope.LeaveAsync);
         }
     }
 
-    /// <summary>It stays in place if the activation fails in that stage, so it passes its disposal on.</summary>
+    /// <summary>It stays in place if the activation fails meanwhile, so it passes its disposal on.</summary>
     private sealed class Scope(GuardedGrains silo, IGrainContext grain, IServiceScope inner)
         : IServiceScope, IKeyedServiceProvider, IAsyncDisposable
     {

@@ -7,6 +7,8 @@ namespace CasPaxos.Orleans.Direct.Transactions;
 /// <summary>The transactions that Orleans has at one state. Only the activation's scheduler uses it.</summary>
 internal sealed class QueueView(string name, object queue)
 {
+    private static readonly Type? Managers = Type.GetType(Registry)?.MakeGenericType(typeof(ITransactionManager));
+
     private readonly object _lock = Read(queue, "RWLock")!;
 
     public string Name => name;
@@ -22,8 +24,7 @@ internal sealed class QueueView(string name, object queue)
 
     /// <summary>Leaves out a state whose manager the application has replaced.</summary>
     public static List<QueueView> AllOf(IGrainContext grain) =>
-        Missing is [] && grain.GetComponent(Type.GetType(Registry)!.MakeGenericType(typeof(ITransactionManager)))
-            is Dictionary<string, Func<ITransactionManager>> managers
+        Missing is [] && grain.GetComponent(Managers!) is Dictionary<string, Func<ITransactionManager>> managers
             ? [.. from manager in managers
                   let found = Read(manager.Value(), "queue")
                   where found is not null && Read(found, "RWLock") is not null

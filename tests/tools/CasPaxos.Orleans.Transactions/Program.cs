@@ -34,6 +34,7 @@ var root = new RootCommand(
     store,
     BackupCampaign.CreateCommand(seed, store),
     MomentCampaign.CreateCommand(seed),
+    TransferCommand.Create(seed),
 };
 root.SetAction(async parsed =>
 {

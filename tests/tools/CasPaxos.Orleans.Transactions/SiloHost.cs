@@ -23,14 +23,7 @@ internal static class SiloHost
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = ClusterId);
             silo.ConfigureEndpoints(gateway.Address, builder.Configuration.GetValue<int>("SiloPort"), gateway.Port);
 
-            // Orleans deactivates the grains whose directory entry was on a dead silo. Such a grain takes no calls, not
-            // even those of its own transaction, and so waits for several response timeouts in a row. If one of its
-            // running calls needs such a call, it stays until Orleans abandons it, by default after two hours.
-            silo.Configure<SiloMessagingOptions>(options =>
-            {
-                options.ResponseTimeout = TimeSpan.FromSeconds(10);
-                options.MaxRequestProcessingTime = TimeSpan.FromMinutes(1);
-            });
+            silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
             AddStores(silo, builder.Configuration);
             AddTransactions(silo);
             if (builder.Configuration["CasPaxos:ContinuousBackup"] is not null)

@@ -15,7 +15,15 @@ public interface IBookGrain : IGrainWithStringKey
 
     Task ActivateAsync();
 
+    /// <summary>Ends the activation as after an error, so its transactions are not drained.</summary>
     Task DeactivateAsync();
+
+    /// <summary>Ends the activation in the usual way.</summary>
+    Task LeaveAsync();
+
+    /// <summary>Begins a transaction, ends the activation, and only then reads.</summary>
+    [Transaction(TransactionOption.Create)]
+    Task<int[]> EndAndReadAsync(string state, bool isDrained);
 }
 
 [GenerateSerializer]
@@ -38,8 +46,20 @@ internal abstract class SceneGrain(Bank bank) : Grain, IBookGrain
 
     public Task DeactivateAsync()
     {
+        GrainContext.Deactivate(new(DeactivationReasonCode.ApplicationError, "The scene wants it."));
+        return Task.CompletedTask;
+    }
+
+    public Task LeaveAsync()
+    {
         DeactivateOnIdle();
         return Task.CompletedTask;
+    }
+
+    public async Task<int[]> EndAndReadAsync(string state, bool isDrained)
+    {
+        await (isDrained ? LeaveAsync() : DeactivateAsync());
+        return await ReadAsync(state);
     }
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)

@@ -3,11 +3,15 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Transactions;
-using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Runtime.Hosting;
 using Orleans.Storage;
 using Orleans.Transactions;
@@ -31,6 +35,14 @@ public sealed class GuardHostingTests
         void Added(int argument);
     }
 
+    public static TheoryData<string> Registrations =>
+    [
+        .. from form in "Add TryAdd Replace".Split(' ')
+           from order in "F s t,F t s,s F t,t F s,s t F,t s F".Split(',')
+           select string.Join(
+               ' ', order.Split(' ').Select(step => step == "F" ? form : step == "s" ? "storage" : "transactions")),
+    ];
+
     [Fact]
     public Task Transactions_may_be_added_before_the_storage() => RequireAsync(
         Guarded, static silo => silo.UseTransactions().AddCasPaxosGrainStorageAsDefault());
@@ -49,60 +61,62 @@ public sealed class GuardHostingTests
     public Task One_setting_turns_the_guard_off() => RequireAsync(Scene.Wrong, AddUnguarded);
 
     [Fact]
-    public async Task The_factory_of_the_application_works_inside_the_guard()
-    {
-        await RequireAsync(Guarded, silo => Bank.AddUsual(AddOwnFactory(silo)));
+    public Task A_factory_that_is_tried_after_the_storage_works_inside_the_guard() =>
+        RequireFactoryAsync("storage TryAdd transactions");
 
-        Assert.NotEqual(0, _ownStorages);
+    [Theory]
+    [MemberData(nameof(Registrations))]
+    [Trait("Category", "Slow")]
+    public Task The_factory_of_the_application_is_guarded_in_each_order(string order) => RequireFactoryAsync(order);
+
+    [Fact]
+    public void No_service_of_transactions_is_taken()
+    {
+        var services = new ServiceCollection().AddCasPaxosGrainStorageAsDefault();
+
+        Assert.DoesNotContain(services, static service => service.ServiceType.Assembly == Factory.Assembly);
+        Assert.Null(TransactionGuard.Problem);
+        Assert.Empty(DrainInternals.Missing);
     }
 
     [Fact]
-    public Task A_factory_that_replaces_the_guard_and_unsealed_reads_are_reported() => new Bank().RunAsync(async bank =>
+    public Task A_storage_that_the_application_creates_is_guarded() => RequireAsync(Guarded, static silo =>
     {
-        var log = new RecordingLogger();
-
-        await bank.AddSiloAsync("blue", silo => AddOwnFactory(silo
-            .AddCasPaxosGrainStorageAsDefault().AddCasPaxosGrainStorageAsDefault(options => options.SealedReads = false)
-            .UseTransactions().ConfigureLogging(logging => logging.AddProvider(log))));
-
-        Assert.Equal([4040, 4041], log.Ids.Where(static id => id is 4040 or 4041));
-        var setup = bank.Silos[0].GetServices<SetupPart>()
-            .Aggregate(new SiloSetup(), static (seen, part) => part(seen));
-        Assert.Contains("4040", Assert.Single(setup.Warnings), StringComparison.Ordinal);
+        ProviderHosts.AddTo(silo.Services);
+        silo.UseTransactions().Services.AddGrainStorage(
+            "Default", static (services, name) => CasPaxosGrainStorageFactory.Create(services, name, new()));
     });
 
     [Fact]
-    public async Task A_decorator_of_the_guard_is_not_reported()
+    public Task Unsealed_reads_are_reported_once() => new Bank().RunAsync(static async bank =>
     {
         var log = new RecordingLogger();
 
-        await RequireAsync(Guarded, silo =>
-        {
-            Bank.AddUsual(silo.ConfigureLogging(logging => logging.AddProvider(log)));
-            var ours = silo.Services.Last(static one => one.ServiceType == Factory).ImplementationFactory!;
-            silo.Services.AddTransient(Factory, provider => ours(provider));
-        });
+        await bank.AddSiloAsync("blue", silo => silo
+            .AddCasPaxosGrainStorageAsDefault().AddCasPaxosGrainStorageAsDefault(options => options.SealedReads = false)
+            .UseTransactions().ConfigureLogging(logging => logging.AddProvider(log)));
 
-        Assert.DoesNotContain(4040, log.Ids);
+        Assert.Equal([4041], log.Ids.Where(static id => id is 4040 or 4041 or 4050));
+    });
+
+    [Theory]
+    [InlineData(true, null, 10, 2)]
+    [InlineData(true, 60, 60, 2)]
+    [InlineData(false, null, 60, 30)]
+    public void Lost_messages_are_repeated_sooner_unless_the_application_says_otherwise(
+        bool isGuarded, int? own, int ping, int confirm)
+    {
+        using var host = new HostBuilder().UseOrleans(silo => silo.UseLocalhostClustering()
+            .ConfigureServices(static services => services.AddSingleton<IRegisterClient>(new MemoryCluster().Client()))
+            .Configure<TransactionalStateOptions>(options => options.RemoteTransactionPingFrequency =
+                own is { } seconds ? TimeSpan.FromSeconds(seconds) : options.RemoteTransactionPingFrequency)
+            .AddCasPaxosGrainStorageAsDefault(options => options.GuardTransactions = isGuarded)).Build();
+
+        var found = host.Services.GetRequiredService<IOptions<TransactionalStateOptions>>().Value;
+
+        Assert.Equal(ping, found.RemoteTransactionPingFrequency.TotalSeconds);
+        Assert.Equal(confirm, found.ConfirmationRetryDelay.TotalSeconds);
     }
-
-    [Fact]
-    public Task Other_providers_leave_room_for_the_factory_and_a_created_storage_then_warns() =>
-        new Bank().RunAsync(static async bank =>
-        {
-            var log = new RecordingLogger();
-            await bank.AddSiloAsync("blue", silo =>
-            {
-                ProviderHosts.AddTo(silo.Services);
-                Assert.DoesNotContain(silo.Services, static service => service.ServiceType == Factory);
-                silo.UseTransactions().ConfigureLogging(logging => logging.AddProvider(log));
-            });
-            Assert.DoesNotContain(4040, log.Ids);
-
-            CasPaxosGrainStorageFactory.Create(bank.Silos[0], "tenant", new());
-
-            Assert.Contains(4040, log.Ids);
-        });
 
     [Fact]
     public void The_guard_keeps_no_activation_alive()
@@ -118,8 +132,8 @@ public sealed class GuardHostingTests
         [MethodImpl(MethodImplOptions.NoInlining)]
         static WeakReference Watch(GuardedGrains grains)
         {
-            var activation = new object();
-            _ = grains.WhenOverdue(activation);
+            var activation = DispatchProxy.Create<IGrainContext, Unused>();
+            grains.Add(activation, new GuardedDrain(activation));
             return new(activation);
         }
     }
@@ -168,9 +182,31 @@ public sealed class GuardHostingTests
         Assert.StartsWith(result, await Stories.TellAsync(bank, "early-question"), StringComparison.Ordinal);
     });
 
-    private ISiloBuilder AddOwnFactory(ISiloBuilder silo) => silo.ConfigureServices(services =>
-        services.AddSingleton<INamedTransactionalStateStorageFactory>(provider =>
-            new OwnFactory(this, provider.GetRequiredService<IGrainContextAccessor>())));
+    private async Task RequireFactoryAsync(string order)
+    {
+        var own = ServiceDescriptor.Singleton<INamedTransactionalStateStorageFactory>(provider =>
+            new OwnFactory(this, provider.GetRequiredService<IGrainContextAccessor>()));
+
+        await RequireAsync(Guarded, silo => Array.ForEach(order.Split(' '), step => _ = step switch
+        {
+            "storage" => silo.AddCasPaxosGrainStorageAsDefault(),
+            "transactions" => silo.UseTransactions(),
+            "Add" => silo.ConfigureServices(services => services.Add(own)),
+            "TryAdd" => silo.ConfigureServices(services => services.TryAdd(own)),
+            _ => silo.ConfigureServices(services => services.Replace(own)),
+        }));
+
+        // Only Orleans' own factory can be in the way.
+        var tried = order.IndexOf("TryAdd", StringComparison.Ordinal);
+        Assert.Equal(tried < order.IndexOf("transactions", StringComparison.Ordinal), _ownStorages > 0);
+    }
+
+#pragma warning disable CA1852 // The proxy derives from it.
+    private class Unused : DispatchProxy
+#pragma warning restore CA1852
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => null;
+    }
 
     private abstract class Earlier
     {

@@ -39,6 +39,10 @@ internal static class Stories
             ["hang-in-deactivation"] = (HangInDeactivationAsync, "2 aborted, 3 aborted, 9 acknowledged"),
             ["commit-in-deactivation"] = (CommitInDeactivationAsync, "2 aborted, 9 acknowledged"),
             ["late-cancel"] = (LateCancelAsync, "1 acknowledged, 9 acknowledged"),
+            ["drain"] = (DrainStories.DrainAsync, "1 acknowledged, 2 acknowledged, 9 acknowledged"),
+            ["drain-takes-second-call"] = (DrainStories.SecondCallAsync, "9 acknowledged"),
+            ["own-transaction-in-deactivation"] = (DrainStories.OwnTransactionAsync, "9 acknowledged"),
+            ["waiter-in-deactivation"] = (DrainStories.WaiterAsync, "1 aborted, 2 aborted"),
         };
 
     /// <summary>Returns the result of a story, or why it has failed.</summary>
@@ -254,7 +258,7 @@ internal static class Stories
         prepare.Fail();
     }
 
-    /// <summary>Two transfers wait behind a confirmation, which the deactivating grain does not take.</summary>
+    /// <summary>Two transfers wait behind a confirmation, which does not come during the deactivation.</summary>
     private static async Task HangInDeactivationAsync(Story story)
     {
         var confirm = story.Hold("Confirm b 9");
@@ -264,8 +268,8 @@ internal static class Stories
         var writing = story.TransferAsync(3, "bx");
         await story.SeenAsync("got PrepareAndCommit b 3", "did Prepared b 3");
         await story.Grain('b').DeactivateAsync();
-        confirm.Open();
         await Task.WhenAll(reading, writing);
+        confirm.Open();
         await story.ReadAsync('x');
     }
 

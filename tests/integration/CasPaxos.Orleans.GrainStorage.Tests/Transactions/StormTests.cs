@@ -38,6 +38,7 @@ public sealed class StormTests(ITestOutputHelper output)
 
     private static void Shorten(ISiloBuilder silo) => silo
         .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromSeconds(3))
+        .Configure<GrainCollectionOptions>(static options => options.DeactivationTimeout = TimeSpan.FromSeconds(6))
         .Configure<TransactionalStateOptions>(static options =>
         {
             options.LockTimeout = TimeSpan.FromMilliseconds(400);
@@ -186,7 +187,8 @@ public sealed class StormTests(ITestOutputHelper output)
             {
                 await Task.Delay(Next(pauseMax));
                 var account = "abcd"[Next(4)];
-                Grain(account, NextSilo()).DeactivateAsync().Ignore();
+                var grain = Grain(account, NextSilo());
+                (Next(3) == 0 ? grain.LeaveAsync() : grain.DeactivateAsync()).Ignore();
                 await Task.Delay(Next(20));
                 Grain(account, Next(_silos)).ActivateAsync().Ignore();
             }

@@ -52,11 +52,11 @@ internal sealed class Story(Bank bank) : Scene(bank)
 
     public async Task ReactivateAsync(char account)
     {
-        await AnswerAsync(Grain(account).DeactivateAsync());
-        await AnswerAsync(Grain(account).ActivateAsync());
-
-        Task AnswerAsync(Task call) => LimitAsync(call, $"{Hangs} from account {account}");
+        await AnswerAsync(Grain(account).DeactivateAsync(), account);
+        await AnswerAsync(Grain(account).ActivateAsync(), account);
     }
+
+    public Task AnswerAsync(Task call, char account) => LimitAsync(call, $"{Hangs} from account {account}");
 
     public override Task<bool> PassAsync(string step) =>
         _holds.TryRemove(step, out var held)

@@ -7,11 +7,12 @@ using Orleans.Transactions.Abstractions;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 
-/// <summary>A transaction is applied to all of its grains or to none, and no grain hangs (rules T1 to T8).</summary>
+/// <summary>A transaction is applied to all of its grains or to none, and no grain hangs (rules T1 to T10).</summary>
 public sealed class StoryTests
 {
     private const string Ledger = "guard/TransactionLedger.cs";
     private const string Calls = "guard/GuardedCalls.cs";
+    private const string Drain = "guard/GuardedDrain.cs";
 
     private static readonly Patch NoEnd = new(Ledger, "HasEnded |= _wasRead", "HasEnded |= false && _wasRead");
 
@@ -71,6 +72,21 @@ public sealed class StoryTests
             "A late Cancel aborts what a running write commits.",
             new Patch(Ledger, "!_confirming.Contains(id)", "true")),
             Scene.Wrong, ["late-cancel"]),
+        (new(
+            "guard-drops-locks",
+            "An activation ends although a transaction has its lock.",
+            new Patch(Drain, "queue => queue.IsBusy", "queue => false")),
+            "9 aborted", ["drain-takes-second-call"]),
+        (new(
+            "guard-ignores-own-messages",
+            "After the drain, a running call waits for the messages to its own grain.",
+            new Patch(Drain, "held.Admit(IsOfProtocol);", "")),
+            Scene.Hangs, ["own-transaction-in-deactivation"]),
+        (new(
+            "guard-keeps-waiters",
+            "After the drain, calls still wait for the lock.",
+            new Patch(Drain, "queue => queue.AbortWaiters()", "queue => { }")),
+            Scene.Hangs, ["waiter-in-deactivation"]),
     ];
 
     public static TheoryData<string> Mutants => [.. Broken.Select(static one => one.Mutant.Name)];
@@ -90,21 +106,38 @@ public sealed class StoryTests
     public async Task A_mutant_is_caught(string name)
     {
         var (mutant, failure, stories) = Broken.Single(one => one.Mutant.Name == name);
-        var factory = MutantCompiler.Build(mutant, typeof(GuardedStorageFactory));
         var bank = failure == Scene.Hangs ? new Bank { Patience = TimeSpan.FromSeconds(8) } : new Bank();
 
-        var results = await TellAsync(bank, AddBroken, stories);
+        var results = await TellAsync(bank, Break(mutant), stories);
 
         Assert.All(results, result => Assert.True(result.Contains($": {failure}", StringComparison.Ordinal), result));
+    }
 
-        void AddBroken(ISiloBuilder silo)
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_activation_that_learns_no_outcome_ends()
+    {
+        var mutant = new Mutant(
+            "guard-waits-for-outcome",
+            "An activation waits for an outcome that goes to another one.",
+            new Patch("guard/GuardedWatch.cs", "queue.Name == name", "false"));
+
+        var (whole, broken) = (TellAsync(Bank.AddUsual, seconds: 120), TellAsync(Break(mutant), seconds: 20));
+
+        Assert.Equal("9 acknowledged", await whole);
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => broken);
+        Assert.StartsWith("ended b", failure.Message, StringComparison.Ordinal);
+
+        static async Task<string> TellAsync(Action<ISiloBuilder> add, int seconds)
         {
-            Bank.AddUsual(silo);
-            silo.Services.AddTransient(provider => (INamedTransactionalStateStorageFactory)ActivatorUtilities
-                .CreateInstance(
-                    provider,
-                    factory,
-                    new NamedTransactionalStateStorageFactory(provider.GetRequiredService<IGrainContextAccessor>())));
+            var result = "";
+            await new Bank { Patience = TimeSpan.FromSeconds(seconds) }.RunAsync(async bank =>
+            {
+                await bank.AddSiloAsync("blue", add + (static silo => silo.Configure<TransactionalStateOptions>(one =>
+                    one.PrepareTimeout = one.RemoteTransactionPingFrequency = TimeSpan.FromSeconds(5))));
+                result = await new Story(bank).RunAsync(DrainStories.NoOutcomeAsync);
+            });
+            return result;
         }
     }
 
@@ -128,6 +161,23 @@ public sealed class StoryTests
 
         Assert.Equal([Told.Acknowledged, Told.Acknowledged], await waiting);
     });
+
+    /// <summary>Adds the storage and the transactions, with a mutant in the place of the guard.</summary>
+    private static Action<ISiloBuilder> Break(Mutant mutant)
+    {
+        var factory = MutantCompiler.Build(mutant, typeof(GuardedStorageFactory));
+        return silo =>
+        {
+            Bank.AddUsual(silo);
+            silo.Services.Remove(silo.Services.Single(static service =>
+                !service.IsKeyedService && service.ImplementationType == typeof(GuardInstaller)));
+            silo.Services.AddTransient(provider => (INamedTransactionalStateStorageFactory)ActivatorUtilities
+                .CreateInstance(
+                    provider,
+                    factory,
+                    new NamedTransactionalStateStorageFactory(provider.GetRequiredService<IGrainContextAccessor>())));
+        };
+    }
 
     /// <summary>Runs stories side by side in two clusters, and returns the result or the failure of each.</summary>
     private static async Task<string[]> TellAsync(Bank bank, Action<ISiloBuilder> configure, IEnumerable<string> names)

@@ -31,26 +31,10 @@ public sealed class GuardTests : IDisposable
         Assert.True(health.IsDegraded);
         Assert.Contains($"Silo {node.Name} is not evicted", $"{health}");
         Assert.Contains("has asked", Assert.Single(cluster[1].GetRequiredService<EvictionHistory>().Latest).Reason);
-        Assert.Equal([3031, 3034], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
-        Assert.Contains("Transactions can hang", Assert.Single(ReportedWarnings(cluster[0])));
+        Assert.Equal([3031], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
+        Assert.Empty(ReportedWarnings(cluster[0]));
         await Eventually.HoldsAsync(async () =>
             await witnesses.PingAsync(node.SiloAddress, default) == Finding.Answers && witnesses.AreAllGuarded);
-    }
-
-    [Theory]
-    [InlineData(GrainDirectoryKind.Registers, 120)]
-    [InlineData(GrainDirectoryKind.Orleans, 1)]
-    [Trait("Category", "Slow")]
-    public async Task Each_remedy_ends_the_warning_of_transactions(GrainDirectoryKind directory, int minutes)
-    {
-        await using var cluster = await StartAsync(
-            silo => silo.UseTransactions()
-                .Configure<CasPaxosClusterOptions>(options => options.GrainDirectory = directory)
-                .Configure<SiloMessagingOptions>(one => one.MaxRequestProcessingTime = TimeSpan.FromMinutes(minutes)),
-            0);
-
-        Assert.DoesNotContain(3034, _log.Ids);
-        Assert.Empty(ReportedWarnings(cluster[0]));
     }
 
     [Fact]
