@@ -35,7 +35,8 @@ internal static class RestoreCommand
 
     private static readonly Option<bool> AcceptLoss = new("--accept-loss")
     {
-        Description = "Accepts a file of salvage, which may lack acknowledged changes.",
+        Description = "Accepts a file of salvage, which may lack acknowledged changes, and a file that does not show " +
+            "how one of Orleans' transactions has ended.",
     };
 
     private static readonly Option<bool> IgnoreFileTime = new("--ignore-file-time")

@@ -79,7 +79,7 @@ internal sealed class SqlTables
         BindTypedKey(row, grainKey);
         if (StateJson.TryConvert(record) is { } json)
         {
-            row.BindText(7, json.Span).Run();
+            row.BindText(7, CommittedJson.AddMembers(json).Span).Run();
         }
         else
         {

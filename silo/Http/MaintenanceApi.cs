@@ -167,7 +167,9 @@ internal sealed partial class MaintenanceApi(
         try
         {
             var survey = new ExportSurvey(file, options.Wants, new LogSurvey(), stop);
+            (options, var warning) = await ImportTransactions.PrepareAsync(Client, file, options, stop);
             importer = await Importer.CheckAsync(Client, file, survey, options, stop);
+            importer.Summary.Warning = warning;
             await foreach (var problem in importer.RunAsync(pace, stop).SelectMany(static page => page))
             {
                 await WriteLineAsync(context, new { problem });
@@ -176,7 +178,8 @@ internal sealed partial class MaintenanceApi(
             await WriteLineAsync(context, new { result = importer.Summary });
         }
         catch (Exception wrong)
-            when (wrong is InvalidDataException or InvalidOperationException && !context.Response.HasStarted)
+            when (wrong is InvalidDataException or InvalidOperationException or AdminException
+                && !context.Response.HasStarted)
         {
             // A 422 says that nothing was changed.
             await (importer is null

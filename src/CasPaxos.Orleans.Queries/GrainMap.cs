@@ -20,7 +20,10 @@ public sealed class GrainMap
     /// <typeparam name="TGrain">The class of the grain, or an interface for all classes that implement it.</typeparam>
     /// <typeparam name="TState">The class of the state. Older versions are upgraded first.</typeparam>
     /// <typeparam name="TRow">An entity that was given to <c>modelBuilder.AddCasPaxos</c>.</typeparam>
-    /// <param name="stateName">The name in <c>[PersistentState]</c>; "state" for a <c>Grain&lt;TState&gt;</c>.</param>
+    /// <param name="stateName">
+    /// The name in <c>[PersistentState]</c> or <c>[TransactionalState]</c>; "state" for a <c>Grain&lt;TState&gt;</c>.
+    /// A transactional state is mapped with its committed value.
+    /// </param>
     /// <param name="map">Returns any number of rows for a grain and its state.</param>
     public GrainMap State<TGrain, TState, TRow>(string stateName, Func<GrainId, TState, IEnumerable<TRow>> map)
         where TGrain : IAddressable

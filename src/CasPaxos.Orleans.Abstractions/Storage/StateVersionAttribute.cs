@@ -6,7 +6,10 @@ namespace CasPaxos.Orleans.Storage;
 /// other version is refused, and stays as it is.
 /// </summary>
 /// <param name="version">1 or more. Never use a number again for another class of the same state.</param>
-/// <remarks>It applies to the <c>T</c> of <c>IPersistentState&lt;T&gt;</c>, not to the classes inside it.</remarks>
+/// <remarks>
+/// It applies to the <c>T</c> of <c>IPersistentState&lt;T&gt;</c> or <c>ITransactionalState&lt;T&gt;</c>, not to the
+/// classes inside it.
+/// </remarks>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Interface, Inherited = false)]
 public sealed class StateVersionAttribute(int version) : Attribute
 {

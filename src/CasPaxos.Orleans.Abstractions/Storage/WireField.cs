@@ -71,6 +71,10 @@ internal sealed class WireField
     public bool IsEmpty => Content is { Number: 0, Bytes.IsEmpty: true, Groups: [] }
         || (Type is null && Content.Groups is [[]]);
 
+    /// <summary>Returns a field with another id, for which a <see cref="WireWriter"/> writes this content.</summary>
+    public WireField WithId(long id) =>
+        new() { Id = id, Kind = WireKind.Reference, Type = Type, Target = IsNull ? null : Content };
+
     /// <summary>Lists this field and all fields inside it. It does not follow references.</summary>
     public List<WireField> Flatten()
     {

@@ -18,6 +18,16 @@ internal static class FileImport
     public static async Task<Importer> CheckAsync(
         RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
     {
+        var (guarded, warning) = await ImportTransactions.PrepareAsync(registers, file, options, stop);
+        var importer = await CheckSettledAsync(registers, file, survey, guarded, stop);
+        importer.Summary.Warning = warning;
+        return importer;
+    }
+
+    /// <summary>Does the same for a caller that has looked after the transactions itself.</summary>
+    public static async Task<Importer> CheckSettledAsync(
+        RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
+    {
         try
         {
             return await Importer.CheckAsync(registers, file, survey, options, stop);
@@ -55,6 +65,11 @@ internal static class FileImport
         {
             yield return $"Warning: the file has nothing to import under '{ShellText.Escape(options.Prefix)}'. The " +
                 "keys of grain states begin with 'grains/', and those of logs with 'caspaxos/logs/'.";
+        }
+
+        if (summary.Warning is { } warning)
+        {
+            yield return warning;
         }
 
         if (summary.MetSilos)

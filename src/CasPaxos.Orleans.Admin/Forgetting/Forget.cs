@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -83,8 +84,8 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
             outcome = await registers.GetAsync(due.Key, stop);
             var found = outcome as Outcome.Applied ?? throw registers.ToException(due.Key, outcome);
             var isUnchanged = due.Stored is { } seen && seen.Span.SequenceEqual(found.Current.Payload.Span);
-            if (!isUnchanged && CommitRecords.AreIn(
-                due.Key, await StoredGrains.ReadWholeAsync(registers, due.Key, found.Current, stop)))
+            if (!isUnchanged && await new TransactionReader(registers).HasCommitRecordsAsync(
+                due.Key, await StoredGrains.ReadWholeAsync(registers, due.Key, found.Current, stop), stop))
             {
                 return null; // A transaction has committed since the look. The next look decides.
             }

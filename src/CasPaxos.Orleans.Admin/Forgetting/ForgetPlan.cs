@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -8,6 +9,8 @@ namespace CasPaxos.Orleans.Forgetting;
 internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
 {
     private const int ReadsAtOnce = 8;
+
+    private readonly TransactionReader _transactions = new(registers);
 
     public IRegisterClient Registers => registers;
 
@@ -84,9 +87,13 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
         }
 
         var stored = (outcome as Outcome.Applied ?? throw registers.ToException(key, outcome)).Current;
-        return stored.Exists
-            && rule.Decide(key, await StoredGrains.ReadWholeAsync(registers, key, stored, stop)) is { } change
-            ? change with { Stored = stored.Payload }
+        var whole = await StoredGrains.ReadWholeAsync(registers, key, stored, stop);
+        return stored.Exists && rule.Decide(key, whole) is { } change
+            ? change with
+            {
+                Stored = stored.Payload,
+                HasCommitRecords = await _transactions.HasCommitRecordsAsync(key, whole, stop),
+            }
             : null;
     }
 }

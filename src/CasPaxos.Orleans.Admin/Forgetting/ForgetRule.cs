@@ -29,7 +29,7 @@ internal sealed record ForgetChange(ForgetAction Action, RegisterKey Key, string
     /// <summary>The value without its parts, for a preview; null if there is none.</summary>
     public ReadOnlyMemory<byte>? Stored { get; init; }
 
-    /// <summary>True if other grains still need the value; see <see cref="CommitRecords"/>.</summary>
+    /// <summary>True if a participant that asks for the outcome of a transaction would abort without it.</summary>
     public bool HasCommitRecords { get; init; }
 
     public bool IsDue => Action is ForgetAction.Delete or ForgetAction.Mark;
@@ -115,7 +115,6 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
         var what = name == MoveSubject.ForgottenState ? GrainMarker : $"state {name}";
         return fullName is null || keys.IsStateName(storage, fullName)
             ? Remove(key, what, storage, record is { Cleared: true }, GrainStateRecord.EncodeCleared(fullName))
-                with { HasCommitRecords = CommitRecords.AreIn(key, value) }
             : null;
     }
 

@@ -14,18 +14,26 @@ namespace CasPaxos.Orleans.Admin;
 internal sealed class Undo(
     IRegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Func<SelectedGrain, Task> deactivate)
 {
+    private const int RefusalsMax = 20;
+
+    /// <summary>Looks after Orleans' transactions in the registers that are replaced.</summary>
+    public UndoTransactions Transactions { get; init; } = new(registers);
+
+    /// <summary>The keys that could not be restored or deleted.</summary>
+    public List<string> Conflicts { get; init; } = [];
+
     /// <summary>Fills the plan.</summary>
     /// <param name="applies">False for a preview, which disturbs no grain.</param>
     /// <param name="stop">Stops the work.</param>
     public async Task PlanAsync(bool applies, CancellationToken stop)
     {
-        await plan.CompareAsync(past, survey, applies, stop);
+        await CompareAsync(applies, stop); // Only an active grain collects confirmations.
         if (applies && plan.Owner is { } owner)
         {
             // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
             await deactivate(owner);
             await plan.SurveyAsync(stop);
-            await plan.CompareAsync(past, survey, applies, stop);
+            await CompareAsync(applies, stop);
         }
     }
 
@@ -37,7 +45,9 @@ internal sealed class Undo(
         await import();
         foreach (var page in plan.Changes.Where(static one => one.Action == UndoAction.Delete).Chunk(pace.PageSize))
         {
-            await Task.WhenAll(page.Select(one => pace.RetryAsync(() => DeleteAsync(new(one.Key), stop), stop)));
+            var kept = await Task.WhenAll(
+                page.Select(one => pace.RetryAsync(() => DeleteAsync(new(one.Key), stop), stop)));
+            Conflicts.AddRange(kept.OfType<string>());
             await pace.AddAsync(page.Length, bytes: 0, stop);
         }
 
@@ -45,24 +55,39 @@ internal sealed class Undo(
         await (plan.Owner is { } owner ? deactivate(owner) : Task.CompletedTask);
     }
 
+    private async Task CompareAsync(bool applies, CancellationToken stop)
+    {
+        await plan.CompareAsync(past, survey, applies, stop);
+        await (applies ? Transactions.AwaitConfirmationsAsync(plan, stop) : Task.CompletedTask);
+    }
+
     /// <summary>
     /// The register keeps its fence, so a former holder of its lock stays out. The deletion is conditional, so a
     /// request that arrives after the undo removes no later state.
     /// </summary>
-    private async Task DeleteAsync(RegisterKey key, CancellationToken stop)
+    /// <returns>The key if the register stays, because another grain needs its commit record; otherwise null.</returns>
+    private async Task<string?> DeleteAsync(RegisterKey key, CancellationToken stop)
     {
-        while (true)
+        for (var refusals = 0; refusals < RefusalsMax;)
         {
             var outcome = await registers.GetAsync(key, stop);
             var found = outcome as Outcome.Applied ?? throw registers.ToException(key, outcome);
+            if (!await Transactions.Present.MayReplaceAsync(key, found.Current, stop))
+            {
+                refusals++;
+                continue;
+            }
+
             var writer = found.Fence is null ? registers : registers.WithToken(found.Fence);
             var delete = new Change.Delete(found.Current.ETag);
             if (!found.Current.Exists || (outcome = await writer.ExecuteAsync(key, delete, stop)) is Outcome.Applied)
             {
-                return;
+                return null;
             }
 
             _ = outcome as Outcome.Refused ?? throw registers.ToException(key, outcome);
         }
+
+        return key.Text;
     }
 }

@@ -15,6 +15,7 @@ namespace CasPaxos.Orleans.Admin;
 internal sealed class UndoSession(RegisterClient registers, UndoTarget target, Deactivation deactivation, Pace pace)
     : IDisposable
 {
+    private readonly UndoTransactions _transactions = new(registers);
     private Stream? _past;
     private Undo? _steps;
     private Importer? _importer;
@@ -46,7 +47,11 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         backup.Repetition = request is null ? null : await Repetition.ReadAsync(registers, request, false, stop);
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
         var survey = backup.Survey(_past, wants: null, stop);
-        _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop));
+        _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop))
+        {
+            Transactions = _transactions,
+            Conflicts = Conflicts,
+        };
         await _steps.PlanAsync(applies, stop);
         if (Plan.Changes.Count + Plan.Unchanged == 0)
         {
@@ -60,17 +65,19 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         {
             Overwrite = true,
             Insists = true,
+            MayReplace = _transactions.Present.MayReplaceAsync,
             Request = request,
             LeavesUnfinished = true, // The deletions follow.
             Purpose = $"to undo {Plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
         };
-        _importer = applies ? await FileImport.CheckAsync(registers, _past, survey, options, stop) : null;
+        _importer = applies ? await FileImport.CheckSettledAsync(registers, _past, survey, options, stop) : null;
         return survey.Header;
 
         async Task<Stream> SelectAsync(ExportHeader header, IEnumerable<ExportLine> lines)
         {
             await RequireFitAsync(header, applies, stop);
-            return await new ExportContent(header, Plan.Select(lines)).SpoolAsync(new(TimeProvider.System), stop);
+            var own = await new ExportContent(header, Plan.Select(lines)).SpoolAsync(new(TimeProvider.System), stop);
+            return await _transactions.SettleAsync(own, backup.Again!, stop);
         }
     }
 
@@ -93,7 +100,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
             using var file = Create(path, header);
             file.Writer.OnUnreadable = line => note($"Not saved: {ShellText.Escape(line.Key!)}: {line.Unreadable}");
             await file.Writer.BeginAsync(header, stop);
-            await file.Writer.FinishAsync(ReadPresentAsync(stop), new Pace(registers.Time), stop);
+            await file.Writer.FinishAsync(ReadPresentAsync(note, stop), new Pace(registers.Time), stop);
             await file.CompleteAsync(stop);
             note($"The present values are saved in {file.FullPath}");
             return file.FullPath;
@@ -158,10 +165,23 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     }
 
     private async IAsyncEnumerable<IReadOnlyList<ExportLine>> ReadPresentAsync(
-        [EnumeratorCancellation] CancellationToken stop)
+        Action<string> note, [EnumeratorCancellation] CancellationToken stop)
     {
         await foreach (var register in Plan.ListAsync(stop))
         {
+            var (settled, isInDoubt) = await _transactions.Present.SettleAsync(register, stop);
+            if (settled is not null)
+            {
+                yield return settled;
+                continue;
+            }
+
+            if (isInDoubt)
+            {
+                note($"Warning: {ShellText.Escape(register.Key.Text)} is saved in the middle of a transaction. To " +
+                    "take this undo back, you may need 'caspaxos import --overwrite --accept-loss'.");
+            }
+
             var line = ExportLine.Of(register.Key, register.ETag, register.Value);
             await foreach (var lines in new RootListing(registers, pace, register.Key).ReadAsync(line, stop))
             {

@@ -1,4 +1,5 @@
 using System.Reflection;
+using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Storage;
@@ -23,23 +24,31 @@ internal sealed class SourceFinder(QueryDefinition definition, IServiceProvider 
             .SelectMany(DeclaredState.ListOf, static (type, state) => (Class: type, State: state))
             .Where(static one => one.State.Type is not null).ToList();
         var found = declared.Where(one => one.State.Name == stateName).Distinct().ToList();
-        if (found is [] || found.Exists(static one => one.State.Type != typeof(TState)))
+        if (found is [] || found.Exists(static one => one.State.Type != typeof(TState) && !Commits(one.State.Type!)))
         {
-            var known = declared.Select(static one => $"'{one.State.Name}' of class {one.State.Type!.Name}").Distinct();
+            var known = declared.Select(static one =>
+                $"'{one.State.Name}' of class {(TransactionalClass.StateOf(one.State.Type!) ?? one.State.Type!).Name}");
             throw definition.Refuse(
                 $"{grain.Name} has no persistent state '{stateName}' of class {typeof(TState).Name}. It declares " +
-                $"{string.Join(", ", known.DefaultIfEmpty("none"))}. Transactional states and durable collections " +
-                "cannot be mapped.");
+                $"{string.Join(", ", known.Distinct().DefaultIfEmpty("none"))}. Durable collections cannot be mapped.");
         }
 
         return from one in found
                let storage = FindStorage(one.Class, one.State.Storage)
+               let committed = Commits(one.State.Type!) ? TransactionalCodec.Of(one.State.Type, storage.Codec) : null
                select new StateSource(
                    storage,
                    TypeOf(one.Class),
                    stateName,
                    typeof(TRow),
-                   (id, record) => storage.Codec.Read<TState>(record, owner: null) is { } state ? map(id, state) : []);
+                   (id, record) => Read(storage, committed, record) is { } state ? map(id, state) : []);
+
+        static bool Commits(Type record) => TransactionalClass.StateOf(record) == typeof(TState);
+
+        static TState? Read(StorageParts storage, TransactionalCodec? committed, GrainStateRecord record) =>
+            committed is null
+                ? storage.Codec.Read<TState>(record, owner: null)
+                : (TState?)committed.ReadCommitted(record);
     }
 
     public IEnumerable<GrainSource> FindEvents<TEvent, TRow>(

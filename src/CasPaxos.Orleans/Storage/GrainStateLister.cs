@@ -32,7 +32,12 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
     {
         var rows = Scan(query, withStates: true, cancellationToken);
         var parts = storages(query.StorageName);
-        return rows.Select(row => Deserialize<TState>(parts, row));
+        var record = parts.Transactional.FindRecord(
+            query.Class is { } grainClass ? types(grainClass) : query.GrainType, query.StateName);
+        var committed = TransactionalCodec.Of(record, parts.Codec) is { } codec && codec.Kind.State == typeof(TState)
+            ? codec
+            : null;
+        return rows.Select(row => Deserialize<TState>(parts, committed, row));
     }
 
     public async Task<GrainStatePage<TState>> ListPageAsync<TState>(
@@ -185,7 +190,8 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             ? new Row(key, grain, ETag: null, default, failure)
             : null;
 
-    private static ListedGrainState<TState> Deserialize<TState>(StorageParts parts, Row row)
+    private static ListedGrainState<TState> Deserialize<TState>(
+        StorageParts parts, TransactionalCodec? committed, Row row)
     {
         var (state, version, failure) = (default(TState), 0, row.Failure);
         try
@@ -194,8 +200,10 @@ internal sealed class GrainStateLister(Func<string?, StorageParts> storages, Fun
             {
                 var record = GrainStateRecord.Parse(row.Key, row.Value);
                 version = record.Version;
-                state = parts.Codec.Read<TState>(record, owner: null)
-                    ?? parts.Activators.GetActivator<TState>().Create();
+                state = committed is null
+                    ? parts.Codec.Read<TState>(record, owner: null)
+                    : (TState?)committed.ReadCommitted(record);
+                state ??= parts.Activators.GetActivator<TState>().Create();
             }
         }
 #pragma warning disable CA1031 // The serializer is the application's, and the caller gets its exception.

@@ -29,6 +29,7 @@ internal sealed class StorageParts : SiloMove
         (ServiceId, Options) = (serviceId, options);
         Activators = services.GetRequiredService<IActivatorProvider>();
         Codec = new StateCodec(options, Registers, services);
+        Transactional = new(name, services);
         var expiring = ExpiryOptions.ToSettings(name, serviceId, options, services);
         Expiry = new(
             new(expiring, ExpiryHosting.Connect(registers), registers, new ExpirySilo(services), TimeProvider.System),
@@ -60,6 +61,8 @@ internal sealed class StorageParts : SiloMove
     public IActivatorProvider Activators { get; }
 
     public StateCodec Codec { get; }
+
+    public TransactionalStates Transactional { get; }
 
     public StateExpiry Expiry { get; }
 

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Moving;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -57,7 +58,9 @@ internal static class StorageServices
             // The parts of a replaced storage must not be made, or the silo would wait for its databases.
             if (services.GetKeyedService<IGrainStorage>(name) is CasPaxosGrainStorage or MovingGrainStorage)
             {
-                _watch = services.GetRequiredKeyedService<StorageParts>(name).Watch;
+                var parts = services.GetRequiredKeyedService<StorageParts>(name);
+                TransactionAnswers.AddTo(lifecycle, name, parts, JobRunner.Of(services));
+                _watch = parts.Watch;
                 _watch.Participate(lifecycle);
             }
             else if (services.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).MovePhase

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Changes;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -36,7 +37,7 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>True to accept a file from <see cref="Salvage"/>.</summary>
+    /// <summary>True to accept a file from <see cref="Salvage"/>, or one with undecidable transactions.</summary>
     public bool AcceptLoss { get; init; }
 
     /// <summary>True if the time in the file is wrong, and the clock of this process is right.</summary>
@@ -50,6 +51,12 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
 
     /// <summary>Null if no silo can run on the cluster. Only a restore asks it.</summary>
     public ISiloWrites? Silos { get; init; }
+
+    /// <summary>Returns the lines to import in place of those of the file.</summary>
+    public Func<IEnumerable<ExportLine>, IEnumerable<ExportLine>> Amend { get; init; } = static lines => lines;
+
+    /// <summary>Returns false if a present value must not be overwritten yet; null if every one may.</summary>
+    public Func<RegisterKey, Snapshot, CancellationToken, Task<bool>>? MayReplace { get; init; }
 
     /// <inheritdoc cref="ISiloWrites.IsPlaceholder"/>
     public bool IsPlaceholder(RegisterKey key, Snapshot present) =>
@@ -110,6 +117,10 @@ internal sealed record ImportSummary(ExportHeader File, bool DryRun)
 
     /// <summary>True if silos of the file's Orleans cluster had joined before the restore began.</summary>
     public bool MetSilos { get; set; }
+
+    /// <summary>What the operator must check after the import; null for nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; set; }
 
     public Dictionary<ImportResult, long> Counts { get; } =
         Enum.GetValues<ImportResult>().ToDictionary(static result => result, static _ => 0L);

@@ -243,7 +243,7 @@ internal sealed class Importer
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)
     {
         var (page, bytes) = (new List<ExportLine>(), 0L);
-        while (reader.Read() is { } line)
+        foreach (var line in _options.Amend(reader.ReadAll()))
         {
             if (!_options.Wants(line.Owner))
             {

@@ -60,7 +60,9 @@ internal sealed class RegisterImport(
                 return (result, version, version);
             }
 
-            if (await TryAsync(change) is not null)
+            var mustWait = result == ImportResult.Overwritten && options.MayReplace is { } mayReplace
+                && !await mayReplace(key, found.Current, cancellationToken);
+            if (!mustWait && await TryAsync(change) is not null)
             {
                 return (result, version, version + 1);
             }

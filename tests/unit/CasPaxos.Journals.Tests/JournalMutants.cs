@@ -12,7 +12,7 @@ internal static class JournalMutants
             "An import deletes a log, and then creates it again.",
             new Patch(
                 "RegisterImport.cs",
-                "if (await TryAsync(change) is not null)",
+                "if (!mustWait && await TryAsync(change) is not null)",
                 """
                 if (change is Change.CompareAndSwap swap
                     && await TryAsync(new Change.Delete(found.Current.ETag)) is not null

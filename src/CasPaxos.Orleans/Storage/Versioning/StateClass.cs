@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using CasPaxos.Orleans.Direct.Transactions;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -10,6 +11,7 @@ internal sealed class StateClass
 
     private StateClass(Type type)
     {
+        type = TransactionalClass.StateOf(type) ?? type; // Orleans' record has the version of the states in it.
         var declared = type.GetCustomAttribute<StateVersionAttribute>();
         Version = declared?.Version ?? GrainStateRecord.FirstVersion;
         IsDeclared = declared is not null;
@@ -61,7 +63,7 @@ internal sealed class StateClass
             "without its assembly, such as Shop.Order.",
         null when FindVersionedArgument(type) is { } inner =>
             $"{inner.Name} has a [StateVersion], but is stored inside a {type.Name}, where it gets no upgrades. Give " +
-            "the whole state a class with a [StateVersion]. Transactional states cannot have versions.",
+            "the whole state a class with a [StateVersion].",
         _ => null,
     };
 

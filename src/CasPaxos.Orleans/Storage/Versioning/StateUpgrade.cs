@@ -24,6 +24,10 @@ internal abstract class StateUpgrade(Type from, Type to, bool hasDowngrade)
 
     public bool HasDowngrade => hasDowngrade;
 
+    public abstract object Upgrade(object state);
+
+    public abstract object Downgrade(object state);
+
     /// <summary>Reads a record as <see cref="From"/>, and upgrades it.</summary>
     public abstract object? Read(IStateChain chain, GrainStateRecord record, object? owner);
 
@@ -34,6 +38,10 @@ internal abstract class StateUpgrade(Type from, Type to, bool hasDowngrade)
 internal sealed class StateUpgrade<TOld, TNew>(Func<TOld, TNew> upgrade, Func<TNew, TOld>? downgrade)
     : StateUpgrade(typeof(TOld), typeof(TNew), downgrade is not null)
 {
+    public override object Upgrade(object state) => Convert(upgrade, (TOld)state, nameof(upgrade))!;
+
+    public override object Downgrade(object state) => Convert(downgrade!, (TNew)state, nameof(downgrade))!;
+
     public override object? Read(IStateChain chain, GrainStateRecord record, object? owner) =>
         chain.Read<TOld>(record, owner) is { } old ? Convert(upgrade, old, nameof(upgrade)) : default;
 

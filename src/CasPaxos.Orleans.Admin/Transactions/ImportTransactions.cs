@@ -1,0 +1,45 @@
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>Keeps transactions whole when a file is written into a cluster that is in use (rules U1 and U2).</summary>
+internal static class ImportTransactions
+{
+    /// <summary>Returns the options for such an import, and a warning or null. It changes nothing.</summary>
+    /// <exception cref="AdminException">The import could lose a part of a committed transaction.</exception>
+    public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
+        IRegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
+    {
+        if (options.IsRestore)
+        {
+            return (options, null); // All grains go back together, and finish their transactions as after a crash.
+        }
+
+        var (reader, reading) = (new TransactionReader(registers), FileSettlement.ReadingOf(file));
+        var settlement = new FileSettlement(reader);
+        await reading(lines => settlement.ScanAsync(lines.Where(line => options.Wants(line.Owner)), StaysAsync, stop));
+        await settlement.DecideAsync(reading, stop);
+        if (settlement.Doubts is { } doubts && options is { Overwrite: true, AcceptLoss: false })
+        {
+            throw AdminException.Refuse(
+                $"{doubts} The import could lose a committed transaction. Use a whole backup of another moment, or " +
+                "add --accept-loss.");
+        }
+
+        var present = new PresentTransactions(registers, reader) { Replaced = settlement.Keys };
+        if (options is { Overwrite: true, DryRun: false })
+        {
+            await present.AwaitConfirmationsAsync(present.ReadReplacedAsync(stop), stop);
+        }
+
+        return (
+            options with { Amend = settlement.Amend, MayReplace = present.MayReplaceAsync },
+            settlement.Doubts is null ? null : $"Warning: {settlement.Doubts} Check the grains of these transactions.");
+
+        // The cluster may have been restored from this file. It then finishes the transaction by itself.
+        async Task<bool> StaysAsync(FoundState state) => !options.Overwrite
+            && await registers.GetAsync(new(state.Key), stop) is Outcome.Applied { Current.Exists: true } read
+            && RegisterImport.IsSame(read.Current.Payload, state.Line.Value!.Value, logs: null);
+    }
+}
