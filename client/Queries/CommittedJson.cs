@@ -7,7 +7,7 @@ namespace CasPaxos.Client;
 /// <summary>Lets a query treat a transactional state like any other.</summary>
 internal static class CommittedJson
 {
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = int.MaxValue };
 
     /// <summary>
     /// Returns Orleans' record with the members of its committed state added, and any other JSON as it is. The record's

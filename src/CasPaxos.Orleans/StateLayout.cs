@@ -55,8 +55,9 @@ internal sealed class StateLayout
         OwnTypes = _isCollectionExpression ? [] : [.. levels.Where(level => !IsLibrary(level)).Select(Definition)];
         Fields = [.. levels.TakeWhile(level => level != collection).SelectMany(level => level.GetFields(Declared))];
         ItemType = collection is null ? null : FindItemType(collection);
-        IsImmutable = Array.TrueForAll(Fields, static field => field.IsInitOnly) && (collection is null
-            || _isCollectionExpression || collection.Namespace == typeof(ImmutableArray).Namespace);
+        IsImmutable = type.IsDefined(typeof(ImmutableAttribute), inherit: false)
+            || (Array.TrueForAll(Fields, static field => field.IsInitOnly) && (collection is null
+                || _isCollectionExpression || collection.Namespace == typeof(ImmutableArray).Namespace));
     }
 
     /// <summary>The type and its base types, as far as they belong to the application.</summary>

@@ -15,12 +15,16 @@ internal sealed class StateClass
         var declared = type.GetCustomAttribute<StateVersionAttribute>();
         Version = declared?.Version ?? GrainStateRecord.FirstVersion;
         IsDeclared = declared is not null;
+        Name = type.Name;
         Problem = FindProblem(type, declared);
         if (declared?.StoredName is { } name)
         {
             Renaming = new((type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName!, name.Trim());
         }
     }
+
+    /// <summary>The name of the application's class.</summary>
+    public string Name { get; }
 
     public int Version { get; }
 

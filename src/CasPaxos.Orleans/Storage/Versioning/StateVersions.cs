@@ -23,8 +23,7 @@ internal sealed class StateVersions(IEnumerable<StateUpgrade> upgrades)
             return null;
         }
 
-        var known = ListChain(type).Reverse().Select(static one => TransactionalClass.StateOf(one) ?? one)
-            .Select(static one => $"{StateClass.Of(one).Version} ({one.Name})");
+        var known = ListChain(type).Reverse().Select(StateClass.Of).Select(static one => $"{one.Version} ({one.Name})");
         var remedy = version > StateClass.Of(type).Version
             ? $"Deploy a build whose class has [StateVersion({version})] or a later one."
             : $"Register an upgrade from version {version} with AddCasPaxosStateUpgrade.";

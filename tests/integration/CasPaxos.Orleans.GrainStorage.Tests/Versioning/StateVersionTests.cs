@@ -79,7 +79,7 @@ public sealed class StateVersionTests
 
         Assert.Contains("of the declared class", hidden.Message, StringComparison.Ordinal);
         await RefusesAsync<List<ParcelV2[]>>(Build.Writer, "ParcelV2 .* inside a List");
-        await RefusesAsync<TransactionalStateRecord<ParcelV2>>(Build.Writer, "inside a TransactionalStateRecord");
+        await RefusesAsync<TransactionalStateRecord<List<ParcelV2>>>(Build.Writer, "ParcelV2 .* inside a List");
     }
 
     [Fact]
