@@ -129,6 +129,7 @@ internal static partial class CommandLineProgram
             OperationCommand.Fence(),
             UnfenceCommand.Create(),
             StreamsCommand.Create(),
+            DurableJobsCommand.Create(),
             StatusCommand.Create(),
             TopCommand.Create(),
             InitCommand.Create(),

@@ -80,6 +80,11 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               date | caspaxos put last-run --stdin
               caspaxos put flags -- --fast              a value that looks like an option
             """,
+        ["durable-jobs"] =
+            """
+              caspaxos durable-jobs list
+              caspaxos durable-jobs resume 20260302T0900000000000Z-5f0c1e9a27b44d0c8a1b6e3f92d7c410
+            """,
         ["streams"] =
             """
               caspaxos streams show

@@ -139,6 +139,35 @@ tests:
               runbook: docs/runbooks/stuck-consumer.md
       - {alertname: CasPaxosDeadLetters, eval_time: 5m}
 
+  - name: Jobs are given up until they are resumed. One silo knows that before the other.
+    interval: 1m
+    input_series:
+      - series: caspaxos_durable_jobs_poisoned_shards{job="caspaxos", instance="a", storage="Default"}
+        values: 0 2 2 0
+      - series: caspaxos_durable_jobs_poisoned_shards{job="caspaxos", instance="b", storage="Default"}
+        values: 0 0 2 0
+      - series: caspaxos_durable_jobs_failed{job="caspaxos", instance="a", storage="Default"}
+        values: 0 0 20 0
+    alert_rule_test:
+      - {alertname: CasPaxosJobShardPoisoned, eval_time: 0m}
+      - alertname: CasPaxosJobShardPoisoned
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: caspaxos}
+            exp_annotations:
+              summary: Orleans has poisoned 2 shards, so their durable jobs do not run. Run caspaxos durable-jobs list.
+              runbook: docs/runbooks/jobs-given-up.md
+      - {alertname: CasPaxosDurableJobsFailed, eval_time: 1m}
+      - alertname: CasPaxosDurableJobsFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: caspaxos}
+            exp_annotations:
+              summary: 20 durable jobs have used up their retries. Look for log event 4961.
+              runbook: docs/runbooks/jobs-given-up.md
+      - {alertname: CasPaxosJobShardPoisoned, eval_time: 3m}
+      - {alertname: CasPaxosDurableJobsFailed, eval_time: 3m}
+
   - name: A clock is wrong by three hours. A small or a short difference raises no alert.
     interval: 1m
     input_series:

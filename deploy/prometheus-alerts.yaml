@@ -191,6 +191,18 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} of the stream provider {{ $labels.provider }} has {{ $value | printf `%.0f` }} dead letters. Run caspaxos streams dead-letters."
           runbook: docs/runbooks/stuck-consumer.md
+      - alert: CasPaxosJobShardPoisoned
+        expr: max by (job) (caspaxos_durable_jobs_poisoned_shards) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Orleans has poisoned {{ $value | printf `%.0f` }} shards, so their durable jobs do not run. Run caspaxos durable-jobs list."
+          runbook: docs/runbooks/jobs-given-up.md
+      - alert: CasPaxosDurableJobsFailed
+        expr: max by (job) (caspaxos_durable_jobs_failed) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | printf `%.0f` }} durable jobs have used up their retries. Look for log event 4961."
+          runbook: docs/runbooks/jobs-given-up.md
       - alert: CasPaxosClockSkew
         expr: caspaxos_clock_skew_seconds > 5
         for: 2m

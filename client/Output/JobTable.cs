@@ -5,13 +5,13 @@ namespace CasPaxos.Client;
 /// <summary>Shows the background jobs of the silos.</summary>
 internal static class JobTable
 {
-    public static IEnumerable<string> FindWarnings(IEnumerable<SiloStatusInfo> silos) =>
+    public static IEnumerable<string> FindWarnings(IEnumerable<SiloStatusInfo> silos) => (
         from silo in silos
         from job in silo.Jobs ?? []
         where job.NeedsAttention
         select job.LastError is null || !job.IsFailing
             ? job.Warning
-            : $"The background job '{job.Name}' keeps failing on silo {silo.Name}. {ErrorOf(job)}";
+            : $"The background job '{job.Name}' keeps failing on silo {silo.Name}. {ErrorOf(job)}").Distinct();
 
     public static IEnumerable<string> Lines(IReadOnlyList<SiloStatusInfo> silos)
     {

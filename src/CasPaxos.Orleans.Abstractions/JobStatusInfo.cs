@@ -36,10 +36,22 @@ public sealed record JobStatusInfo([property: Id(0)] string Name, [property: Id(
     [Id(7)]
     public long FailedKeys { get; init; }
 
-    internal bool NeedsAttention => IsFailing || FailedKeys > 0;
+    /// <summary>
+    /// For the job that watches durable jobs: the shards that Orleans has poisoned. With any, the health is degraded.
+    /// </summary>
+    [Id(8)]
+    public int PoisonedShards { get; init; }
+
+    /// <summary>For the same job: the durable jobs that have used up their retries. They degrade it too.</summary>
+    [Id(9)]
+    public int FailedDurableJobs { get; init; }
+
+    internal bool NeedsAttention => IsFailing || FailedKeys > 0 || PoisonedShards > 0 || FailedDurableJobs > 0;
 
     /// <summary>The text for a job that needs attention. It names no places.</summary>
     internal string Warning => IsFailing
         ? $"The background job '{Name}' keeps failing. Log event 2841 says why."
-        : $"Keys that the {Name} cannot map: {FailedKeys:N0}. Log event 5200 says why.";
+        : FailedKeys > 0 ? $"Keys that the {Name} cannot map: {FailedKeys:N0}. Log event 5200 says why."
+        : $"Orleans has given up {Name}. Poisoned shards: {PoisonedShards:N0}. Jobs without further retries: " +
+            $"{FailedDurableJobs:N0}. Run 'caspaxos durable-jobs list'.";
 }

@@ -133,6 +133,10 @@ internal static class OrleansAssumptions
                 && Value(type, "ClosedProperty") is Jobs.ClosedProperty
                 && Value(type, "MembershipVersionProperty") is Jobs.MembershipVersionProperty
                 && Value(type, "PoisonedProperty") is Jobs.PoisonedProperty
+                && Value(type, "AdoptedCountProperty") is Jobs.AdoptedCountProperty
+                && Value(type, "LastAdoptedTimeProperty") is Jobs.AdoptedTimeProperty
+                && Value(type, "MinDueTimeProperty") is Jobs.StartProperty
+                && Value(type, "MaxDueTimeProperty") is Jobs.EndProperty
                 && Has<IDictionary>(type, Jobs.LoadedField)
                 && Has<IDictionary>(type, Jobs.OwnedField),
             "CasPaxos.Orleans.Journaling"),

@@ -20,6 +20,7 @@ namespace CasPaxos.Orleans;
 /// <item>A journaled grain submits the same events again after a write that returns 0 or throws.</item>
 /// <item>Durable jobs can open a new shard twice, and use either copy.</item>
 /// <item>They read the owner of a shard again once they have forgotten it, and drop a shard that is another's.</item>
+/// <item>A job that is not retried stays in its shard, and asking to start an attempt of it changes nothing.</item>
 /// <item>A shard refuses a call because of its disposal before it looks at the cancellation token.</item>
 /// <item>The reminder service ignores the rows of a read that ends after its stop.</item>
 /// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
@@ -155,6 +156,10 @@ internal static class OrleansInternals
         public const string ClosedProperty = "DurableJobsClosed";
         public const string MembershipVersionProperty = "DurableJobsMembershipVersion";
         public const string PoisonedProperty = "DurableJobsPoisoned";
+        public const string AdoptedCountProperty = "DurableJobsAdoptedCount";
+        public const string AdoptedTimeProperty = "DurableJobsLastAdoptedTime";
+        public const string StartProperty = "DurableJobsMinDueTime";
+        public const string EndProperty = "DurableJobsMaxDueTime";
 
         public const string ShardManager = "Orleans.DurableJobs.JournaledJobShardManager";
 

@@ -92,6 +92,9 @@ public static class CasPaxosJournalExtensions
             services.GetRequiredService<ILogger<OtherClusters>>());
         others.Participate(services.GetRequiredService<ISiloLifecycle>());
         var membership = new Lazy<IClusterMembershipService>(services.GetRequiredService<IClusterMembershipService>);
-        return new JobShards(journals, clusterId, membership, others, new LoadedShards(services, others));
+        var loaded = new LoadedShards(services, others);
+        var watch = new ShardWatch(name, journals, loaded, others, services.GetRequiredService<ILogger<ShardWatch>>());
+        watch.Participate(services);
+        return new JobShards(journals, clusterId, membership, others, loaded, watch);
     }
 }

@@ -17,7 +17,8 @@ internal sealed class JobShards(
     string clusterId,
     Lazy<IClusterMembershipService> membership,
     OtherClusters others,
-    LoadedShards loaded) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+    LoadedShards loaded,
+    ShardWatch watch) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
 {
     private const string Prefix = OrleansInternals.Jobs.JournalPrefix;
     private const string Owner = OrleansInternals.Jobs.OwnerProperty;
@@ -31,7 +32,7 @@ internal sealed class JobShards(
     {
         var journal = journals.Open(journalId);
         return IsShard(journalId)
-            ? new ShardStorage(journalId, journal, new ShardWriter(journalId, journal, loaded), this)
+            ? new ShardStorage(journalId, journal, new ShardWriter(journalId, journal, loaded), this, watch)
             : journal;
     }
 
@@ -41,6 +42,7 @@ internal sealed class JobShards(
         Dictionary<string, bool> running = [];
         await foreach (var entry in journals.ListAsync(query, cancellationToken))
         {
+            watch.Notice(entry.Id, IsShard(entry.Id) ? entry.Metadata?.Properties : null);
             if (!IsShard(entry.Id) || entry.Metadata is not { } shard || !shard.Properties.ContainsKey(Version))
             {
                 yield return entry;
@@ -60,15 +62,12 @@ internal sealed class JobShards(
             }
             else if (await IsOursAsync(shard.Properties, cancellationToken))
             {
+                SearchUntilClaimed(shard.Properties, OwnerOf(shard.Properties));
                 yield return new(entry.Id, Without(shard, Version));
             }
             else if (!await IsInUseAsync(shard.Properties, running, cancellationToken))
             {
-                // A young silo claims only a few shards in each search, so the searches go on until none is left.
-                if (!shard.Properties.ContainsKey(Poisoned))
-                {
-                    others.SearchAgain();
-                }
+                SearchUntilClaimed(shard.Properties, owner: null);
 
                 // Without an owner, the change of the cluster does not count as a crash that the shard has caused.
                 yield return new(entry.Id, Without(shard, Version, Owner));
@@ -78,6 +77,7 @@ internal sealed class JobShards(
 
     public void Dispose()
     {
+        watch.Dispose();
         others.Dispose();
         journals.Dispose();
     }
@@ -118,6 +118,16 @@ internal sealed class JobShards(
 
     private static SiloAddress? OwnerOf(IReadOnlyDictionary<string, string> shard) =>
         shard.GetValueOrDefault(Owner) is { Length: > 0 } owner ? SiloAddress.FromParsableString(owner) : null;
+
+    /// <summary>A young silo claims only a few shards in each search, so searches go on until none is left.</summary>
+    private void SearchUntilClaimed(IReadOnlyDictionary<string, string> shard, SiloAddress? owner)
+    {
+        if (!shard.ContainsKey(Poisoned)
+            && (owner is null || membership.Value.CurrentSnapshot.GetSiloStatus(owner) == SiloStatus.Dead))
+        {
+            others.SearchAgain();
+        }
+    }
 
     private async Task<bool> IsOursAsync(IReadOnlyDictionary<string, string> shard, CancellationToken cancellationToken)
     {

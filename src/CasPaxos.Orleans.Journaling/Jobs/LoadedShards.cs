@@ -21,6 +21,8 @@ internal sealed class LoadedShards(IServiceProvider services, OtherClusters othe
 
     public bool Contains(JournalId shard) => Find(LoadedField)?.Contains(KeyOf(shard)) == true;
 
+    public IJobShard? CopyOf(JournalId shard) => Find(LoadedField)?[KeyOf(shard)] as IJobShard;
+
     /// <summary>
     /// Makes Orleans read the owner again before each change. If that is not this silo, it schedules into a new shard,
     /// and drops this one when its next job is due. The next search can then claim it like any other.
@@ -35,7 +37,7 @@ internal sealed class LoadedShards(IServiceProvider services, OtherClusters othe
     /// <returns>True if no copy is left.</returns>
     public async Task<bool> RemoveIfDisposedAsync(JournalId shard)
     {
-        if (Find(LoadedField)?[KeyOf(shard)] is not IJobShard copy)
+        if (CopyOf(shard) is not { } copy)
         {
             return true;
         }

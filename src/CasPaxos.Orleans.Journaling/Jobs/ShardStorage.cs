@@ -4,8 +4,8 @@ using Orleans.Journaling;
 namespace CasPaxos.Orleans.Jobs;
 
 /// <summary>The journal of a shard of jobs. Its metadata passes through <see cref="JobShards"/>.</summary>
-internal sealed class ShardStorage(JournalId id, IJournalStorage journal, ShardWriter writer, JobShards shards)
-    : IJournalStorage
+internal sealed class ShardStorage(
+    JournalId id, IJournalStorage journal, ShardWriter writer, JobShards shards, ShardWatch watch) : IJournalStorage
 {
     public bool IsCompactionRequested => journal.IsCompactionRequested;
 
@@ -41,6 +41,16 @@ internal sealed class ShardStorage(JournalId id, IJournalStorage journal, ShardW
         IReadOnlyDictionary<string, string>? set = null,
         IEnumerable<string>? remove = null,
         string? expectedETag = null,
-        CancellationToken cancellationToken = default) => await journal.UpdateMetadataAsync(
-            await shards.SignAsync(set, cancellationToken), remove, expectedETag, cancellationToken);
+        CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return await journal.UpdateMetadataAsync(
+                await shards.SignAsync(set, cancellationToken), remove, expectedETag, cancellationToken);
+        }
+        finally
+        {
+            watch.Notice(id, set); // Orleans poisons a shard without a word, and a failed change may be applied.
+        }
+    }
 }

@@ -89,7 +89,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         [
             typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
             typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin), typeof(Orleans.Direct.DirectRegisterOptions),
-            typeof(Orleans.CasPaxosClusterOptions), typeof(Orleans.GrainMap),
+            typeof(Orleans.CasPaxosClusterOptions), typeof(Orleans.GrainMap), typeof(Orleans.CasPaxosJournalOptions),
         ];
         parts.SelectMany(type => type.Assembly.GetTypes())
             .Where(type => type.Name.EndsWith("Telemetry", StringComparison.Ordinal) || type.Name == "EvictionHistory")
