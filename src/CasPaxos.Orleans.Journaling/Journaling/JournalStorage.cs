@@ -21,6 +21,9 @@ internal sealed class JournalStorage(
     private LogState? _seen;
     private bool _hasTakenOver;
 
+    /// <summary>True while the caller may believe that it knows the content: it has seen no write fail.</summary>
+    private bool _isTrusted;
+
     public Log Log => log;
 
     public JournalCalls Calls => calls;
@@ -35,27 +38,23 @@ internal sealed class JournalStorage(
     public bool IsCompactionRequested =>
         _seen is { } state && state.Bytes >= Math.Max(compactionBytes, state.SnapshotBytes);
 
+    /// <summary>
+    /// A further read throws if somebody else has changed the journal. Otherwise a former owner that reads before a
+    /// compaction would become the writer again, and could replace entries that its state lacks. A caller whose write
+    /// has failed knows that its state is outdated, and may read again.
+    /// </summary>
     public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(consumer);
-        await TakeOverAsync(cancellationToken);
-        if (_seen is not { } state)
+        if (_isTrusted)
         {
-            consumer.Complete(JournalMetadata.Empty);
-            return;
+            // Before the takeover too, which would stop the rightful writer.
+            RequireUnchanged(await JournalCalls.OnceAsync(() => log.GetStateAsync(cancellationToken)));
         }
 
-        var records = await JournalCalls.OnceAsync(() => ReadRecordsAsync(state, cancellationToken));
-        var formats = records.Select(FormatOf).Distinct().ToList();
-        if (formats.Count > 1)
-        {
-            throw new OrleansException($"The journal '{log.Name}' mixes the formats {string.Join(" and ", formats)}.");
-        }
-
-        consumer.Read(
-            records.Select(static record => record[(record.Span.IndexOf((byte)0) + 1)..]),
-            JournalProperties.Of(state, formats.SingleOrDefault()),
-            complete: true);
+        await TakeOverAsync(mustBeUnchanged: _isTrusted, cancellationToken);
+        await DeliverAsync(consumer, cancellationToken);
+        _isTrusted = true;
     }
 
     public async ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken)
@@ -103,6 +102,37 @@ internal sealed class JournalStorage(
         return state is null ? null : JournalProperties.Of(state);
     }
 
+    private async Task DeliverAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
+    {
+        if (_seen is not { } state)
+        {
+            consumer.Complete(JournalMetadata.Empty);
+            return;
+        }
+
+        var records = await JournalCalls.OnceAsync(() => ReadRecordsAsync(state, cancellationToken));
+        var formats = records.Select(FormatOf).Distinct().ToList();
+        if (formats.Count > 1)
+        {
+            throw new OrleansException($"The journal '{log.Name}' mixes the formats {string.Join(" and ", formats)}.");
+        }
+
+        consumer.Read(
+            records.Select(static record => record[(record.Span.IndexOf((byte)0) + 1)..]),
+            JournalProperties.Of(state, formats.SingleOrDefault()),
+            complete: true);
+    }
+
+    /// <summary>An absent journal equals an empty one, and metadata does not count.</summary>
+    private void RequireUnchanged(LogState? now)
+    {
+        if ((now?.Version ?? 0) != (_seen?.Version ?? 0) || (now is { Version: > 0 } && !now.Continues(_seen!)))
+        {
+            throw new InconsistentStateException(
+                $"The journal '{log.Name}' has changed since it was read. Read it through a new storage object.");
+        }
+    }
+
     private async Task WriteAsync(Func<LogWriter, Task> write, CancellationToken cancellationToken)
     {
         await ChangeAsync(
@@ -127,6 +157,7 @@ internal sealed class JournalStorage(
 
     private async Task ChangeAsync(Func<LogWriter, Task> change, CancellationToken cancellationToken)
     {
+        _isTrusted = false;
         await (_hasTakenOver ? Task.CompletedTask : TakeOverAsync(cancellationToken));
         await InTurnAsync(
             async () =>
@@ -140,15 +171,26 @@ internal sealed class JournalStorage(
                 await calls.InsistAsync(() => change(writer), cancellationToken);
             },
             cancellationToken);
+        _isTrusted = true;
     }
 
     /// <summary>Becomes the writer. The next write follows whatever the journal has now.</summary>
-    public async Task TakeOverAsync(CancellationToken cancellationToken)
+    public Task TakeOverAsync(CancellationToken cancellationToken) =>
+        TakeOverAsync(mustBeUnchanged: false, cancellationToken);
+
+    private async Task TakeOverAsync(bool mustBeUnchanged, CancellationToken cancellationToken)
     {
         await InTurnAsync(
-            () => calls.InsistAsync(
-                async () => owner.Value.Writer = await log.TakeOverAsync(create: false, cancellationToken),
-                cancellationToken),
+            async () =>
+            {
+                await calls.InsistAsync(
+                    async () => owner.Value.Writer = await log.TakeOverAsync(create: false, cancellationToken),
+                    cancellationToken);
+                if (mustBeUnchanged)
+                {
+                    RequireUnchanged(owner.Value.Writer!.State); // What was seen stays, so that writes fail too.
+                }
+            },
             cancellationToken);
         _hasTakenOver = true;
     }

@@ -85,6 +85,45 @@ public sealed class JournalStorageTests(JournalSilos silos)
         Assert.Equal("a", await ReadAsync(Open()));
     }
 
+    [Theory]
+    [InlineData("append")]
+    [InlineData("replace")]
+    [InlineData("delete")]
+    [InlineData("rewrite")]
+    public async Task A_second_read_is_refused_after_a_change_by_another_writer_who_goes_on(string change)
+    {
+        var (former, next) = (Open(), Open());
+        await AppendAsync(former, "a");
+        await (change is "delete" or "rewrite" ? next.DeleteAsync(default) : default);
+        await (change is "append" or "rewrite" ? next.AppendAsync(Bytes("b"), default) : default);
+        await (change is "replace" ? next.ReplaceAsync(Bytes("b"), default) : default);
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => ReadAsync(former));
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => ReadAsync(former));
+        await Assert.ThrowsAsync<InconsistentStateException>(() => former.ReplaceAsync(Bytes("a"), default).AsTask());
+        await AppendAsync(next, "c");
+        Assert.Equal(change switch { "append" => "abc", "delete" => "c", _ => "bc" }, await ReadAsync(Open()));
+    }
+
+    [Fact]
+    public async Task A_second_read_works_after_changes_of_metadata_and_after_a_refused_write()
+    {
+        var storage = Open();
+        await ReadAsync(storage);
+        await Open().CreateIfNotExistsAsync(Pair("a", "1"));
+        Assert.Equal("", await ReadAsync(storage));
+        await AppendAsync(storage, "a");
+        await Open().UpdateMetadataAsync(Pair("a", "2"));
+        Assert.Equal("a", await ReadAsync(storage));
+
+        await AppendAsync(Open(), "b");
+        await Assert.ThrowsAsync<InconsistentStateException>(() => AppendAsync(storage, "lost"));
+
+        Assert.Equal("ab", await ReadAsync(storage));
+        await AppendAsync(storage, "c");
+    }
+
     [Fact]
     public async Task A_shard_of_jobs_that_one_silo_opens_twice_goes_on_until_another_silo_opens_it()
     {
