@@ -6,13 +6,15 @@ namespace Bank.Check;
 
 /// <summary>
 /// Customers of the bank, and the balances that they expect. A customer repeats each deposit or transfer with the same
-/// id until a process of the bank acknowledges it. So the expected balance of each account is exact.
+/// id until a process of the bank acknowledges it. So the expected balance of each account is exact. An
+/// impatient customer asks only once. The bank must then finish the request by itself, if it has begun it.
 /// </summary>
-internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, int accounts)
+internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, int accounts, bool isImpatient)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<string, long> _expected = new();
+    private readonly ConcurrentDictionary<Guid, Payment> _abandoned = new();
     private long _acknowledged;
     private long _repeated;
     private long _latest = Stopwatch.GetTimestamp();
@@ -41,18 +43,42 @@ internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, 
             var amount = random.Next(1, 100);
             var to = Account(random);
             var from = random.Next(2) == 0 ? null : Account(random);
-            if (from is null)
+            var path = from is null
+                ? $"accounts/{to}/deposits/{id}?amount={amount}"
+                : $"transfers/{id}?from={from}&to={to}&amount={amount}";
+            var answer = from == to ? "false"
+                : isImpatient ? await AskAsync(banks[random.Next(banks.Count)], path, HttpMethod.Put)
+                : await InsistAsync(random, path, HttpMethod.Put);
+            if (answer is null)
             {
-                await InsistAsync(random, $"accounts/{to}/deposits/{id}?amount={amount}");
-                Book(to, amount);
+                _abandoned[id] = new(from, to, amount);
+                await Task.Delay(200, CancellationToken.None);
             }
-            else if (from != to
-                && await InsistAsync(random, $"transfers/{id}?from={from}&to={to}&amount={amount}") == "true")
+            else if (answer == "true")
             {
-                Book(from, -amount);
-                Book(to, amount);
+                Book(new(from, to, amount));
             }
         }
+    }
+
+    /// <summary>
+    /// Asks once what has become of each abandoned request. The question wakes a transfer, so call this only after its
+    /// reminder was due.
+    /// </summary>
+    /// <returns>How many have each stage.</returns>
+    public async Task<Dictionary<string, int>> SettleAbandonedAsync()
+    {
+        var stages = new List<string>();
+        foreach (var (id, payment) in _abandoned)
+        {
+            stages.Add(await InsistAsync(Random.Shared, $"transfers/{id}", HttpMethod.Get));
+            if (stages[^1] == nameof(TransferStage.Done))
+            {
+                Book(payment);
+            }
+        }
+
+        return stages.CountBy(stage => stage).ToDictionary();
     }
 
     /// <summary>Compares every balance, history and statement with the acknowledged deposits and transfers.</summary>
@@ -91,28 +117,26 @@ internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, 
 
     private void Book(string account, long amount) => _expected.AddOrUpdate(account, amount, (_, sum) => sum + amount);
 
+    private void Book(Payment payment)
+    {
+        Book(payment.To, payment.Amount);
+        if (payment.From is not null)
+        {
+            Book(payment.From, -payment.Amount);
+        }
+    }
+
     /// <summary>Repeats a request until it succeeds, each time at another process of the bank.</summary>
     /// <exception cref="TimeoutException">The request did not succeed for a minute.</exception>
-    private async Task<string> InsistAsync(Random random, string path, HttpMethod? method = null)
+    private async Task<string> InsistAsync(Random random, string path, HttpMethod method)
     {
         var bank = random.Next(banks.Count);
         var began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) < Patience)
         {
-            try
+            if (await AskAsync(banks[bank++ % banks.Count], path, method) is { } answer)
             {
-                using var request = new HttpRequestMessage(
-                    method ?? HttpMethod.Put, new Uri(banks[bank++ % banks.Count].Url, path));
-                using var response = await http.SendAsync(request);
-                if (response.IsSuccessStatusCode)
-                {
-                    NoteSuccess();
-                    return await response.Content.ReadAsStringAsync();
-                }
-            }
-            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException or IOException)
-            {
-                // The bank may have applied the request or not. It is safe to repeat it with the same id.
+                return answer;
             }
 
             Interlocked.Increment(ref _repeated);
@@ -120,6 +144,23 @@ internal sealed class Ledger(HttpClient http, IReadOnlyList<BankProcess> banks, 
         }
 
         throw new TimeoutException($"No process of the bank answered {path} within {Patience}.");
+    }
+
+    /// <returns>Null if the bank may have applied the request or not. It is safe to repeat it.</returns>
+    private async Task<string?> AskAsync(BankProcess bank, string path, HttpMethod method)
+    {
+        try
+        {
+            using var request = new HttpRequestMessage(method, new Uri(bank.Url, path));
+            using var response = await http.SendAsync(request);
+            var answer = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+            NoteSuccess();
+            return answer;
+        }
+        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException or IOException)
+        {
+            return null;
+        }
     }
 
     private void NoteSuccess()

@@ -1,16 +1,17 @@
 using System.Globalization;
+using Bank;
 using Bank.Check;
 using CasPaxos.Testing;
 
 // Runs three processes of the bank and 12 customers. It kills two parts of the cluster with kill -9.
-var inPostgres = args.Contains("postgres");
+var (inPostgres, isImpatient) = (args.Contains("postgres"), args.Contains("impatient"));
 if (inPostgres && PostgresBinaries.SkipReason is { } missing)
 {
     Console.WriteLine(missing);
     return 1;
 }
 
-var seconds = args.Where(text => text != "postgres").Select(text => int.Parse(text, CultureInfo.InvariantCulture))
+var seconds = args.Except(["postgres", "impatient"]).Select(text => int.Parse(text, CultureInfo.InvariantCulture))
     .DefaultIfEmpty(20).First();
 var folder = Directory.CreateTempSubdirectory("caspaxos-bank-");
 try
@@ -32,7 +33,7 @@ finally
 
 async Task<int> RunAsync(IBankCluster cluster, HttpClient http)
 {
-    var ledger = new Ledger(http, cluster.Banks, accounts: 100);
+    var ledger = new Ledger(http, cluster.Banks, accounts: 100, isImpatient);
     using var stop = new CancellationTokenSource();
     var customers = Task.WhenAll(Enumerable.Range(0, 12).Select(
         customer => Task.Run(() => ledger.TradeAsync(customer, stop.Token))));
@@ -48,6 +49,12 @@ async Task<int> RunAsync(IBankCluster cluster, HttpClient http)
     await stop.CancelAsync();
     await customers;
 
+    if (isImpatient && !await HasFinishedByItselfAsync(ledger))
+    {
+        Console.WriteLine("WRONG: transfers have not finished without their customers.");
+        return 1;
+    }
+
     var wrong = await ledger.AuditAsync();
     Console.WriteLine(wrong.Count == 0
         ? $"All balances are correct. {ledger.Acknowledged:N0} requests were acknowledged, and {ledger.Repeated:N0} " +
@@ -59,4 +66,14 @@ async Task<int> RunAsync(IBankCluster cluster, HttpClient http)
         CultureInfo.InvariantCulture,
         $"{what,-40} {ledger.Acknowledged,8:N0} acknowledged, {ledger.Repeated,6:N0} repeated, " +
         $"longest pause {ledger.TakeLongestPause().TotalMilliseconds:N0} ms"));
+}
+
+static async Task<bool> HasFinishedByItselfAsync(Ledger ledger)
+{
+    // The reminders have a period of one minute, and those of a dead silo must first move.
+    Console.WriteLine("Waiting 90 s for the reminders of the abandoned transfers.");
+    await Task.Delay(TimeSpan.FromSeconds(90));
+    var stages = await ledger.SettleAbandonedAsync();
+    Console.WriteLine($"Abandoned requests: {string.Join(", ", stages.Select(one => $"{one.Value} {one.Key}"))}");
+    return !stages.ContainsKey(nameof(TransferStage.Running)) && !stages.ContainsKey(nameof(TransferStage.Unclear));
 }

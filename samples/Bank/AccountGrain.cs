@@ -1,5 +1,5 @@
+using Bank.Messaging;
 using Orleans.EventSourcing;
-using Orleans.Streams;
 
 namespace Bank;
 
@@ -12,45 +12,43 @@ public interface IAccountGrain : IGrainWithStringKey
     /// <summary>Returns all bookings, oldest first.</summary>
     Task<Booking[]> HistoryAsync();
 
-    /// <summary>Adds money to the account. A repeated call with the same id has no effect.</summary>
-    Task DepositAsync(Guid id, long amount);
-
-    /// <summary>Takes money from the account. A repeated call with the same id has no effect.</summary>
-    /// <returns>False if the balance is too low.</returns>
-    Task<bool> TryWithdrawAsync(Guid id, long amount);
+    /// <summary>Adds a booking, unless the balance is too low. A repeated call has no effect.</summary>
+    Task<Receipt> BookAsync(Booking booking);
 }
 
 /// <summary>The event of an account: money has come in, or with a negative amount, has gone out.</summary>
+/// <param name="Id">The id of the transfer.</param>
+/// <param name="Amount">The change of the balance.</param>
+/// <param name="Time">When the transfer began.</param>
+/// <param name="IsRefused">True if the balance was too low, and has not changed.</param>
 [GenerateSerializer]
-public sealed record Booking([property: Id(0)] Guid Id, [property: Id(1)] long Amount);
+public sealed record Booking(
+    [property: Id(0)] Guid Id,
+    [property: Id(1)] long Amount,
+    [property: Id(2)] DateTimeOffset Time,
+    [property: Id(3)] bool IsRefused = false);
 
 /// <summary>The result of bookings.</summary>
 [GenerateSerializer]
 public sealed class AccountState
 {
-    private const int BookedMax = 1000;
-
     /// <summary>The money in the account.</summary>
     [Id(0)]
     public long Balance { get; set; }
 
-    /// <summary>The ids of the latest bookings. They show whether a request is a repetition.</summary>
-    [Id(1)]
-    public List<Guid> Booked { get; set; } = [];
+    /// <summary>The latest bookings. They show whether a call is a repetition.</summary>
+    [Id(2)]
+    public SeenLetters Inbox { get; set; } = new();
 
     /// <summary>Adds a booking.</summary>
     public void Apply(Booking booking)
     {
-        Balance += booking.Amount;
-        Booked.Add(booking.Id);
-        if (Booked.Count > BookedMax)
-        {
-            Booked.RemoveAt(0);
-        }
+        Balance += booking.IsRefused ? 0 : booking.Amount;
+        Inbox.Add(new(booking.Id, booking.Time, booking.IsRefused ? Receipt.Refused : Receipt.Applied));
     }
 }
 
-/// <summary>An ordinary journaled grain. It also publishes each booking to a stream.</summary>
+/// <summary>An ordinary journaled grain. One event stores both the effect of a call and its id.</summary>
 public sealed class AccountGrain : JournaledGrain<AccountState, Booking>, IAccountGrain
 {
     /// <inheritdoc/>
@@ -65,40 +63,26 @@ public sealed class AccountGrain : JournaledGrain<AccountState, Booking>, IAccou
     public async Task<Booking[]> HistoryAsync()
     {
         await RefreshNow();
-        return [.. await RetrieveConfirmedEvents(0, Version)];
+        return [.. (await RetrieveConfirmedEvents(0, Version)).Where(booking => !booking.IsRefused)];
     }
 
     /// <inheritdoc/>
-    public Task DepositAsync(Guid id, long amount) => TryBookAsync(new Booking(id, Checked(amount)));
-
-    /// <inheritdoc/>
-    public Task<bool> TryWithdrawAsync(Guid id, long amount) => TryBookAsync(new Booking(id, -Checked(amount)));
-
-    private static long Checked(long amount)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(amount);
-        return amount;
-    }
-
-    private bool CanBook(Booking booking) => State.Booked.Contains(booking.Id) || State.Balance + booking.Amount >= 0;
-
-    private async Task<bool> TryBookAsync(Booking booking)
+    public async Task<Receipt> BookAsync(Booking booking)
     {
         // A conditional event fails if the state was outdated. The state is then up to date, and decides again.
-        do
+        while (true)
         {
-            // A refusal writes nothing, so nothing would show that the state is outdated.
-            await (CanBook(booking) ? Task.CompletedTask : RefreshNow());
-            if (!CanBook(booking))
+            if (State.Inbox.Find(booking.Id, booking.Time) is { } known)
             {
-                return false;
+                return known;
+            }
+
+            // A refusal is an event too. Otherwise a late copy of the call could take the money after all.
+            var isRefused = checked(State.Balance + booking.Amount) < 0;
+            if (await RaiseConditionalEvent(booking with { IsRefused = isRefused }))
+            {
+                return isRefused ? Receipt.Refused : Receipt.Applied;
             }
         }
-        while (!State.Booked.Contains(booking.Id) && !await RaiseConditionalEvent(booking));
-
-        // A repeated request publishes again, because its first attempt may have ended before this line.
-        await this.GetStreamProvider(StatementGrain.Bookings)
-            .GetStream<Booking>(StatementGrain.Bookings, this.GetPrimaryKeyString()).OnNextAsync(booking);
-        return true;
     }
 }

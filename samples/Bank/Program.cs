@@ -11,10 +11,12 @@ builder.Host.UseOrleans(silo =>
     silo.ConfigureEndpoints(
         "localhost", Port("SiloPort"), Port("GatewayPort"), System.Net.Sockets.AddressFamily.InterNetwork);
 
-    silo.AddCasPaxosLogConsistencyProviderAsDefault();
+    silo.AddCasPaxosLogConsistencyProviderAsDefault(options => options.SnapshotVersion = 1);
     silo.AddCasPaxosStreams(StatementGrain.Bookings, options => options.Queues = 2);
     silo.AddCasPaxosView<BankDb>("bank", version: 1, map => map.Events<IAccountGrain, Booking, BookingRow>(
-        (account, number, booking) => [new(account.Key.ToString(), number, booking.Amount)]));
+        (account, number, booking) => booking.IsRefused ? [] : [new(account.Key.ToString(), number, booking.Amount)]));
+    silo.AddCasPaxosStateUpgrade<TransferV1, Transfer>(old => old.Upgrade());
+    silo.AddCasPaxosStateUpgrade<StatementV1, Statement>(old => old.Upgrade());
 
     if (databases.Length == 0)
     {
@@ -43,11 +45,18 @@ app.MapGet("/accounts/{owner}/statement", (IGrainFactory grains, string owner) =
     grains.GetGrain<IStatementGrain>(owner).SumAsync());
 
 // A client can repeat a deposit or a transfer with the same id. The bank books it only once.
-app.MapPut("/accounts/{owner}/deposits/{id:guid}", (IGrainFactory grains, string owner, Guid id, long amount) =>
-    grains.GetGrain<IAccountGrain>(owner).DepositAsync(id, amount));
+app.MapPut(
+    "/accounts/{owner}/deposits/{id:guid}",
+    (IGrainFactory grains, string owner, Guid id, long amount, CancellationToken aborted) =>
+        Transfers.RunAsync(grains.GetGrain<ITransferGrain>(id), new(From: null, owner, amount), aborted));
 
-app.MapPut("/transfers/{id:guid}", (IGrainFactory grains, Guid id, string from, string to, long amount) =>
-    grains.GetGrain<ITransferGrain>(id).RunAsync(from, to, amount));
+app.MapPut(
+    "/transfers/{id:guid}",
+    (IGrainFactory grains, Guid id, string from, string to, long amount, CancellationToken aborted) =>
+        Transfers.RunAsync(grains.GetGrain<ITransferGrain>(id), new(from, to, amount), aborted));
+
+app.MapGet("/transfers/{id:guid}", async (IGrainFactory grains, Guid id) =>
+    $"{await grains.GetGrain<ITransferGrain>(id).StageAsync()}");
 
 await app.RunAsync();
 

@@ -1,3 +1,5 @@
+using Bank.Messaging;
+using CasPaxos.Orleans.Storage;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 
@@ -10,19 +12,38 @@ public interface IStatementGrain : IGrainWithStringKey
     Task<long> SumAsync();
 }
 
-/// <summary>An ordinary consumer of a stream, with an ordinary persistent state.</summary>
+/// <summary>The stored state of a statement.</summary>
+[GenerateSerializer, StateVersion(2)]
+public sealed class Statement
+{
+    /// <summary>The sum of the bookings.</summary>
+    [Id(0)]
+    public long Sum { get; set; }
+
+    /// <summary>The latest bookings.</summary>
+    [Id(1)]
+    public SeenLetters Inbox { get; set; } = new();
+}
+
+/// <summary>A consumer of a stream. The stream delivers at least once, and the inbox adds each booking once.</summary>
 [ImplicitStreamSubscription(Bookings)]
-public sealed class StatementGrain([PersistentState("statement")] IPersistentState<AccountState> statement)
-    : Grain, IStatementGrain, IStreamSubscriptionObserver
+public sealed class StatementGrain : Grain, IStatementGrain, IStreamSubscriptionObserver
 {
     /// <summary>The name of the stream provider, and the namespace of its streams.</summary>
     public const string Bookings = "bookings";
 
+    private readonly IPersistentState<Statement> _statement;
+    private readonly Inbox _inbox;
+
+    /// <summary>Orleans calls this.</summary>
+    public StatementGrain([PersistentState("statement")] IPersistentState<Statement> statement) =>
+        (_statement, _inbox) = (statement, new(new StateGuard(this, statement), () => statement.State.Inbox));
+
     /// <inheritdoc/>
     public async Task<long> SumAsync()
     {
-        await statement.ReadStateAsync();
-        return statement.State.Balance;
+        await _statement.ReadStateAsync();
+        return _statement.State.Sum;
     }
 
     /// <inheritdoc/>
@@ -31,22 +52,11 @@ public sealed class StatementGrain([PersistentState("statement")] IPersistentSta
 
     private async Task AddAsync(Booking booking)
     {
-        // A stream delivers at least once.
-        if (statement.State.Booked.Contains(booking.Id))
+        var letter = new Letter<long>(booking.Id, booking.Time, booking.Amount);
+        if (await _inbox.OnceAsync(letter, () => _statement.State.Sum += letter.Body) != Receipt.Applied)
         {
-            return;
-        }
-
-        statement.State.Apply(booking);
-        try
-        {
-            await statement.WriteStateAsync();
-        }
-        catch
-        {
-            // The state in memory may differ from the stored state. The next activation reads the stored state.
-            DeactivateOnIdle();
-            throw;
+            // The event becomes a dead letter of the stream.
+            throw new InvalidOperationException($"Booking {booking.Id} is too old to tell whether it was added.");
         }
     }
 }
