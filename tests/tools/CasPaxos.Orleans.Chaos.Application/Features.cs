@@ -31,10 +31,10 @@ public static class Features
     internal static IFeature Create(string name) => name switch
     {
         States => new Numbers<IStateNumbersGrain>(static _ => { }),
-        Journals => new Numbers<IJournaledNumbersGrain>(
-            static silo => silo.AddCasPaxosLogConsistencyProviderAsDefault(static logs => logs.SnapshotEvents = 20)),
-        Collections => new Numbers<IDurableNumbersGrain>(
-            static silo => silo.AddCasPaxosJournalStorage(static journals => journals.CompactionBytes = 2048)),
+        Journals => new Numbers<IJournaledNumbersGrain>(static silo => silo.AddCasPaxosLogConsistencyProviderAsDefault(
+            Defaults.Or<CasPaxosLogConsistencyOptions>(static logs => logs.SnapshotEvents = 20))),
+        Collections => new Numbers<IDurableNumbersGrain>(static silo => silo.AddCasPaxosJournalStorage(
+            Defaults.Or<CasPaxosJournalOptions>(static journals => journals.CompactionBytes = 2048))),
         Transactions => new Transfers(),
         Reminders => new Reminding(),
         Streams => new Streaming(),

@@ -22,7 +22,7 @@ builder.UseOrleans(silo =>
             IPAddress.Parse(settings["Silo:AdvertisedIPAddress"] ?? "127.0.0.1"),
             settings.GetValue<int>("Silo:SiloPort"),
             gatewayPort: 0);
-    if (!settings.GetValue<bool>("Silo:KeepsTimeouts"))
+    if (!settings.GetValue<bool>("Silo:KeepsTimeouts") && !Defaults.AreKept)
     {
         Timeouts.Shorten(silo, settings.GetValue<bool>("Silo:IsCrowded"));
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -15,8 +16,10 @@ internal sealed class Streaming : IFeature
 
     public void Configure(ISiloBuilder silo) => silo.AddCasPaxosStreams(
         Features.Streams,
-        static streams => (streams.Queues, streams.PublishTimeout) = (4, TimeSpan.FromSeconds(6)),
-        static orleans => orleans.ConfigurePullingAgent(static agent => agent.Configure(Timeouts.Shorten)));
+        Defaults.Or<CasPaxosStreamOptions>(
+            static streams => (streams.Queues, streams.PublishTimeout) = (4, TimeSpan.FromSeconds(6))),
+        static orleans => orleans.ConfigurePullingAgent(
+            static agent => agent.Configure(Defaults.Or<StreamPullingAgentOptions>(Timeouts.Shorten))));
 
     public async Task<string> AnswerAsync(IServiceProvider services, string[] words)
     {

@@ -9,7 +9,7 @@ public static class Timeouts
     /// <summary>Longer than an attempt to deliver an event and the inactivity of its stream together.</summary>
     public static readonly TimeSpan Outage = TimeSpan.FromSeconds(20);
 
-    internal static readonly TimeSpan ReminderPeriod = TimeSpan.FromSeconds(3);
+    internal static readonly TimeSpan ReminderPeriod = Defaults.ReminderPeriodOr(seconds: 3);
 
     /// <param name="isCrowded">
     /// True if many silos share the cores. With short probes, those that start would be declared dead again and again.

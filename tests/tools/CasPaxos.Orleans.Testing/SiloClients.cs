@@ -45,7 +45,11 @@ public sealed class SiloClients : IAsyncDisposable
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = clusterId);
 
             // The client uses a gateway again within a second after it has returned.
-            client.Configure<GatewayOptions>(options => options.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
+            if (!CampaignDefaults.AreKept)
+            {
+                client.Configure<GatewayOptions>(options => options.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
+            }
+
             client.AddCasPaxos();
             configure(client);
         });

@@ -291,7 +291,7 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
     }
 
     /// <summary>Returns the names of a silo, and free ports for it.</summary>
-    public static Dictionary<string, string> CommonSettings(int number) =>
+    public static Dictionary<string, string> CommonSettings(int number) => CampaignDefaults.Drop(
         new()
         {
             ["Silo:SiloPort"] = Text(FreePorts.Next()),
@@ -301,7 +301,8 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
             ["Silo:ServiceId"] = ClusterId,
             ["Silo:Name"] = $"silo-{number}",
             ["Silo:DrainTime"] = "00:00:00",
-        };
+        },
+        "Silo:DrainTime");
 
     private static Dictionary<string, string> SettingsOf(
         PostgresTestCluster postgres, SiloProcessClusterOptions options, string membership, int number)

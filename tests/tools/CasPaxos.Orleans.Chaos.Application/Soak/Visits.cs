@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using CasPaxos.Orleans.Storage;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing;
@@ -13,13 +14,16 @@ internal sealed class Visits : IFeature
 {
     /// <summary>By default, each cleared state would leave a marker for good.</summary>
     public void Configure(ISiloBuilder silo) => silo
-        .AddCasPaxosGrainStorageAsDefault(static storage => storage.DeleteStateOnClear = true)
-        .AddCasPaxosLogConsistencyProviderAsDefault(static logs => (logs.SnapshotEvents, logs.KeepEvents) = (20, 50))
+        .AddCasPaxosGrainStorageAsDefault(
+            Defaults.Or<CasPaxosGrainStorageOptions>(static storage => storage.DeleteStateOnClear = true))
+        .AddCasPaxosLogConsistencyProviderAsDefault(Defaults.Or<CasPaxosLogConsistencyOptions>(
+            static logs => (logs.SnapshotEvents, logs.KeepEvents) = (20, 50)))
         .AddCasPaxosView<VisitDb>(Features.Visits, version: 1, static map => map.State<IVisitGrain, Visit, VisitRow>(
             "visit", static (id, visit) => [new($"{id.Key}", visit.Token.Length)]))
         .Configure<ReminderOptions>(static reminders => reminders.MinimumReminderPeriod = Timeouts.ReminderPeriod)
         .Services.Configure<CasPaxosOptions>(silo.Configuration.GetSection("Service"))
-        .Configure<CasPaxosStreamOptions>(Features.Streams, static streams => streams.RetentionBytes = 64 * 1024);
+        .Configure<CasPaxosStreamOptions>(Features.Streams, Defaults.Or<CasPaxosStreamOptions>(
+            static streams => streams.RetentionBytes = 64 * 1024));
 
     public async Task<string> AnswerAsync(IServiceProvider services, string[] words)
     {

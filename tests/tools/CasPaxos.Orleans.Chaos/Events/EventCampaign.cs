@@ -52,6 +52,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
     {
         problems.ForEach(static problem => EventRun.Report($"PROBLEM {problem}"));
         EventRun.Report($"The logs are in {logs}. This command repeats it:\n" +
+            (Application.Defaults.AreKept ? $"{Application.Defaults.Variable}=1 " : "") +
             $"dotnet run -c Release --project tests/tools/CasPaxos.Orleans.Chaos -- events --seed {seed} {arguments} " +
             $"--patience {patience} --clock-hours {ClockHours}" + (teams == 1 ? "" : $" --teams {teams}") +
             (workloads.SequenceEqual(Workload.Names) ? "" : $" --workloads {string.Join(' ', workloads)}"));

@@ -35,7 +35,9 @@ internal static class EventCommand
     private static readonly Option<int> Patience = new("--patience")
     {
         Description = "The seconds without progress after which pending work counts as lost.",
-        DefaultValueFactory = _ => 120,
+
+        // By default, Orleans looks for reminders and for shards of jobs every five minutes.
+        DefaultValueFactory = _ => CampaignDefaults.AreKept ? 400 : 120,
     };
 
     private static readonly Option<int> ClockHours = new("--clock-hours")

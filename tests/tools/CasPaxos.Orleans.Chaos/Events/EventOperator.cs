@@ -11,6 +11,7 @@ namespace CasPaxos.Orleans.Chaos;
 /// <summary>Follows the runbooks. If another event makes a command fail, it repeats the command.</summary>
 internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : IAsyncDisposable
 {
+    private const int Refused = 2;
     private const int Absent = 3;
     private const int Problems = 9;
 
@@ -96,6 +97,20 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     public Task RestoreAsync(bool isSecret) => _restoring = RestoreNowAsync(isSecret);
 
     public Task ResumeExpiryAsync() => InsistAsync(() => RunLaterAsync("expiry resume"), Absent);
+
+    /// <summary>Resumes each shard that has given up jobs, and returns their number.</summary>
+    public async Task<int> ResumeJobsAsync()
+    {
+        var shards = ListOf("shards", (await InsistAsync(() => RunLaterAsync("durable-jobs list --json"))).Output)
+            .Where(static shard => (string)shard!["state"]! == "poisoned" || (int)shard["failedJobs"]! > 0).ToList();
+        foreach (var shard in shards)
+        {
+            var (_, output) = await InsistAsync(() => RunLaterAsync($"durable-jobs resume {shard!["id"]}"), Refused);
+            EventRun.Report($"  {output.Trim().Split('\n')[^1]}");
+        }
+
+        return shards.Count;
+    }
 
     /// <summary>Returns the slot of a node.</summary>
     public async Task<string> FindSlotAsync(Machine node) =>

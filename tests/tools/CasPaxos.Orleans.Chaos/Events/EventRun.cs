@@ -27,6 +27,7 @@ internal sealed class EventRun : IAsyncDisposable
         };
         _commands = new(Cluster, _timeline);
         _workloads = [.. workloads.Select(name => Workload.Create(new Silos(Cluster, _http, name), _timeline))];
+        _workloads.OfType<JobWorkload>().ToList().ForEach(jobs => jobs.ResumeAsync = _commands.ResumeJobsAsync);
         _witness = WitnessServer.Create(url, (name, text) => _workloads.Single(one => one.Name == name).Observe(text));
     }
 
@@ -77,6 +78,7 @@ internal sealed class EventRun : IAsyncDisposable
             };
             await incidents.CauseAsync();
             await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
+            await (CampaignDefaults.AreKept && round.Has(Incident.KillAll) ? PoisonAsync() : Task.CompletedTask);
             Report("  The events have ended.");
             await (Cluster.CanGrow ? _commands.GrowAsync() : Task.CompletedTask);
             await FinishHandOverAsync();
@@ -117,6 +119,14 @@ internal sealed class EventRun : IAsyncDisposable
             return $"{workload.Name} none";
         }
     }
+
+    private Task PoisonAsync() => _workloads.OfType<JobWorkload>().SingleOrDefault()?.PoisonAsync(async () =>
+    {
+        Report("  All silos are killed again while jobs run.");
+        await Task.WhenAll(Cluster.Nodes.Select(static node => node.HoldDownAsync()));
+        Cluster.Nodes.ToList().ForEach(static node => node.Release());
+        await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
+    }) ?? Task.CompletedTask;
 
     /// <returns>Null while there is only one team.</returns>
     private HandOvers? FindHandOvers() =>

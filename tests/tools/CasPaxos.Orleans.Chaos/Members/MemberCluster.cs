@@ -162,7 +162,7 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
         Own(SiloProcess.Start(
             settings, Path.Combine(Folder.FullName, $"command-{_owned.Count}.log"), command, [], program));
 
-    private static Dictionary<string, string> SettingsOf(List<MemberStore> seeds) =>
+    private static Dictionary<string, string> SettingsOf(List<MemberStore> seeds) => CampaignDefaults.Drop(
         new(TestNodes.SettingsOf([], node: null, directory: "")
             .Concat(seeds.SelectMany((seed, index) => seed.SettingsAt($"CasPaxos:Slots:{index}")).ToDictionary())
             .Concat(seeds.Select(seed => seed.Seed).OfType<string>()
@@ -179,7 +179,8 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
             ["CasPaxos:Access:0:Name"] = "campaign",
             ["CasPaxos:Access:0:Token"] = Token,
             ["CasPaxos:Access:0:Rights"] = "Write, Admin",
-        };
+        },
+        "Silo:ProbeTimeout");
 }
 
 /// <summary>Ends a run that has found a problem.</summary>

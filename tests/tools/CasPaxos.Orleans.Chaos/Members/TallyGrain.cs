@@ -25,7 +25,7 @@ internal sealed class Tally
 internal sealed class TallyGrain([PersistentState("tally")] IPersistentState<Tally> tally)
     : Grain, ITallyGrain, IRemindable
 {
-    public static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan Period = Application.Defaults.ReminderPeriodOr(seconds: 3);
 
     private bool _wasReminded;
 

@@ -53,7 +53,7 @@ internal sealed class Diary
 internal sealed class DiaryGrain([PersistentState(Diary.Name)] IPersistentState<Diary> diary)
     : Grain, IDiaryGrain, IRemindable
 {
-    public static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Period = Application.Defaults.ReminderPeriodOr(seconds: 10);
 
     private readonly Dictionary<string, IGrainReminder> _handles = [];
     private bool _wasReminded;

@@ -60,7 +60,8 @@ internal static class MovingSilo
         var (release, cluster) = (settings["Release"]!, settings.GetSection("CasPaxos:Cluster"));
         silo.ConfigureEndpoints(IPAddress.Loopback, settings.GetValue<int>("SiloPort"), gatewayPort: 0)
             .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = DiaryGrain.Period)
-            .Configure<SiloMessagingOptions>(messaging => messaging.ResponseTimeout = TimeSpan.FromSeconds(10));
+            .Configure(Application.Defaults.Or<SiloMessagingOptions>(
+                messaging => messaging.ResponseTimeout = TimeSpan.FromSeconds(10)));
         if (release == Alone)
         {
             silo.UseCasPaxosCluster(cluster);
@@ -74,8 +75,9 @@ internal static class MovingSilo
         {
             silo.UseCasPaxosNodes(cluster)
                 .UseCasPaxosReminders(reminders => reminders.MovePhase = phase)
-                .AddCasPaxosGrainStorageAsDefault(
-                    states => (states.MovePhase, states.MoveFrom, states.DeleteStateOnClear) = (phase, storage, true));
+                .AddCasPaxosGrainStorageAsDefault(states =>
+                    (states.MovePhase, states.MoveFrom, states.DeleteStateOnClear) =
+                    (phase, storage, !Application.Defaults.AreKept));
         }
     }
 

@@ -62,15 +62,17 @@ internal static class SoakRun
     }
 
     /// <summary>Tombstones and backups must reach their steady state within the first quarter.</summary>
-    private static Dictionary<string, string> SettingsFor(TimeSpan duration) => new()
-    {
-        ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}",
-        ["Workloads"] = string.Join(' ', SoakLoad.Workloads),
-        ["Silo:KeepsTimeouts"] = "true",
-        ["Service:TombstoneAge"] = $"{duration / 20}",
-        ["Service:EraseInterval"] = $"{duration / 120}",
-        ["Service:BackupInterval"] = $"{duration / 12}",
-    };
+    private static Dictionary<string, string> SettingsFor(TimeSpan duration) => CampaignDefaults.Drop(
+        new()
+        {
+            ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}",
+            ["Workloads"] = string.Join(' ', SoakLoad.Workloads),
+            ["Silo:KeepsTimeouts"] = "true",
+            ["Service:TombstoneAge"] = $"{duration / 20}",
+            ["Service:EraseInterval"] = $"{duration / 120}",
+            ["Service:BackupInterval"] = $"{duration / 12}",
+        },
+        "Service:TombstoneAge", "Service:EraseInterval", "Service:BackupInterval");
 
     /// <summary>Stops and kills by turns. It is always the same silo, so the others can show a leak.</summary>
     /// <returns>The number of restarts.</returns>
@@ -99,6 +101,11 @@ internal static class SoakRun
         foreach (var series in all)
         {
             EventRun.Report($"  {series}");
+            if (CampaignDefaults.AreKept)
+            {
+                continue; // By default, journals and the markers of cleared states are kept, so the sizes must grow.
+            }
+
             if (series.KeepsGrowing)
             {
                 problems.Add($"This size keeps growing: {series.Name}.");

@@ -48,8 +48,8 @@ internal sealed class ReminderWorkload(Silos silos, Timeline timeline) : Workloa
     protected override async Task<bool> SendAsync(int writer, long number)
     {
         var time = await Silos.AskAsync($"add {writer} {number}");
-        if (time is not null
-            && DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) > DateTimeOffset.UtcNow.AddMinutes(1))
+        var latest = DateTimeOffset.UtcNow.AddMinutes(1) + Defaults.ReminderPeriodOr(seconds: 0);
+        if (time is not null && DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) > latest)
         {
             _late[number] = true;
         }
