@@ -29,6 +29,7 @@ builder.Host.UseOrleans(silo =>
     silo.UseCasPaxosClustering(options => databases.ToList().ForEach(options.ConnectionStrings.Add));
     silo.AddCasPaxos(options => databases.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one })));
     silo.AddCasPaxosGrainStorageAsDefault();
+    silo.UseCasPaxosReminders();
 });
 
 var app = builder.Build();

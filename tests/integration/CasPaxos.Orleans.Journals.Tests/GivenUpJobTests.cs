@@ -84,6 +84,7 @@ public sealed class GivenUpJobTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task Jobs_without_retries_are_reported_until_they_are_cancelled_or_resumed(bool policyThrows)
     {
         using var silo = await StartAsync((attempt, _) => attempt.DequeueCount < 2 ? DateTimeOffset.UtcNow
