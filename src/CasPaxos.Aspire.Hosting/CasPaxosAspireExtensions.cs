@@ -158,6 +158,7 @@ public static class CasPaxosAspireExtensions
                 .WithEnvironment($"{Section}DataDirectory", Path.Combine(folder, node.Resource.Name))
                 .WithEnvironment($"{Section}AllowSharedServer", "true")
                 .WithEnvironment($"{Section}AllowAnyFileSystem", "true")
+                .WithEnvironment($"{Section}PauseLimit", "1.00:00:00") // A node at a breakpoint is not evicted.
                 .WithEnvironment("Orleans__Endpoints__AdvertisedIPAddress", "127.0.0.1")
                 .WithEnvironment("DOTNET_ENVIRONMENT", "Development"); // The nodes cannot share a launch profile.
         }

@@ -16,8 +16,9 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
     public TimeSpan? GatewayRefreshPeriod { get; set; }
 
     /// <summary>
-    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
-    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
+    /// For how long a silo may be silent before it is evicted, and its grains move. Up to the default, a crashed silo
+    /// is evicted at once. Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to
+    /// 1 min, or 1 day for development.
     /// </summary>
     public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
@@ -32,8 +33,12 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
         {
             var errors = new ValidateOptionsResultBuilder();
             options.Check(errors, services, needed: services.GetService<INodeSlots>() is null);
-            errors.Within(
-                options.PauseLimit, ProbeSettings.PauseLimitMin, ProbeSettings.PauseLimitMax, nameof(PauseLimit));
+            if (options.PauseLimit != ProbeSettings.PauseLimitOfDevelopment)
+            {
+                errors.Within(
+                    options.PauseLimit, ProbeSettings.PauseLimitMin, ProbeSettings.PauseLimitMax, nameof(PauseLimit));
+            }
+
             if (options.GatewayRefreshPeriod is { } period)
             {
                 errors.Within(

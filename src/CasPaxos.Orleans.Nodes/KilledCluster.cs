@@ -33,9 +33,17 @@ internal sealed partial class KilledCluster(
     private HashSet<(SiloAddress Silo, DateTime Heartbeat)> _seen = [];
     private long _silentSince;
     private long _lookedAt;
+    private Task<bool[]>? _ended;
 
     /// <summary>The silos that are watched and declared dead. By default the active ones.</summary>
     public Func<SiloStatus, bool> Counts { get; init; } = static status => status == SiloStatus.Active;
+
+    /// <summary>For how long silos must be silent unless all of them have ended.</summary>
+    public TimeSpan PauseLimit { get; init; }
+
+    /// <summary>True if the process of a silo is known to have ended, and is not merely cut off.</summary>
+    public Func<SiloAddress, CancellationToken, Task<bool>> HasEndedAsync { get; init; } =
+        static (_, _) => Task.FromResult(false);
 
     /// <summary>True if a process accepts connections at the address of a silo. A paused one does.</summary>
     public static async Task<bool> ListensAsync(SiloAddress silo, CancellationToken cancellationToken)
@@ -70,7 +78,7 @@ internal sealed partial class KilledCluster(
         // A read that took long has waited for a quorum.
         if (!_seen.IsSubsetOf(before) || time.GetElapsedTime(_lookedAt, now) > SiloHeartbeat.Period)
         {
-            _silentSince = now;
+            (_silentSince, _ended) = (now, null);
         }
 
         _lookedAt = now;
@@ -78,9 +86,19 @@ internal sealed partial class KilledCluster(
         {
             // A newer silo may have the address of a killed one. Orleans then declares the older one dead itself.
             var silos = members.Members.Select(static row => row.Item1.SiloAddress).ToList();
-            var listening = await Task.WhenAll(_seen
-                .Where(seen => !silos.Exists(newer => newer.IsSuccessorOf(seen.Silo)))
-                .Select(seen => listensAsync(seen.Silo, cancellationToken)));
+            var unsure = _seen.Select(static seen => seen.Silo)
+                .Where(silo => !silos.Exists(newer => newer.IsSuccessorOf(silo))).ToList();
+            if (time.GetElapsedTime(_silentSince, now) < PauseLimit)
+            {
+                // The answer is taken at a later look, because a long wait would count as a lack of a quorum.
+                _ended ??= Task.WhenAll(unsure.Select(silo => HasEndedAsync(silo, cancellationToken)));
+                if (!_ended.IsCompleted || (await _ended).Contains(false))
+                {
+                    return;
+                }
+            }
+
+            var listening = await Task.WhenAll(unsure.Select(silo => listensAsync(silo, cancellationToken)));
             if (!listening.Contains(true))
             {
                 await DeclareDeadAsync(cancellationToken);

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -19,11 +20,12 @@ internal sealed partial class SiloHeartbeat(
     IClusterMembershipService membership,
     IOptions<ClusterMembershipOptions> options,
     ServiceMembership others,
+    ProbeSettings settings,
     JobRunner jobs,
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
-    public static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan Period = EvictionRules.HeartbeatPeriod;
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
 
@@ -34,7 +36,12 @@ internal sealed partial class SiloHeartbeat(
     private bool _isOwed;
 
     private KilledCluster Killed =>
-        field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger);
+        field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger)
+        {
+            PauseLimit = settings.PauseLimit ?? TimeSpan.Zero,
+            HasEndedAsync = async (silo, stop) =>
+                settings.EvictsOnRefusal && await Ports.RefusesAsync(silo.Endpoint, stop),
+        };
 
     private HeartbeatDemand? Demand =>
         field ??= table is CasPaxosMembershipTable own ? new(own, versions.CallsRoll) : null;

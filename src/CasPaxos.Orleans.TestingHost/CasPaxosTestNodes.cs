@@ -110,6 +110,7 @@ public sealed class CasPaxosTestNodes : IAsyncDisposable
         Array.ForEach(_addresses, address => options.Nodes.Add(address.OriginalString));
         options.ClusterSecrets.Add(_secret);
         options.AllowSharedServer = true;
+        options.PauseLimit = TimeSpan.FromDays(1); // No silo is evicted because a test stands at a breakpoint.
     });
 
     private async Task RestartAsync(Func<Task> stopSilos, Func<Task> deploy)

@@ -5,13 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Failover;
 
 /// <summary>
-/// Evicts a crashed silo without waiting for Orleans' probes. It works only after a connection between silos has ended
-/// or the membership has changed, so it costs a healthy cluster nothing.
+/// Evicts a crashed silo without waiting for the pause limit. It works only after a lifeline was closed or the
+/// membership has changed, so it costs a healthy cluster nothing.
 /// </summary>
-/// <param name="services">Resolved late, because Orleans builds its connections before most services.</param>
-/// <param name="logger">Gets the failures of examinations.</param>
 internal sealed partial class CrashWatch(IServiceProvider services, ILogger<CrashWatch> logger)
-    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    : FailoverTask(ServiceLifecycleStage.Active)
 {
     /// <summary>A call that was sent while the connection broke gets no answer.</summary>
     private const int UnansweredMax = 3;
@@ -19,111 +17,83 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
 
-    private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<SiloAddress, bool> _examined = [];
-    private volatile bool _isStarted;
-    private int _alarms;
 
     private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
+
+    private Lifelines Lifelines => field ??= services.GetRequiredService<Lifelines>();
 
     private ProbeSettings Settings => field ??= services.GetRequiredService<ProbeSettings>();
 
     private IClusterMembershipService Membership => field ??= services.GetRequiredService<IClusterMembershipService>();
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(CrashWatch), ServiceLifecycleStage.Active, StartAsync, _ => _stop.CancelAsync());
-
-    /// <summary>Checks the next silos on the ring. An incoming connection does not tell whose it was.</summary>
-    public void OnConnectionEnded()
+    protected override async Task RunAsync(CancellationToken stop)
     {
-        if (!_isStarted || _stop.IsCancellationRequested || !Settings.EvictsOnRefusal)
+        if (!Settings.Evicts)
         {
             return;
         }
 
-        Interlocked.Increment(ref _alarms);
-        foreach (var silo in Witnesses.FindOthers(SiloStatus.Active).Take(Witnesses.PeersMax))
-        {
-            if (_examined.TryAdd(silo, true))
-            {
-                Start(() => FollowAsync(silo));
-            }
-        }
-    }
-
-    public void Dispose() => _stop.Cancel();
-
-    private static void Start(Func<Task> work)
-    {
-        using var detached = ExecutionContext.SuppressFlow();
-        Task.Run(work).Ignore();
-    }
-
-    private Task StartAsync(CancellationToken cancellationToken)
-    {
-        if (Settings.Applies && Settings.Orleans.LivenessEnabled)
-        {
-            _ = (Witnesses, Membership); // A connection may end while the services are disposed.
-            _isStarted = true;
-            Start(FollowMembershipAsync);
-        }
-
-        return Task.CompletedTask;
-    }
-
-    private async Task FollowMembershipAsync()
-    {
         var nodes = services.GetService<INodeSurvey>();
-        await foreach (var members in Membership.MembershipUpdates.WithCancellation(_stop.Token))
+        Lifelines.Closed += silo => Follow(silo, stop);
+        await foreach (var members in Membership.MembershipUpdates.WithCancellation(stop))
         {
             if (members.Version < Membership.CurrentSnapshot.Version)
             {
                 continue;
             }
 
-            OnConnectionEnded(); // Other silos may now be the next ones.
+            Witnesses.FindOthers(SiloStatus.Active).ToList().ForEach(silo => Follow(silo, stop));
             if (nodes is not null)
             {
-                await TryAsync(() => EvictPredecessorsAsync(nodes));
+                await TryAsync(() => EvictPredecessorsAsync(nodes, stop), stop);
             }
         }
     }
 
-    private async Task EvictPredecessorsAsync(INodeSurvey nodes)
+    private async Task EvictPredecessorsAsync(INodeSurvey nodes, CancellationToken stop)
     {
-        await nodes.TakeAsync(suspect: null, _stop.Token);
+        await nodes.TakeAsync(suspect: null, stop);
         foreach (var silo in Witnesses.FindOthers(SiloStatus.Active).Where(nodes.HasSuccessor))
         {
             // Older silos would not hear of the eviction.
             if (!Witnesses.HasOlderSilos)
             {
-                await EvictAsync(silo, EvictionCause.Successor, []);
+                await EvictAsync(silo, EvictionCause.Successor, [], stop);
             }
         }
     }
 
-    private async Task FollowAsync(SiloAddress silo)
+    private void Follow(SiloAddress silo, CancellationToken stop)
     {
-        var alarms = Volatile.Read(ref _alarms);
+        if (Settings.EvictsOnRefusal && Lifelines.HasClosed(silo) && _examined.TryAdd(silo, true))
+        {
+            FollowAsync(silo, stop).Ignore();
+        }
+    }
+
+    private async Task FollowAsync(SiloAddress silo, CancellationToken stop)
+    {
         try
         {
-            for (var (round, unanswered) = (1, 0); unanswered < UnansweredMax && MayEvict(silo); round++)
+            // The first pause lets the other sockets of the process close too.
+            for (var (round, unanswered) = (1, 0); unanswered++ < UnansweredMax; round++)
             {
-                var finding = await Witnesses.PingAsync(silo, _stop.Token);
-                if (finding == Finding.Refuses)
-                {
-                    unanswered = 0;
-                    await TryAsync(() => TryEvictAsync(silo));
-                }
-
-                await Task.Delay(Pause * round < PauseMax ? Pause * round : PauseMax, _stop.Token);
-                var before = alarms;
-                alarms = Volatile.Read(ref _alarms);
-                unanswered += finding == Finding.Unsure ? 1 : 0;
-                if (finding == Finding.Answers && alarms == before)
+                await Task.Delay(Pause * round < PauseMax ? Pause * round : PauseMax, stop);
+                if (!MayEvict(silo))
                 {
                     return;
                 }
+
+                await TryAsync(
+                    async () =>
+                    {
+                        if (await ExamineAsync(silo, stop))
+                        {
+                            unanswered = 0;
+                        }
+                    },
+                    stop);
             }
         }
         finally
@@ -132,57 +102,48 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         }
     }
 
-    private bool MayEvict(SiloAddress silo) =>
-        Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Witnesses.AreAllGuarded;
+    private bool MayEvict(SiloAddress silo) => Lifelines.HasClosed(silo)
+        && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Witnesses.AreAllGuarded;
 
-    private async Task TryEvictAsync(SiloAddress silo)
+    /// <summary>Evicts the silo if the witnesses agree. Returns true if any of them is refused.</summary>
+    private async Task<bool> ExamineAsync(SiloAddress silo, CancellationToken stop)
     {
-        var testimonies = await Witnesses.HearAsync(silo, _stop.Token);
-        var cause = WitnessRules.Judge(testimonies, Settings.Orleans.NumVotesForDeathDeclaration, Witnesses.Now);
-        var answersRoll = services.GetRequiredService<ServiceMembership>().HeartbeatPeriod * 3
-            <= EvictionRules.RollCallTime;
-        if (cause == EvictionCause.Witnesses || (cause == EvictionCause.RollCall && answersRoll))
+        var testimonies = await Witnesses.HearAsync(silo, stop);
+        if (testimonies.Exists(static one => one.Finding == Finding.Answers))
         {
-            await EvictAsync(silo, cause.Value, testimonies);
+            Lifelines.ForgetClose(silo);
+        }
+
+        if (WitnessRules.Judge(testimonies, Settings.Orleans.NumVotesForDeathDeclaration, Witnesses.Now) is { } cause)
+        {
+            await EvictAsync(silo, cause, testimonies, stop);
+        }
+
+        return testimonies.Exists(static one => one.Finding == Finding.Refuses);
+    }
+
+    private async Task EvictAsync(
+        SiloAddress silo, EvictionCause cause, List<Testimony> testimonies, CancellationToken stop)
+    {
+        var evictor = services.GetRequiredService<Evictor>();
+        if (await evictor.TryEvictAsync(silo, cause, testimonies, survey: null, stop) is { } version)
+        {
+            await Witnesses.AnnounceAsync([silo], version, stop);
         }
     }
 
-    /// <summary>
-    /// Writes the row itself. Orleans' <c>TryKill</c> only queues a request, behind pauses of up to a minute, and the
-    /// evidence would be stale by then.
-    /// </summary>
-    private async Task EvictAsync(SiloAddress silo, EvictionCause cause, List<Testimony> testimonies)
-    {
-        var read = await services.GetRequiredService<CasPaxosMembershipTable>().ReadRowAsync(silo, _stop.Token);
-        if (read.Members is not [({ Status: SiloStatus.Active } entry, var etag)])
-        {
-            await Membership.Refresh(new MembershipVersion(read.Version.Version), _stop.Token);
-            return;
-        }
-
-        var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        var eviction = Eviction.Declare(entry, etag, read.Version, cause, self, DateTime.UtcNow) with
-        {
-            Testimonies = testimonies,
-        };
-        if (await services.GetRequiredService<EvictionGuard>().TryEvictAsync(eviction, _stop.Token))
-        {
-            await Witnesses.AnnounceAsync(silo, eviction.Version.Version, _stop.Token);
-        }
-    }
-
-    private async Task TryAsync(Func<Task> work)
+    private async Task TryAsync(Func<Task> work, CancellationToken stop)
     {
         try
         {
             await work();
         }
-        catch (Exception failure) when (!_stop.IsCancellationRequested)
+        catch (Exception failure) when (!stop.IsCancellationRequested)
         {
             LogFailed(failure);
         }
     }
 
-    [LoggerMessage(3032, LogLevel.Debug, "A silo could not be examined. Orleans' probes still watch it.")]
+    [LoggerMessage(3032, LogLevel.Debug, "A silo could not be examined. It is still evicted if it stays silent.")]
     private partial void LogFailed(Exception failure);
 }

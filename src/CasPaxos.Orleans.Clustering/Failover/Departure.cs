@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.Failover;
 /// Orleans keeps the cached addresses of a stopping silo's grains, so calls go there until its last moment. It rejects
 /// the last ones. And at its end, callers fail the calls that it has forwarded, although these still run elsewhere.
 /// </remarks>
-internal sealed partial class Departure(IServiceProvider services, ILogger<Departure> logger)
+internal sealed partial class Departure(IServiceProvider services, LoadedOrleans orleans, ILogger<Departure> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
@@ -24,21 +24,26 @@ internal sealed partial class Departure(IServiceProvider services, ILogger<Depar
     /// <summary>Stops this silo's calls to one that is leaving, and waits for those that it has sent.</summary>
     public async Task ReleaseAsync(SiloAddress leaving)
     {
-        var began = Witnesses.Now;
+        var (began, seesCalls) = (Witnesses.Now, OrleansHooks.Fits(orleans, Calls.Client));
         do
         {
-            Forget(leaving, Read(Calls.Directory, Calls.DirectoryCache));
-            Forget(leaving, Read(Calls.Locator, Calls.LocatorCache));
+            Forget(leaving, Calls.Directory, Calls.DirectoryCache);
+            Forget(leaving, Calls.Locator, Calls.LocatorCache);
 
             // The calls of clients pass through this silo without a trace, and need a moment too.
             await Task.Delay(LookAgain);
         }
-        while (WaitsFor(leaving) && Witnesses.Now - began < WaitMax);
+        while (seesCalls && WaitsFor(leaving) && Witnesses.Now - began < WaitMax);
     }
 
-    private static void Forget(SiloAddress silo, object? found)
+    private void Forget(SiloAddress silo, string service, string member)
     {
-        var cache = (IGrainDirectoryCache)found!;
+        if (!OrleansHooks.Fits(orleans, service))
+        {
+            return;
+        }
+
+        var cache = (IGrainDirectoryCache)Read(service, member)!;
         foreach (var (address, _) in cache.KeyValues.Where(entry => silo.Equals(entry.ActivationAddress.SiloAddress)))
         {
             cache.Remove(address);

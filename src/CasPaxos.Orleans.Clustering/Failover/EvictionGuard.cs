@@ -5,6 +5,9 @@ internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion
 {
     public IReadOnlyList<Testimony> Testimonies { get; init; } = [];
 
+    /// <summary>A survey of the last moments, if the caller has one. Many evictions can then share it.</summary>
+    public SlotSurvey? Survey { get; init; }
+
     public SiloAddress Silo => Entry.SiloAddress;
 
     /// <summary>Marks the entry of a row as dead, as the next change of the table that it was read from.</summary>
@@ -28,6 +31,7 @@ internal sealed class EvictionGuard(
     CasPaxosMembershipTable table,
     Witnesses witnesses,
     SuspectWatch suspects,
+    Lifelines lifelines,
     EvictionReports reports,
     ProbeSettings settings,
     ServiceMembership service,
@@ -39,18 +43,13 @@ internal sealed class EvictionGuard(
     {
         // If this table is newer than the caller's, the write fails. So no other eviction is overlooked.
         var record = await table.ReadRecordAsync(cancellationToken);
-        if (record?.Find(eviction.Silo) is not { } row || record.Version >= eviction.Version.Version)
+        if (record?.Find(eviction.Silo) is not { } row || record.Version >= eviction.Version.Version
+            || record.Find(self.SiloAddress)?.Status == SiloStatus.Dead)
         {
             return false;
         }
 
         var facts = await GatherAsync(eviction, record, row, cancellationToken);
-        if (!facts.PortRefuses && EvictionRules.FindObstacle(facts) is not null
-            && EvictionRules.FindObstacle(facts with { PortRefuses = true }) is null)
-        {
-            facts = facts with { PortRefuses = await Ports.RefusesAsync(eviction.Silo.Endpoint, cancellationToken) };
-        }
-
         if (EvictionRules.FindObstacle(facts) is { } obstacle)
         {
             suspects.Keep(eviction, facts, obstacle);
@@ -97,22 +96,28 @@ internal sealed class EvictionGuard(
         }
 
         // A vote may have waited for a quorum until the suspect was back.
-        var ping = cause == EvictionCause.Votes && row.Status == SiloStatus.Active && witnesses.HasGuard(silo) == true
-            ? witnesses.PingAsync(silo, cancellationToken)
-            : Task.FromResult(Finding.Unsure);
+        var answers = cause == EvictionCause.Votes
+            ? witnesses.AnswersAsync(silo, cancellationToken)
+            : Task.FromResult(lifelines.Hears(silo));
 
         // A joining silo never gets the manifests of dead ones.
         var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
         var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
         return facts with
         {
-            Survey = nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken),
-            AnswersCalls = await ping == Finding.Answers,
-            PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall,
+            Survey = eviction.Survey
+                ?? (nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken)),
+            Answers = await answers,
+            PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall || suspects.Of(silo).Refuses,
+
+            // In development, no firewall is in the way, and the test host's silos have no sockets for lifelines.
+            HasClosed = settings.IsExplicit || (settings.IsDevelopment && !lifelines.DeniesCrash(silo))
+                || (settings.EvictsOnRefusal && lifelines.HasClosed(silo)),
+            PauseLimit = settings.PauseLimit,
             HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
             IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter,
-            Observed = suspects.WatchTimeOf(silo),
-            HeartbeatPeriod = service.HeartbeatPeriod,
+            Observed = suspects.Of(silo).ObservedAt(Witnesses.Now),
+            HeartbeatPeriod = witnesses.IsCurrent(silo) ? EvictionRules.HeartbeatPeriod : service.HeartbeatPeriod,
             Patience = settings.Patience,
         };
     }

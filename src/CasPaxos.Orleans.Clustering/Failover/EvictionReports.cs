@@ -36,6 +36,7 @@ internal sealed partial class EvictionReports(
             EvictionCause.Witnesses or EvictionCause.RollCall => $"Its ports refuse connections from {witnesses}.",
             EvictionCause.Successor => "A new process has its address or its store.",
             EvictionCause.Restart => "No active silo writes heartbeats or accepts connections.",
+            EvictionCause.Silence => "It answers on no connection, and writes no heartbeats.",
             _ => throw new UnreachableException(),
         };
         return facts.Observed.Silence > TimeSpan.Zero
@@ -45,7 +46,9 @@ internal sealed partial class EvictionReports(
 
     private static string Describe(EvictionObstacle obstacle) => obstacle switch
     {
-        EvictionObstacle.Answers => "But it has just answered.",
+        EvictionObstacle.Answers =>
+            "But it shows life. If its grains stay unavailable, check the network between the silos, or restart it.",
+        EvictionObstacle.PauseLimit => "But it may still come back within PauseLimit.",
         EvictionObstacle.Quorum =>
             "But its team has no quorum without its node, so it stays while it may be alive. Bring the team's other " +
             "nodes back.",

@@ -34,24 +34,26 @@ internal static class FailoverHosting
         services.AddSingleton<IOptionsFactory<ClusterMembershipOptions>>(
             static provider => provider.GetRequiredService<ProbeSettings>());
         services.AddSingleton<EvictionHistory>().AddSingleton<EvictionReports>().AddSingleton<EvictionGuard>();
-        services.AddSingleton<SuspectWatch>().AddSingleton<Witnesses>().AddSingleton<CrashWatch>();
+        services.AddSingleton<SuspectWatch>().AddSingleton<Witnesses>().AddSingleton<Evictor>();
         services.AddGrainService<WitnessService>();
         services.AddSingleton<IGrainPropertiesProvider, Witnesses.Label>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            static provider => provider.GetRequiredService<CrashWatch>());
+        services.AddParticipant<Lifelines>().AddParticipant<Pulses>().AddParticipant<RollCallAnswers>();
+        services.AddParticipant<CrashWatch>().AddParticipant<SilenceWatch>().AddParticipant<Departure>();
+        services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<ProbeSettings>().AddTo);
         services.AddSingleton(provider =>
             ActivatorUtilities.CreateInstance<StartWarnings>(provider, services.Any(StartWarnings.AddsTransactions)));
         services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<StartWarnings>().AddTo);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<StartWarnings>());
-        services.AddSingleton<Departure>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            static provider => provider.GetRequiredService<Departure>());
-        services.Configure<SiloConnectionOptions>(static connections =>
-        {
-            connections.ConfigureSiloInboundConnection(Watch);
-            connections.ConfigureSiloOutboundConnection(Watch);
-        });
+
+        // Before TLS and the handshake, which would take a lifeline for an intruder.
+        services.AddDefault<SiloConnectionOptions>(
+            static connections => connections.ConfigureSiloInboundConnection(AcceptLifelines));
     }
+
+    private static IServiceCollection AddParticipant<T>(this IServiceCollection services)
+        where T : class, ILifecycleParticipant<ISiloLifecycle> => services.AddSingleton<T>()
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<T>());
 
     private static CasPaxosMembershipTable GetTable(IServiceProvider services) =>
         services.GetRequiredService<CasPaxosMembershipTable>();
@@ -61,19 +63,9 @@ internal static class FailoverHosting
         where TOptions : class => services.Insert(
         0, ServiceDescriptor.Singleton<IConfigureOptions<TOptions>>(new ConfigureOptions<TOptions>(configure)));
 
-    private static void Watch(IConnectionBuilder connections)
+    private static void AcceptLifelines(IConnectionBuilder connections)
     {
-        var watch = connections.ApplicationServices.GetRequiredService<CrashWatch>();
-        connections.Use(next => async connection =>
-        {
-            try
-            {
-                await next(connection);
-            }
-            finally
-            {
-                watch.OnConnectionEnded();
-            }
-        });
+        var lifelines = connections.ApplicationServices.GetRequiredService<Lifelines>();
+        connections.Use(next => connection => lifelines.AcceptAsync(connection, next));
     }
 }

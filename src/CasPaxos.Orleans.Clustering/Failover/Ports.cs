@@ -7,9 +7,26 @@ namespace CasPaxos.Orleans.Failover;
 internal static class Ports
 {
     /// <summary>Windows reports a refusal only after two seconds.</summary>
-    private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(OperatingSystem.IsWindows() ? 3 : 1);
+    public static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(3);
 
-    public static async Task<bool> RefusesAsync(EndPoint port, CancellationToken cancellationToken)
+    public static async Task<bool> RefusesAsync(EndPoint port, CancellationToken cancellationToken) =>
+        await VisitAsync(port, static (_, _) => Task.FromResult(Finding.Unsure), cancellationToken) == Finding.Refuses;
+
+    /// <summary>Asks whether this very silo runs. The kernel also accepts for a frozen one, or a stranger.</summary>
+    public static Task<Finding> KnockAsync(SiloAddress silo) => VisitAsync(
+        silo.Endpoint,
+        async (socket, limit) =>
+        {
+            await using var stream = new NetworkStream(socket);
+            await stream.WriteAsync(Greeting.KnockFor(silo).Encode(), limit);
+            var answer = new byte[Greeting.Answer.Length];
+            await stream.ReadExactlyAsync(answer, limit);
+            return Greeting.Answer.SequenceEqual(answer) ? Finding.Answers : Finding.Unsure;
+        },
+        CancellationToken.None);
+
+    private static async Task<Finding> VisitAsync(
+        EndPoint port, Func<Socket, CancellationToken, Task<Finding>> talk, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(ConnectMax);
@@ -17,15 +34,16 @@ internal static class Ports
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(port, limit.Token);
-            return false;
+            return await talk(socket, limit.Token);
         }
         catch (SocketException failure)
         {
-            return failure.SocketErrorCode == SocketError.ConnectionRefused;
+            return failure.SocketErrorCode == SocketError.ConnectionRefused ? Finding.Refuses : Finding.Unsure;
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception failure) when (
+            failure is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            return false;
+            return Finding.Unsure;
         }
     }
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
@@ -14,9 +15,12 @@ internal sealed class ProbeSettings(
     IEnumerable<IPostConfigureOptions<ClusterMembershipOptions>> laterSetups,
     IEnumerable<IValidateOptions<ClusterMembershipOptions>> validations) : IOptionsFactory<ClusterMembershipOptions>
 {
-    public static readonly TimeSpan PauseLimitDefault = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan PauseLimitDefault = EvictionRules.PauseLimitDefault;
     public static readonly TimeSpan PauseLimitMin = TimeSpan.FromSeconds(9);
     public static readonly TimeSpan PauseLimitMax = TimeSpan.FromSeconds(60);
+
+    /// <summary>The one limit above the range. It outlasts a breakpoint, and all else stays at the default.</summary>
+    public static readonly TimeSpan PauseLimitOfDevelopment = TimeSpan.FromDays(1);
 
     private static readonly ClusterMembershipOptions Stock = new();
 
@@ -31,8 +35,16 @@ internal sealed class ProbeSettings(
     public bool IsExplicit => _isExplicit ??=
         ProbesOf(new MarkedFactory(setups, laterSetups).Create(Options.DefaultName)) != ProbesOf(Mark());
 
-    /// <summary>Longer probes say that this network refuses connections to living silos.</summary>
-    public bool EvictsOnRefusal => applies && Orleans.LivenessEnabled
+    /// <summary>False if this silo leaves the others alone.</summary>
+    public bool Evicts => applies && Orleans.LivenessEnabled;
+
+    /// <inheritdoc cref="EvictionCase.PauseLimit"/>
+    public TimeSpan? PauseLimit => IsExplicit ? null : clustering.Value.PauseLimit;
+
+    public bool IsDevelopment => PauseLimit == PauseLimitOfDevelopment;
+
+    /// <summary>A raised limit or longer probes ask for patience. A proxy that restarts looks like a crash.</summary>
+    public bool EvictsOnRefusal => Evicts && (IsExplicit || BaseOf(clustering.Value.PauseLimit) <= PauseLimitDefault)
         && Orleans.ProbeTimeout <= Stock.ProbeTimeout && Orleans.MinProbeTimeout <= Stock.MinProbeTimeout
         && Orleans.MaxProbeTimeout <= Stock.MaxProbeTimeout
         && Orleans.NumMissedProbesLimit <= Stock.NumMissedProbesLimit;
@@ -45,7 +57,13 @@ internal sealed class ProbeSettings(
 
     /// <summary>Above 20 s, taking over a lock would not fit into Orleans' timeout for an activation.</summary>
     public static TimeSpan SessionDurationFor(TimeSpan pauseLimit) =>
-        Clamp(pauseLimit, PauseLimitMin, TimeSpan.FromSeconds(30)) * 2 / 3;
+        Clamp(BaseOf(pauseLimit), PauseLimitMin, TimeSpan.FromSeconds(30)) * 2 / 3;
+
+    /// <summary>Shows the limit of development to <c>caspaxos check production</c>.</summary>
+    public SiloSetup AddTo(SiloSetup setup) => !IsDevelopment ? setup : setup with
+    {
+        Warnings = [.. setup.Warnings, "PauseLimit is 1 day, so a lost machine is not evicted. Choose 9 to 60 s."],
+    };
 
     public ClusterMembershipOptions Create(string name)
     {
@@ -54,7 +72,7 @@ internal sealed class ProbeSettings(
         {
             // Orleans does not vote while a connection has received anything within this many longest probes. An
             // invalid limit is reported with the other settings.
-            var limit = Clamp(clustering.Value.PauseLimit, PauseLimitMin, PauseLimitMax);
+            var limit = Clamp(BaseOf(clustering.Value.PauseLimit), PauseLimitMin, PauseLimitMax);
             options.MaxProbeTimeout = limit / options.NumMissedProbesLimit;
             options.ProbeTimeout = Clamp(options.MaxProbeTimeout, TimeSpan.Zero, Stock.ProbeTimeout);
             options.MinProbeTimeout = options.ProbeTimeout / 2;
@@ -62,6 +80,8 @@ internal sealed class ProbeSettings(
 
         return options;
     }
+
+    private static TimeSpan BaseOf(TimeSpan limit) => limit == PauseLimitOfDevelopment ? PauseLimitDefault : limit;
 
     private static TimeSpan Clamp(TimeSpan time, TimeSpan least, TimeSpan most) =>
         new(Math.Clamp(time.Ticks, least.Ticks, most.Ticks));

@@ -22,6 +22,14 @@ internal interface IWitnessService : IGrainService
     /// <inheritdoc cref="Departure.ReleaseAsync"/>
     [Alias("Release")]
     Task ReleaseAsync(SiloAddress leaving);
+
+    /// <summary>Returns the token for the lifeline of a silo. Only a silo that announces lifelines has this.</summary>
+    [Alias("Expect")]
+    Task<Guid> ExpectAsync(SiloAddress silo);
+
+    /// <summary>Returns the suspects that answer this silo. Only a silo that announces lifelines has this.</summary>
+    [Alias("FindLiving")]
+    Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects);
 }
 
 /// <summary>A grain service needs no directory, and answers while its silo is still joining.</summary>
@@ -41,6 +49,12 @@ internal sealed class WitnessService(GrainId id, Silo silo, ILoggerFactory logge
 
     public Task ReleaseAsync(SiloAddress leaving) =>
         Task.Run(() => services.GetRequiredService<Departure>().ReleaseAsync(leaving));
+
+    public Task<Guid> ExpectAsync(SiloAddress silo) =>
+        Task.FromResult(services.GetRequiredService<Lifelines>().Expect(silo));
+
+    public Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects) =>
+        Task.Run(() => services.GetRequiredService<Witnesses>().FindLivingAsync(suspects));
 
     public Task Invoke(IIncomingGrainCallContext context) =>
         context.SourceId is { } caller && (!caller.IsClient()

@@ -14,11 +14,16 @@ internal sealed class Witnesses(
     IClusterMembershipService membership,
     IClusterManifestProvider manifests,
     ILocalSiloDetails self,
+    Lifelines lifelines,
     INodeSurvey? nodes = null) : GrainServiceClient<IWitnessService>(services)
 {
     public const int PeersMax = 10;
 
-    private const string Property = "caspaxos.eviction-guard";
+    /// <summary>How many others are asked in one round whether a suspect answers them.</summary>
+    private const int RelaysMax = 2;
+
+    private const string GuardProperty = "caspaxos.eviction-guard";
+    private const string LifelineProperty = "caspaxos.lifeline";
 
     private static readonly TimeSpan PingMax = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan SecondLook = TimeSpan.FromMilliseconds(300);
@@ -34,8 +39,14 @@ internal sealed class Witnesses(
     public bool AreAllGuarded => FindOthers(SiloStatus.Active).All(silo => HasGuard(silo) == true);
 
     /// <summary>Returns null until the manifest of the silo has arrived.</summary>
-    public bool? HasGuard(SiloAddress silo) => manifests.Current.Silos.GetValueOrDefault(silo)?.Grains.Values
-        .Any(static grain => grain.Properties.ContainsKey(Property));
+    public bool? HasGuard(SiloAddress silo) => Announces(silo, GuardProperty);
+
+    /// <inheritdoc cref="HasGuard"/>
+    public bool? HasLifelines(SiloAddress silo) => Announces(silo, LifelineProperty);
+
+    /// <summary>True if a silo answers knocks and roll calls. Only active silos have manifests.</summary>
+    public bool IsCurrent(SiloAddress silo) =>
+        HasLifelines(silo) ?? FindOthers(SiloStatus.Active).All(other => HasLifelines(other) != false);
 
     /// <summary>Returns other silos, beginning after this one, so that each is among the first of some.</summary>
     public IEnumerable<SiloAddress> FindOthers(params SiloStatus[] states) =>
@@ -46,15 +57,57 @@ internal sealed class Witnesses(
         select silo;
 
     /// <summary>Calls a silo through Orleans. A refusal means that no connection is open, and none opens.</summary>
-    public async Task<Finding> PingAsync(SiloAddress silo, CancellationToken cancellationToken)
+    public async Task<Finding> CallAsync(SiloAddress silo)
     {
-        var call = GetGrainService(silo).PingAsync();
-        call.Ignore();
-        await call.WaitAsync(PingMax, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return call.IsCompletedSuccessfully ? Finding.Answers
-            : LacksConnection(call.Exception?.InnerException) ? Finding.Refuses
-            : Finding.Unsure;
+        try
+        {
+            await GetGrainService(silo).PingAsync();
+            return Finding.Answers;
+        }
+        catch (Exception failure)
+        {
+            return LacksConnection(failure) ? Finding.Refuses : Finding.Unsure;
+        }
     }
+
+    /// <summary>The same, but it waits only briefly.</summary>
+    public Task<Finding> PingAsync(SiloAddress silo, CancellationToken cancellationToken) =>
+        SoonAsync(CallAsync(silo), cancellationToken);
+
+    /// <summary>Asks on a new connection, since TCP can keep an old one silent long after an outage.</summary>
+    public async Task<Finding> KnockAsync(SiloAddress silo) => IsCurrent(silo) ? await Ports.KnockAsync(silo)
+        : await Ports.RefusesAsync(silo.Endpoint, CancellationToken.None) ? Finding.Refuses
+        : Finding.Unsure;
+
+    /// <summary>True if a silo answers at once in any way.</summary>
+    public async Task<bool> AnswersAsync(SiloAddress silo, CancellationToken cancellationToken)
+    {
+        if (lifelines.Hears(silo) || HasGuard(silo) == false)
+        {
+            return lifelines.Hears(silo);
+        }
+
+        var findings = await Task.WhenAll(
+            PingAsync(silo, cancellationToken), SoonAsync(KnockAsync(silo), cancellationToken));
+        return findings.Contains(Finding.Answers);
+    }
+
+    /// <summary>Returns the suspects of another silo that answer this one.</summary>
+    public async Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects)
+    {
+        var answers = await Task.WhenAll(suspects.Select(async silo => lifelines.Hears(silo)
+            || (membership.CurrentSnapshot.Members.ContainsKey(silo)
+                && await SoonAsync(KnockAsync(silo), CancellationToken.None) == Finding.Answers)));
+        return [.. suspects.Where((_, place) => answers[place])];
+    }
+
+    /// <summary>Asks a few other silos which of the suspects answer them.</summary>
+    public IEnumerable<Task<SiloAddress[]>> AskAround(SiloAddress[] suspects) => FindOthers(SiloStatus.Active)
+        .Except(suspects).Where(silo => HasLifelines(silo) == true).Shuffle().Take(RelaysMax)
+        .Select(async silo => await GetGrainService(silo).FindLivingAsync(suspects));
+
+    /// <summary>Returns the token with which this silo opens its lifeline to another.</summary>
+    public Task<Guid> FetchTokenAsync(SiloAddress watcher) => GetGrainService(watcher).ExpectAsync(self.SiloAddress);
 
     /// <summary>Gives the testimony of this silo.</summary>
     public async Task<Finding> ExamineAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
@@ -88,12 +141,12 @@ internal sealed class Witnesses(
             Now);
     }
 
-    /// <summary>Tells all silos of an eviction. Orleans gossips only the changes that it has made itself.</summary>
-    public async Task AnnounceAsync(SiloAddress evicted, long version, CancellationToken cancellationToken)
+    /// <summary>Tells all silos of evictions. Orleans gossips only the changes that it has made itself.</summary>
+    public async Task AnnounceAsync(IEnumerable<SiloAddress> evicted, long version, CancellationToken cancellationToken)
     {
-        foreach (var silo in FindOthers(SiloStatus.Active, SiloStatus.Joining, SiloStatus.ShuttingDown))
+        foreach (var silo in FindOthers(SiloStatus.Active, SiloStatus.Joining, SiloStatus.ShuttingDown).Except(evicted))
         {
-            if (!silo.Equals(evicted) && HasGuard(silo) != false)
+            if (HasGuard(silo) != false)
             {
                 GetGrainService(silo).RefreshAsync(version).Ignore();
             }
@@ -113,6 +166,13 @@ internal sealed class Witnesses(
         || (failure is OrleansMessageRejectionException
             && failure.Message.Contains(nameof(ConnectionFailedException), StringComparison.Ordinal));
 
+    private static async Task<Finding> SoonAsync(Task<Finding> question, CancellationToken cancellationToken)
+    {
+        await ((Task)question).WaitAsync(PingMax, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return question.IsCompletedSuccessfully ? await question : Finding.Unsure;
+    }
+
     private async Task<Finding> LookAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
     {
         // A witness that cannot read the membership may itself be the one that is cut off.
@@ -121,18 +181,34 @@ internal sealed class Witnesses(
             return Finding.Unsure;
         }
 
-        var call = await PingAsync(suspect, cancellationToken);
-        if (call != Finding.Refuses)
+        // All at once, because Windows takes two seconds for each refusal.
+        var (call, ports) = (CallAsync(suspect), PortsRefuseAsync(suspect, slot, cancellationToken));
+        ports.Ignore();
+        if (await Task.WhenAny(call, ports) == call && await call == Finding.Answers)
         {
-            return call;
+            return Finding.Answers;
         }
 
-        var refuses = settings.EvictsOnRefusal
-            && await Ports.RefusesAsync(suspect.Endpoint, cancellationToken)
-            && (slot is not { } number || nodes?.FindAddress(number) is not { } node
-                || await Ports.RefusesAsync(new DnsEndPoint(node.IdnHost, node.Port), cancellationToken));
-        return refuses ? Finding.Refuses : Finding.Unsure;
+        var refuse = await ports;
+        var finding = await SoonAsync(call, cancellationToken);
+        return finding == Finding.Refuses && !refuse ? Finding.Unsure : finding;
     }
+
+    private async Task<bool> PortsRefuseAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
+    {
+        if (!settings.EvictsOnRefusal || lifelines.DeniesCrash(suspect))
+        {
+            return false;
+        }
+
+        EndPoint[] ports = slot is { } number && nodes?.FindAddress(number) is { } node
+            ? [suspect.Endpoint, new DnsEndPoint(node.IdnHost, node.Port)]
+            : [suspect.Endpoint];
+        return !(await Task.WhenAll(ports.Select(port => Ports.RefusesAsync(port, cancellationToken)))).Contains(false);
+    }
+
+    private bool? Announces(SiloAddress silo, string property) => manifests.Current.Silos.GetValueOrDefault(silo)
+        ?.Grains.Values.Any(grain => grain.Properties.ContainsKey(property));
 
     /// <summary>Announces the guard in the manifest, at a grain that every silo has.</summary>
     internal sealed class Label : IGrainPropertiesProvider
@@ -141,7 +217,7 @@ internal sealed class Witnesses(
         {
             if (grainClass.IsAssignableTo(typeof(IManagementGrain)))
             {
-                properties[Property] = "true";
+                properties[GuardProperty] = properties[LifelineProperty] = "true";
             }
         }
     }

@@ -7,7 +7,8 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// Stops the start of a silo if the loaded Orleans differs from <see cref="OrleansInternals"/>. Most differences would
-/// otherwise be silent: a filter that waits for a call with an old name just never runs.
+/// otherwise be silent: a filter that waits for a call with an old name just never runs. A hook that
+/// only makes things faster or smoother gets a warning instead, and is not used.
 /// </summary>
 internal sealed partial class OrleansCheck(LoadedOrleans orleans, ILogger<OrleansCheck> logger)
     : IConfigurationValidator
@@ -25,14 +26,18 @@ internal sealed partial class OrleansCheck(LoadedOrleans orleans, ILogger<Orlean
     /// <exception cref="OrleansConfigurationException">An assumption does not hold.</exception>
     public void ValidateConfiguration()
     {
-        var broken = OrleansAssumptions.All.Where(IsBroken)
-            .Select(static one => $"{one.Type}, which it needs to {one.Purpose}").ToList();
-        if (broken.Count > 0)
+        var (skipped, broken) = (Describe(OrleansHooks.Optional), Describe(OrleansHooks.Required));
+        if (broken is not "")
         {
             throw new OrleansConfigurationException(
                 $"CasPaxos.Orleans cannot run on Orleans {orleans.Version}, because internal types of Orleans are " +
-                $"missing or have changed: {string.Join("; ", broken)}. Use version {Tested} of all packages of " +
-                "Orleans, or a newer CasPaxos.Orleans.");
+                $"missing or have changed: {broken}. Use version {Tested} of all packages of Orleans, or a newer " +
+                "CasPaxos.Orleans.");
+        }
+
+        if (skipped is not "")
+        {
+            LogSkipped(orleans.Version, skipped, Tested);
         }
 
         if (MinorOf(orleans.Version) != Tested)
@@ -43,18 +48,16 @@ internal sealed partial class OrleansCheck(LoadedOrleans orleans, ILogger<Orlean
 
     private static string MinorOf(string version) => string.Join('.', version.Split('.').Take(2));
 
-    private bool IsBroken(OrleansAssumption assumption)
-    {
-        try
-        {
-            return orleans.Has(assumption.OnlyWith ?? assumption.Assembly) && orleans.Has(assumption.Assembly)
-                && !(orleans.Find(assumption.Assembly, assumption.Type) is { } type && assumption.Holds(type));
-        }
-        catch (Exception)
-        {
-            return true; // Reflection has many ways to say that a member is not what it was.
-        }
-    }
+    private string Describe(IEnumerable<OrleansAssumption> assumptions) => string.Join(
+        "; ",
+        from one in assumptions
+        where OrleansHooks.IsBroken(orleans, one)
+        select $"{one.Type}, which it needs to {one.Purpose}");
+
+    [LoggerMessage(4874, LogLevel.Warning,
+        "Internal types of Orleans {Loaded} are missing or have changed, and CasPaxos.Orleans does without them: " +
+        "{Hooks}. No data is at risk. Use version {Tested} of Orleans, or a newer CasPaxos.Orleans.")]
+    private partial void LogSkipped(string loaded, string hooks, string tested);
 
     [LoggerMessage(4895, LogLevel.Warning,
         "This silo runs Orleans {Loaded}, but CasPaxos.Orleans was tested only with {Tested}. Its streams, journals " +

@@ -30,6 +30,7 @@ public sealed class AspireTests : IDisposable
         Assert.Equal(isLocal, cluster.Resource.HasAnnotationOfType<ResourceSnapshotAnnotation>());
         Assert.Equal(isLocal, node.ContainsKey("AllowSharedServer"));
         Assert.Equal(isLocal, node.ContainsKey("AllowAnyFileSystem"));
+        Assert.Equal(isLocal ? "1.00:00:00" : null, node.GetValueOrDefault("PauseLimit"));
         Assert.Equal(isLocal, node["DataDirectory"] is string);
         Assert.Same(cluster.Resource.ClusterSecret, node["ClusterSecrets__0"]);
         Assert.Equal(

@@ -12,7 +12,7 @@ public sealed class KilledClusterTests
     private readonly MemoryMembership _table = new();
     private readonly HashSet<int> _listening = [];
     private readonly MembershipEntry[] _old;
-    private readonly KilledCluster _killed;
+    private KilledCluster _killed;
 
     public KilledClusterTests()
     {
@@ -31,6 +31,25 @@ public sealed class KilledClusterTests
     public async Task Silos_that_are_all_silent_are_dead_after_nine_seconds_and_not_before()
     {
         await LookAsync(seconds: 9);
+        Assert.Equal(0, Dead);
+
+        await LookAsync(seconds: 1);
+        Assert.Equal(2, Dead);
+    }
+
+    [Theory]
+    [InlineData(true, 10)]
+    [InlineData(false, 36)]
+    public async Task Silos_that_may_only_be_cut_off_stay_for_the_pause_limit(bool haveEnded, int seconds)
+    {
+        var self = _table.Add(port: 4, SiloStatus.Joining).SiloAddress;
+        _killed = new KilledCluster(_table, self, static (_, _) => Task.FromResult(false), _time, NullLogger.Instance)
+        {
+            PauseLimit = TimeSpan.FromSeconds(35),
+            HasEndedAsync = (silo, _) => Task.FromResult(haveEnded || silo.Endpoint.Port == 1),
+        };
+
+        await LookAsync(seconds - 1);
         Assert.Equal(0, Dead);
 
         await LookAsync(seconds: 1);

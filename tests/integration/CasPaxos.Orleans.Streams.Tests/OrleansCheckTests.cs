@@ -26,15 +26,16 @@ public sealed class OrleansCheckTests
 
         // Only the tests of that package have Orleans' ADO.NET storage. Their silos check it.
         Assert.All(
-            OrleansAssumptions.All.Where(static one => one.Type != OrleansInternals.AdoNetStorage),
+            OrleansHooks.Required.Concat(OrleansHooks.Optional)
+                .Where(static one => one.Type != OrleansInternals.AdoNetStorage),
             one => Assert.True(one.Holds(loaded.Find(one.Assembly, one.Type)!), one.Type));
         Assert.StartsWith($"{OrleansCheck.Tested}.", loaded.Version, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Every_assumption_fails_if_its_type_is_gone_or_is_another()
+    public void Every_required_assumption_fails_if_its_type_is_gone_or_is_another()
     {
-        foreach (var assumption in OrleansAssumptions.All)
+        foreach (var assumption in OrleansHooks.Required)
         {
             foreach (var other in (Type?[])[null, typeof(int)])
             {
@@ -46,6 +47,23 @@ public sealed class OrleansCheckTests
                 Assert.Contains($"{assumption.Type}, which it needs to", failure.Message, StringComparison.Ordinal);
             }
         }
+    }
+
+    [Fact]
+    public void A_hook_that_only_makes_things_smoother_warns_and_steps_aside()
+    {
+        Assert.Contains(OrleansHooks.Optional, static one => one.Type == OrleansInternals.Calls.Client);
+        Assert.All(OrleansHooks.Optional, static hook =>
+        {
+            using var events = new RecordingLogger<OrleansCheck>();
+            var orleans = new OtherOrleans(hook.Type, typeof(int));
+
+            new OrleansCheck(orleans, events).ValidateConfiguration();
+
+            Assert.Equal([4874, 4895], events.Ids);
+            Assert.Contains(hook.Type, events.Messages.First(), StringComparison.Ordinal);
+            Assert.False(OrleansHooks.Fits(orleans, hook.Type));
+        });
     }
 
     [Fact]

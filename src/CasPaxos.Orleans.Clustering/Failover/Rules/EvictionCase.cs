@@ -20,6 +20,9 @@ internal enum EvictionCause
 
     /// <summary>All silos were killed, and one that starts has found no sign of life.</summary>
     Restart,
+
+    /// <summary>It has been watched for the pause limit, and has shown no life.</summary>
+    Silence,
 }
 
 /// <summary>Why a silo stays.</summary>
@@ -30,6 +33,7 @@ internal enum EvictionObstacle
     MassEviction,
     OlderSilos,
     RollCall,
+    PauseLimit,
 }
 
 /// <summary>A row of the membership table.</summary>
@@ -66,10 +70,17 @@ internal sealed record SlotSurvey(IReadOnlyList<Configuration> Views, IReadOnlyL
 internal sealed record EvictionCase(
     string Suspect, EvictionCause Cause, IReadOnlyList<SiloRow> Rows, SlotSurvey Survey, DateTime Now)
 {
-    /// <summary>True if the suspect has just answered a call through Orleans.</summary>
-    public bool AnswersCalls { get; init; }
+    /// <summary>True if the suspect has just answered, through Orleans or on a connection of its own.</summary>
+    public bool Answers { get; init; }
 
+    /// <summary>True if no connection to it is open, and its port refuses new ones. A firewall can do this.</summary>
     public bool PortRefuses { get; init; }
+
+    /// <summary>True if its lifeline has ended as it does with a process, and the settings trust this.</summary>
+    public bool HasClosed { get; init; }
+
+    /// <summary>Null if the application has set Orleans' probes, so that their votes say when it is time.</summary>
+    public TimeSpan? PauseLimit { get; init; } = EvictionRules.PauseLimitDefault;
 
     /// <summary>True if a silo has no guard, and this one probes faster than that one's defaults.</summary>
     public bool HasOlderSilos { get; init; }
@@ -82,24 +93,20 @@ internal sealed record EvictionCase(
 
     public WatchTime Observed { get; init; }
 
-    /// <summary>For how long a protected silo must be silent, unless its port refuses.</summary>
+    /// <summary>For how long a silo that a quorum needs must be silent, unless it has crashed.</summary>
     public TimeSpan Patience { get; init; } = EvictionRules.PatienceDefault;
 }
 
-/// <summary>For how long a suspect has been watched, and for how long it has shown no life (rule F7).</summary>
-internal readonly record struct WatchTime(TimeSpan Watched, TimeSpan Silence, TimeSpan? LookedAt)
+/// <summary>For how long a suspect has shown no life to an observer that could have seen it (rule F7).</summary>
+internal readonly record struct WatchTime(TimeSpan Silence, TimeSpan? LookedAt)
 {
     /// <summary>A longer gap means that the observer has stalled, or has waited for a quorum.</summary>
     public static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
     /// <summary>Adds a look that has had a quorum.</summary>
-    public WatchTime After(TimeSpan now, bool showsLife)
-    {
-        var gap = now - (LookedAt ?? now);
-        var counted = gap <= GapMax ? gap : TimeSpan.Zero;
-        return new(Watched + counted, showsLife ? TimeSpan.Zero : Silence + counted, now);
-    }
+    public WatchTime After(TimeSpan now, bool showsLife) =>
+        new(showsLife || !IsCurrent(now) ? TimeSpan.Zero : Silence + (now - LookedAt!.Value), now);
 
-    /// <summary>Adds a look without a quorum. Nobody could write a heartbeat then.</summary>
-    public WatchTime AfterFailure() => this with { LookedAt = null };
+    /// <summary>After a gap, the suspect may have shared the outage, and needs as long to recover.</summary>
+    public bool IsCurrent(TimeSpan now) => now - LookedAt <= GapMax;
 }

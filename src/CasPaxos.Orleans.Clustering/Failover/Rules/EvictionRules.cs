@@ -6,15 +6,26 @@ namespace CasPaxos.Orleans.Failover;
 /// </summary>
 internal static class EvictionRules
 {
+    public static readonly TimeSpan PauseLimitDefault = TimeSpan.FromSeconds(15);
+
     public static readonly TimeSpan PatienceDefault = TimeSpan.FromSeconds(60);
 
-    /// <summary>A silo with nodes answers a roll call within a third of this time.</summary>
-    public static readonly TimeSpan RollCallTime = TimeSpan.FromSeconds(9);
+    /// <summary>A silo answers a roll call within this time.</summary>
+    public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(3);
+
+    /// <summary>For how long a crashed silo must be silent if a quorum needs it.</summary>
+    public static readonly TimeSpan RollCallTime = 3 * HeartbeatPeriod;
+
+    /// <summary>A silo that is back just within the pause limit needs this time to be asked, and to answer.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(1.5);
 
     public static readonly TimeSpan MassWindow = TimeSpan.FromMinutes(5);
 
     /// <summary>Orleans keeps only 25 dead rows, so a third of a large cluster would never show.</summary>
     private const int MassCount = 20;
+
+    /// <summary>Added to the pause limit. Longer would leave the grains of a lost zone unavailable.</summary>
+    private static readonly TimeSpan MassDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns why the suspect stays; null if it may be evicted.</summary>
     public static EvictionObstacle? FindObstacle(EvictionCase facts)
@@ -24,30 +35,44 @@ internal static class EvictionRules
             return null;
         }
 
-        var nodeAnswers = facts.Survey.HasAnswerOf(facts.Suspect);
-        var isEarly = facts.Cause is EvictionCause.Witnesses or EvictionCause.RollCall;
-        if (facts.AnswersCalls || (isEarly && nodeAnswers))
+        var answers = facts.Answers || facts.Survey.HasAnswerOf(facts.Suspect);
+        var silence = answers ? TimeSpan.Zero : facts.Observed.Silence;
+        var hasCrashed = facts.PortRefuses && facts.HasClosed;
+        var mayBeat = silence < 1.25 * facts.HeartbeatPeriod;
+        if (facts.Cause != EvictionCause.Request)
         {
-            return EvictionObstacle.Answers;
+            if (answers)
+            {
+                return EvictionObstacle.Answers;
+            }
+
+            if (facts.PauseLimit is { } limit && !hasCrashed && !facts.IsLeftOver
+                && (silence < limit + Grace || (mayBeat && !facts.PortRefuses)))
+            {
+                return EvictionObstacle.PauseLimit;
+            }
         }
 
-        var needed = facts.PortRefuses ? RollCallTime : facts.Patience;
-        var mayLive = nodeAnswers || facts.Observed.Silence < needed
-            || facts.Observed.Silence < 1.25 * facts.HeartbeatPeriod;
-        if (mayLive && FindProtection(facts) is { } protection)
+        if ((mayBeat || silence < (hasCrashed ? RollCallTime : facts.Patience)) && IsNeededForQuorum(facts))
         {
-            return protection;
+            return EvictionObstacle.Quorum;
         }
 
-        var isHasty = facts.Cause == EvictionCause.Votes && !facts.PortRefuses && facts.Observed.Watched < needed;
+        if (mayBeat && facts.Cause == EvictionCause.RollCall)
+        {
+            return EvictionObstacle.RollCall;
+        }
+
+        var mayReturn = !hasCrashed && silence < facts.Patience
+            && silence < (facts.PauseLimit ?? PauseLimitDefault) + MassDelay;
+        if ((mayBeat || mayReturn) && !facts.IsLeftOver && IsMassEviction(facts))
+        {
+            return EvictionObstacle.MassEviction;
+        }
+
+        var isHasty = facts.Cause != EvictionCause.Request && !facts.PortRefuses && silence < facts.Patience;
         return facts.HasOlderSilos && isHasty ? EvictionObstacle.OlderSilos : null;
     }
-
-    private static EvictionObstacle? FindProtection(EvictionCase facts) =>
-        facts.Cause == EvictionCause.RollCall ? EvictionObstacle.RollCall
-        : IsNeededForQuorum(facts) ? EvictionObstacle.Quorum
-        : !facts.IsLeftOver && IsMassEviction(facts) ? EvictionObstacle.MassEviction
-        : null;
 
     private static bool IsNeededForQuorum(EvictionCase facts)
     {
@@ -72,22 +97,30 @@ internal static class EvictionRules
             view.All.Contains(slot.Slot) && !view.IsReadQuorum(serving.Except(default(SlotSet).With(slot.Slot)))));
     }
 
-    /// <summary>Each silo that joins replaces one that was evicted before, or one that has left since.</summary>
+    /// <summary>
+    /// A silo that joins replaces one that has left in order since an eviction, or else an evicted one. Those that
+    /// leave are not missing, and a cluster that they make smaller has not lost a greater share.
+    /// </summary>
     private static bool IsMassEviction(EvictionCase facts)
     {
         var steps =
             from row in facts.Rows
-            from step in new (DateTime? Time, Func<int, int> Count)[]
+            from step in new (DateTime? Time, Func<Losses, Losses> Apply)[]
             {
-                (row.JoinedAt, static count => Math.Max(0, count - 1)),
-                (row.EvictedAt, static count => count + 1),
-                (row.LeftAt, static count => count == 0 ? 0 : count + 1),
+                (row.JoinedAt, static losses => losses.AfterJoin()),
+                (row.EvictedAt, static losses => losses with { Missing = losses.Missing + 1 }),
+                (row.LeftAt, static losses => losses.Missing == 0 ? losses : losses with { Left = losses.Left + 1 }),
             }
             where (facts.Now - step.Time)?.Duration() <= MassWindow
             orderby step.Time
-            select step.Count;
-        var missing = steps.Aggregate(0, static (count, step) => step(count));
-        var all = missing + facts.Rows.Count(static row => !row.IsGone);
+            select step.Apply;
+        var (missing, left) = steps.Aggregate(default(Losses), static (losses, apply) => apply(losses));
+        var all = missing + left + facts.Rows.Count(static row => row is { EvictedAt: null, LeftAt: null });
         return missing >= MassCount || 3 * missing >= all;
+    }
+
+    private readonly record struct Losses(int Missing, int Left)
+    {
+        public Losses AfterJoin() => Left > 0 ? new(Missing, Left - 1) : new(Math.Max(0, Missing - 1), 0);
     }
 }

@@ -50,6 +50,35 @@ public sealed class EvictionRulesTests
     }
 
     [Fact]
+    public void Silos_that_leave_in_order_after_an_eviction_are_no_mass_eviction()
+    {
+        var left = Enumerable.Range(0, 25)
+            .Select(static one => new SiloRow($"left {one}", default, IsGone: true, LeftAt: Now.AddSeconds(-20)));
+
+        Assert.Null(EvictionRules.FindObstacle(Case(living: 2, evicted: 1, [.. left])));
+        Assert.Null(EvictionRules.FindObstacle(Case(living: 2, evicted: 1, new SiloRow("leaving", default, true))));
+    }
+
+    [Theory]
+    [InlineData(15, 16, true)]
+    [InlineData(15, 17, false)]
+    [InlineData(60, 61, true)]
+    [InlineData(60, 62, false)]
+    public void Refusals_without_a_closed_lifeline_wait_for_the_pause_limit(int limit, int silence, bool stays)
+    {
+        var facts = Case(living: 3, evicted: 0) with
+        {
+            Cause = EvictionCause.Votes,
+            PortRefuses = true,
+            PauseLimit = TimeSpan.FromSeconds(limit),
+            Observed = new() { Silence = TimeSpan.FromSeconds(silence) },
+        };
+
+        Assert.Equal(stays ? EvictionObstacle.PauseLimit : null, EvictionRules.FindObstacle(facts));
+        Assert.Null(EvictionRules.FindObstacle(facts with { HasClosed = true }));
+    }
+
+    [Fact]
     public void Twenty_evictions_protect_a_cluster_of_any_size()
     {
         Assert.Null(EvictionRules.FindObstacle(Case(living: 300, evicted: 19)));
@@ -58,7 +87,7 @@ public sealed class EvictionRulesTests
 
     private static EvictionCase Case(int living, int evicted, params SiloRow[] more) => new(
         "0",
-        EvictionCause.Votes,
+        EvictionCause.Request,
         [
             .. Enumerable.Range(0, living).Select(static one => new SiloRow($"{one}", default, IsGone: false)),
             .. Enumerable.Range(living, evicted)

@@ -48,6 +48,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
             [$"-s {_network!.AddressOf(0)} {Reset}"], // Only one witness.
             ["--syn -j DROP", Reset], // Connections break, and new ones meet silence, as with a full backlog.
             ["-j DROP"], // One way.
+            [Reset],
         ];
 
         foreach (var rules in firewalls)
@@ -79,7 +80,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
 
         // Of two silos, each has enough votes to evict the other.
         await FilterAsync(1, [$"-m multiport --ports {NodeCluster.SiloPort} {Reset}"]);
-        await WaitForAsync(1, "is not evicted. It has missed Orleans' probes (votes: 1). But its team has no quorum");
+        await WaitForAsync(1, "is not evicted. It has missed Orleans' probes (votes: 1).");
         await Task.Delay(TimeSpan.FromSeconds(15));
         Assert.Single(Decisions, static line => line.Contains(Evicted));
 
@@ -89,6 +90,21 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         await _cluster.MoveAsync(1, 2);
         await _cluster.WaitUntilReadyAsync(0, 1, 2);
         await WaitForAsync(1, $"{Evicted} A new process has");
+    }
+
+    [Fact]
+    public async Task With_the_limit_of_development_a_breakpoint_evicts_nobody_but_a_crash_does()
+    {
+        _cluster = new NodeCluster(more: static _ => new() { ["CasPaxos__Cluster__PauseLimit"] = "1.00:00:00" });
+        _cluster.Start(0, 1, 2);
+        await _cluster.InitializeAsync();
+        await _cluster.WaitUntilReadyAsync(0, 1, 2);
+
+        await PauseAsync(seconds: 30, 2);
+        Assert.DoesNotContain(Decisions, static line => line.Contains(Evicted));
+
+        await _cluster.Silos[2].KillAsync();
+        await WaitForAsync(2, $"{Evicted} Its ports refuse");
     }
 
     [Fact]
@@ -125,9 +141,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.Delay(TimeSpan.FromSeconds(3)); // The manifests arrive.
     }
 
-    /// <summary>
-    /// Replaces the rules for a silo's incoming packets. Then a connection ends at the others, so that they look.
-    /// </summary>
+    /// <summary>Replaces the rules for a silo's incoming packets.</summary>
     private Task FilterAsync(int silo, string[] rules, int? seconds = null)
     {
         var iptables = $"{string.Join(' ', _network!.LauncherOf(silo))} iptables";
@@ -135,7 +149,6 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         [
             $"{iptables} -F",
             .. rules.Select(rule => $"{iptables} -A INPUT -p tcp {rule}"),
-            .. Enumerable.Range(0, silo).Select(one => $": >/dev/tcp/{_network.AddressOf(one)}/{NodeCluster.SiloPort}"),
             seconds is null ? "" : $"sleep {seconds}; {iptables} -F",
         ];
         return Processes.RunAsync(Processes.Command("bash", "-ec", string.Join('\n', script)));

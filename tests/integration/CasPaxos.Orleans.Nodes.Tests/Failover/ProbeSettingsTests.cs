@@ -13,10 +13,12 @@ public sealed class ProbeSettingsTests
         ["CasPaxos:Cluster:Nodes:0=http://127.0.0.1:1", $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}"];
 
     [Theory]
-    [InlineData("9s", 3, 3, 6)]
-    [InlineData("15s", 5, 5, 10)]
-    [InlineData("00:01:00", 5, 20, 20)]
-    public void The_pause_limit_gives_the_probes_and_the_session(string limit, int probe, int longest, int session)
+    [InlineData("9s", 3, 3, 6, true)]
+    [InlineData("15s", 5, 5, 10, true)]
+    [InlineData("00:01:00", 5, 20, 20, false)]
+    [InlineData("1.00:00:00", 5, 5, 10, true)]
+    public void The_pause_limit_gives_the_probes_and_the_session(
+        string limit, int probe, int longest, int session, bool evictsOnRefusal)
     {
         using var host = SettingsHost.Silo([.. Cluster, $"{Limit}={limit}"]);
 
@@ -25,7 +27,9 @@ public sealed class ProbeSettingsTests
         Assert.Equal((probe, longest), (probes.ProbeTimeout.TotalSeconds, probes.MaxProbeTimeout.TotalSeconds));
         Assert.Equal(3, probes.NumMissedProbesLimit);
         Assert.Equal(session, host.Get<CasPaxosOptions>().Coordination.SessionDuration.TotalSeconds);
-        Assert.True(host.Services.GetRequiredService<ProbeSettings>().EvictsOnRefusal);
+        var settings = host.Services.GetRequiredService<ProbeSettings>();
+        Assert.Equal(evictsOnRefusal, settings.EvictsOnRefusal);
+        Assert.Equal(limit == "1.00:00:00" ? 1 : 0, settings.AddTo(new()).Warnings.Count);
     }
 
     [Theory]

@@ -22,18 +22,20 @@ internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<Mod
 
     public void OnEvicted(ModelSilo silo, EvictionCause cause, int now)
     {
-        var mayLive = cause != EvictionCause.Successor && silo.Looks.Silent < (silo.Refuses ? 9 : 60);
         var isEarly = cause is EvictionCause.Witnesses or EvictionCause.RollCall;
         Forbid(isEarly && !silo.Refuses, silo, "was evicted for a refusal, but accepts connections");
         Forbid(cause == EvictionCause.Votes && silo.AnswersCalls, silo, "was evicted by an outdated vote");
-        Forbid(mayLive && cause == EvictionCause.RollCall, silo, "was evicted by one witness, without a roll call");
-        Forbid(mayLive && IsNeeded(silo), silo, "was evicted although its team needs it");
-        Forbid(mayLive && IsMass(now), silo, "was evicted after a third of the silos");
+        Forbid(cause == EvictionCause.RollCall && MayLive(4, 4), silo, "was evicted by one witness, with no roll call");
+        Forbid(MayLive(9, 60) && IsNeeded(silo), silo, "was evicted although its team needs it");
+        Forbid(MayLive(4, 20) && IsMass(now), silo, "was evicted after a third of the silos");
         Forbid(
-            hasOlderSilos && cause == EvictionCause.Votes && !silo.Refuses && silo.Looks.All < 60,
+            hasOlderSilos && cause == EvictionCause.Votes && MayLive(0, 60),
             silo,
             "was evicted early beside older silos");
         _unreplaced.Add(now);
+
+        bool MayLive(int ifRefusing, int ifSilent) =>
+            cause != EvictionCause.Successor && silo.SilentLooks < (silo.Refuses ? ifRefusing : ifSilent);
     }
 
     public void OnRefused(ModelSilo silo, EvictionCause cause, int now) => Forbid(
@@ -49,7 +51,7 @@ internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<Mod
         && !HasQuorum(team, silos.Where(other => other != silo && other is { Serves: true, IsGone: false })));
 
     private bool IsMass(int now) =>
-        2 * _unreplaced.Count(at => now - at <= 300) >= silos.Count(static silo => !silo.IsGone);
+        2 * _unreplaced.Count(at => now - at <= 300) >= silos.Count(static silo => silo.EvictedAt is null);
 
     private void Forbid(bool happens, ModelSilo silo, string what)
     {

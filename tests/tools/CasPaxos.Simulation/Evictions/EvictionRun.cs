@@ -4,7 +4,8 @@ namespace CasPaxos.Simulation.Evictions;
 
 /// <summary>
 /// Runs the guard and the witnesses' rule on silos that crash, pause, starve, leave and are cut off, in teams with
-/// weights and changes of their members. Each decision is atomic here, as the swap of the table makes it.
+/// weights and changes of their members. Each decision is atomic here, as the swap of the table makes it. The
+/// application has set Orleans' probes, so their votes say when it is time. <see cref="WeatherRun"/> has a pause limit.
 /// </summary>
 internal sealed class EvictionRun
 {
@@ -49,7 +50,8 @@ internal sealed class EvictionRun
         }
 
         run._judge.OnEnd();
-        return (run._judge.Violation, run._evicted, run._refused);
+        var (violation, evicted, refused) = WeatherRun.Run(seed);
+        return (run._judge.Violation ?? violation, run._evicted + evicted, run._refused + refused);
     }
 
     private Configuration NewTeam()
@@ -126,14 +128,14 @@ internal sealed class EvictionRun
     {
         if (silo.Observed is not { } observed || !hasQuorum)
         {
-            silo.Observed = silo.Observed?.AfterFailure();
+            silo.Observed = silo.Observed is null ? null : default(WatchTime);
             return;
         }
 
         var beats = _now % 3 == 0 && (silo.AnswersCalls || silo.Condition == Condition.Firewalled);
         var lives = beats || (silo.Serves && silo.Machine < _slots);
         silo.Observed = observed.After(Clock, lives);
-        silo.Looks = (silo.Looks.All + 1, lives ? 0 : silo.Looks.Silent + 1);
+        silo.SilentLooks = lives ? 0 : silo.SilentLooks + 1;
     }
 
     private EvictionCause? Accuse(ModelSilo silo)
@@ -175,7 +177,10 @@ internal sealed class EvictionRun
         var rows = _silos.ConvertAll(static one => one.Row);
         var facts = new EvictionCase(silo.Name, cause, rows, new(_teams, [.. slots]), ModelSilo.TimeOf(_now))
         {
-            AnswersCalls = cause == EvictionCause.Votes && silo.AnswersCalls,
+            Answers = cause == EvictionCause.Votes && silo.AnswersCalls,
+            HasClosed = true,
+            PauseLimit = null,
+            HeartbeatPeriod = EvictionRules.HeartbeatPeriod,
             PortRefuses = silo.Refuses,
             HasOlderSilos = _hasOlderSilos,
             Observed = silo.Observed ?? default,

@@ -40,8 +40,8 @@ internal sealed class ModelSilo(string name, int machine, int joinedAt)
     /// <summary>Null until the guard has refused its eviction.</summary>
     public WatchTime? Observed { get; set; }
 
-    /// <summary>For the judge: the looks with a quorum, and those since its last sign of life.</summary>
-    public (int All, int Silent) Looks { get; set; }
+    /// <summary>For the judge: the looks with a quorum since its last sign of life.</summary>
+    public int SilentLooks { get; set; }
 
     public bool IsGone => IsLeaving || EvictedAt is not null;
 

@@ -5,6 +5,7 @@ internal static class EvictionMutants
 {
     private const string Rules = "evictions/EvictionRules.cs";
     private const string Facts = "evictions/EvictionCase.cs";
+    private const string Watch = "evictions/Suspicion.cs";
     private const string Witnesses = "evictions/WitnessRules.cs";
 
     public static readonly Mutant[] All =
@@ -24,11 +25,11 @@ internal static class EvictionMutants
         new(
             "eviction-without-roll-call",
             "A lone witness evicts without waiting for a heartbeat.",
-            new Patch(Rules, "facts.Cause == EvictionCause.RollCall ?", "false ?")),
+            new Patch(Rules, "facts.Cause == EvictionCause.RollCall", "false")),
         new(
             "eviction-by-outdated-vote",
             "A vote counts although the suspect answers again.",
-            new Patch(Rules, "facts.AnswersCalls || ", "")),
+            new Patch(Rules, "facts.Answers || ", "")),
         new(
             "eviction-takes-the-quorum",
             "The suspect's own slot counts for the quorum that is left.",
@@ -56,26 +57,66 @@ internal static class EvictionMutants
         new(
             "eviction-ignores-replacements",
             "A silo that has been replaced still counts as missing.",
-            new Patch(Rules, "count - 1", "count")),
+            new Patch(Rules, "Missing - 1", "Missing")),
         new(
             "eviction-ignores-life",
             "A heartbeat does not end the silence.",
-            new Patch(Facts, "showsLife ? TimeSpan.Zero : ", "")),
+            new Patch(Facts, "showsLife || ", "")),
         new(
             "eviction-counts-its-own-pause",
             "An observer that has stalled takes the suspect for silent all the time.",
-            new Patch(Facts, "gap <= GapMax", "true")),
+            new Patch(Facts, "now - LookedAt <= GapMax", "LookedAt is not null")),
         new(
             "eviction-counts-an-outage",
             "The time without a quorum counts as silence.",
-            new Patch(Facts, "this with { LookedAt = null }", "this")),
+            new Patch(Watch, "this with { Observed = default }", "this")),
         new(
             "eviction-never-of-the-protected",
             "A protected silo stays although it is dead.",
-            new Patch(Rules, "facts.Observed.Silence < needed", "true")),
+            new Patch(Rules, "silence < 1.25 * facts.HeartbeatPeriod", "true")),
         new(
             "eviction-hurries-older-silos",
             "A cluster with older silos evicts as early as any other.",
             new Patch(Rules, "facts.HasOlderSilos && isHasty", "false")),
+        new(
+            "eviction-before-the-limit",
+            "Orleans' votes suffice, although an old connection stays silent after an outage.",
+            new Patch(Rules, "silence < limit + Grace", "false")),
+        new(
+            "eviction-for-resets",
+            "Refused connections count as a crash, although the lifeline was not closed.",
+            new Patch(Rules, "facts.PortRefuses && facts.HasClosed", "facts.PortRefuses")),
+        new(
+            "eviction-ignores-an-answer",
+            "An answer between two outages does not end the silence.",
+            new Patch(Watch, "        Observed = default,", "")),
+        new(
+            "eviction-ignores-heartbeats",
+            "A silo that only writes heartbeats counts as silent.",
+            new Patch(Watch, "before != heartbeat", "false")),
+        new(
+            "eviction-between-heartbeats",
+            "Silence counts from the last heartbeat, although the silo may have lived until the next was due.",
+            new Patch(Watch, "now - beatAt <= 2 * EvictionRules.HeartbeatPeriod", "now == beatAt")),
+        new(
+            "eviction-calls-no-roll",
+            "A silent suspect is not asked for heartbeats.",
+            new Patch(Watch, "NeedsRollCall => ", "NeedsRollCall => false; private bool Unused => ")),
+        new(
+            "eviction-forgets-suspects",
+            "A silent suspect is forgotten unless Orleans votes against it.",
+            new Patch(Watch, "Lives && !IsRequested", "!IsRequested")),
+        new(
+            "eviction-without-sweep",
+            "A silo whose observers have died with it is not looked at.",
+            new Patch(Watch, "silent >= 5", "false")),
+        new(
+            "eviction-of-many-is-slow",
+            "After a third of the silos, each dead one stays for a minute.",
+            new Patch(Rules, "MassDelay = TimeSpan.FromSeconds(5)", "MassDelay = PatienceDefault")),
+        new(
+            "eviction-drops-a-request",
+            "A refused TryKill is not repeated.",
+            new Patch(Watch, "IsRequested || cause == EvictionCause.Request", "false")),
     ];
 }

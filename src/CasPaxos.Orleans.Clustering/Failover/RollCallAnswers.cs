@@ -1,0 +1,40 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>
+/// Writes a heartbeat soon after each roll call, if the silo has no nodes that do so. Orleans writes one only every
+/// 30 s, so silence would prove nothing for that long.
+/// </summary>
+internal sealed class RollCallAnswers(IServiceProvider services) : FailoverTask(ServiceLifecycleStage.BecomeActive - 1)
+{
+    private ETag _answered;
+
+    protected override async Task RunAsync(CancellationToken stop)
+    {
+        if (!services.GetRequiredService<ProbeSettings>().Applies
+            || services.GetRequiredService<ServiceMembership>().HeartbeatPeriod <= EvictionRules.HeartbeatPeriod)
+        {
+            return;
+        }
+
+        using var periods = new PeriodicTimer(EvictionRules.HeartbeatPeriod);
+        while (await periods.WaitForNextTickAsync(stop))
+        {
+            // Orleans reports the failures of its own calls, which have the same cause.
+            await AnswerAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task AnswerAsync(CancellationToken stop)
+    {
+        var table = services.GetRequiredService<CasPaxosMembershipTable>();
+        var call = await table.ReadRollCallAsync(stop);
+        if (call != _answered)
+        {
+            var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+            await table.UpdateIAmAliveAsync(new() { SiloAddress = self, IAmAliveTime = DateTime.UtcNow }, stop);
+            _answered = call;
+        }
+    }
+}

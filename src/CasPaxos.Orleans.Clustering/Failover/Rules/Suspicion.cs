@@ -1,0 +1,106 @@
+namespace CasPaxos.Orleans.Failover;
+
+/// <summary>What an observer knows of a silo that may be dead (rule F7). It asks once in each round.</summary>
+internal sealed record Suspicion
+{
+    public static readonly Suspicion New = new();
+
+    public static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
+
+    /// <summary>A pulse comes once in a round. After this time without one, its sender is a suspect.</summary>
+    public static readonly TimeSpan PulseAgeMax = 1.5 * Round;
+
+    /// <summary>A roll call makes all silos write, so a hiccup does not cause one.</summary>
+    private static readonly TimeSpan RollCallAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>True if it has shown life in this round.</summary>
+    public bool Lives { get; private init; }
+
+    /// <summary>True if it has shown life in any round.</summary>
+    public bool HasLived { get; private init; }
+
+    /// <summary>The latest finding on a new connection.</summary>
+    public Finding Knock { get; init; }
+
+    /// <summary>The latest finding through Orleans.</summary>
+    public Finding Call { get; init; }
+
+    /// <inheritdoc cref="EvictionCase.PortRefuses"/>
+    public bool Refuses => Knock == Finding.Refuses && Call == Finding.Refuses;
+
+    public bool NeedsRollCall => AskedAt is not null || BeatAt is not null || Observed.Silence >= RollCallAfter;
+
+    private WatchTime Observed { get; init; }
+
+    /// <summary>Its heartbeat at the last look; null if it has answered since.</summary>
+    private DateTime? Heartbeat { get; init; }
+
+    /// <summary>When a look has last found a new heartbeat.</summary>
+    private TimeSpan? BeatAt { get; init; }
+
+    /// <summary>When its eviction was last refused.</summary>
+    private TimeSpan? AskedAt { get; init; }
+
+    /// <summary>Orleans repeats its votes, but drops a <c>TryKill</c> that was refused.</summary>
+    private bool IsRequested { get; init; }
+
+    private bool LacksWitnesses { get; init; }
+
+    /// <summary>Each silo sends pulses to ten others. If many are silent, some may have no living observer.</summary>
+    public static bool NeedsSweep(int silent) => silent >= 5;
+
+    public WatchTime ObservedAt(TimeSpan now) => Observed.IsCurrent(now) ? Observed : default;
+
+    public Suspicion AtNextRound() => this with { Lives = false };
+
+    /// <summary>It has answered this silo or another one, on any connection.</summary>
+    public Suspicion AfterAnswer() => this with
+    {
+        Lives = true,
+        HasLived = true,
+        Observed = default,
+        Heartbeat = null,
+        BeatAt = null,
+        LacksWitnesses = false,
+    };
+
+    /// <summary>
+    /// Adds a look that has had a quorum. A heartbeat counts for two periods: the silo may live until the next one is
+    /// due, and after an outage, its first one may come as late.
+    /// </summary>
+    public Suspicion AfterLook(TimeSpan now, DateTime heartbeat)
+    {
+        var beatAt = Heartbeat is { } before && before != heartbeat ? now : BeatAt;
+        var lives = now - beatAt <= 2 * EvictionRules.HeartbeatPeriod;
+        return this with
+        {
+            Lives = Lives || lives,
+            HasLived = HasLived || lives,
+            Observed = Observed.After(now, lives),
+            Heartbeat = heartbeat,
+            BeatAt = beatAt,
+        };
+    }
+
+    /// <summary>Adds a look without a quorum. Nobody could write a heartbeat then, so silence counts anew.</summary>
+    public Suspicion AfterFailure() => this with { Observed = default };
+
+    public Suspicion AfterRefusal(TimeSpan now, EvictionCause cause) => this with
+    {
+        AskedAt = now,
+        IsRequested = IsRequested || cause == EvictionCause.Request,
+        LacksWitnesses = LacksWitnesses || cause == EvictionCause.RollCall,
+    };
+
+    /// <summary>Returns the cause for which the observer itself asks the guard now; null for none.</summary>
+    public EvictionCause? FindCause(TimeSpan now, TimeSpan? pauseLimit) => IsRequested ? EvictionCause.Request
+        : ObservedAt(now).Silence >= pauseLimit + EvictionRules.Grace ? EvictionCause.Silence
+        : LacksWitnesses && Refuses ? EvictionCause.RollCall
+        : null;
+
+    /// <summary>A silent silo is never forgotten, since its time would begin again.</summary>
+    /// <param name="now">The time.</param>
+    /// <param name="voteGapMax">The longest time between two of Orleans' votes.</param>
+    public bool IsOver(TimeSpan now, TimeSpan voteGapMax) =>
+        Lives && !IsRequested && (AskedAt is null || now - AskedAt > voteGapMax);
+}

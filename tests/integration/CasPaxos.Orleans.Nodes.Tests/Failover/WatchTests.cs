@@ -1,0 +1,77 @@
+using System.Net;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Failover;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace CasPaxos.Orleans.Nodes.Tests.Failover;
+
+/// <summary>Silos in this process watch each other, and rows without a process.</summary>
+public sealed class WatchTests
+{
+    [Fact]
+    public async Task A_refused_request_is_carried_out_when_its_obstacle_is_gone()
+    {
+        // With such probes, Orleans does not ask for any eviction itself.
+        await using var cluster = new InProcessCluster(nodes: 1);
+        cluster.Configure = static silo =>
+            silo.Configure<ClusterMembershipOptions>(static probes => probes.ProbeTimeout = TimeSpan.FromMinutes(30));
+        await cluster.StartAsync(0);
+        var table = cluster[0].GetRequiredService<IMembershipTable>();
+        var membership = cluster[0].GetRequiredService<IClusterMembershipService>();
+        var (first, second) = (await AddAsync(table, SiloStatus.Active), await AddAsync(table, SiloStatus.Active));
+        await membership.TryKill(first);
+        await membership.TryKill(second);
+        var history = cluster[0].GetRequiredService<EvictionHistory>();
+        await Eventually.HoldsAsync(() => Task.FromResult(history.Latest is [.., { IsRefused: true }]));
+        Assert.Contains("too many silos", history.Latest[^1].Reason);
+
+        await AddAsync(table, SiloStatus.Joining); // It replaces the first.
+
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(second) == SiloStatus.Dead));
+    }
+
+    [Fact]
+    public async Task Silos_hear_each_other_and_stop_on_an_Orleans_that_keeps_its_calls_elsewhere()
+    {
+        using var log = new RecordingLogger();
+        await using var cluster = new InProcessCluster(nodes: 1);
+        cluster.Configure = silo => silo.ConfigureLogging(logging => logging.AddProvider(log))
+            .Services.AddSingleton<LoadedOrleans, OrleansWithoutCallbacks>();
+        await cluster.StartAsync(0, 1);
+        var other = cluster[1].GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+        await Eventually.HoldsAsync(() => Task.FromResult(cluster[0].GetRequiredService<Lifelines>().Hears(other)));
+        await Eventually.HoldsAsync(async () => await Ports.KnockAsync(other) == Finding.Answers);
+        await cluster[0].GetRequiredService<Departure>().ReleaseAsync(other);
+        await cluster.StopAsync(1);
+
+        Assert.Contains(4874, log.Ids);
+        Assert.Empty(log.Ids.Intersect([3030, 3031, 6012]));
+    }
+
+    private static async Task<SiloAddress> AddAsync(IMembershipTable table, SiloStatus status)
+    {
+        var entry = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, FreePorts.Next(), 1),
+            SiloName = "without a process",
+            HostName = "localhost",
+            Status = status,
+            StartTime = DateTime.UtcNow,
+            IAmAliveTime = DateTime.UtcNow,
+        };
+        await Eventually.HoldsAsync(
+            async () => await table.InsertRowAsync(entry, (await table.ReadAllAsync()).Version.Next()));
+        return entry.SiloAddress;
+    }
+
+    private sealed class OrleansWithoutCallbacks : LoadedOrleans
+    {
+        public override Type? Find(string assembly, string type) =>
+            type == OrleansInternals.Calls.Client ? typeof(object) : base.Find(assembly, type);
+    }
+}

@@ -1,0 +1,67 @@
+namespace CasPaxos.Simulation.Evictions;
+
+/// <summary>What is the matter with one silo, or with all.</summary>
+internal enum Trouble
+{
+    None,
+    Blackout,
+    Pause,
+
+    /// <summary>A firewall resets all connections to it and from it.</summary>
+    Resets,
+
+    /// <summary>Nobody can connect to it.</summary>
+    Inbound,
+
+    /// <summary>It can connect to nobody.</summary>
+    Outbound,
+
+    /// <summary>It reaches only the nodes' ports, so heartbeats are its only sign of life.</summary>
+    SiloPorts,
+
+    /// <summary>It is cut off from all but the first silo.</summary>
+    OneFriend,
+
+    /// <summary>It is in a blackout, and nobody reaches a node.</summary>
+    NoQuorum,
+    BlackoutOfAll,
+    PauseOfAll,
+}
+
+/// <summary>The state of the network.</summary>
+/// <param name="Trouble">What is the matter.</param>
+/// <param name="Victim">The place of the silo that it concerns.</param>
+internal readonly record struct Weather(Trouble Trouble, int Victim)
+{
+    /// <summary>Shorter spells of these kinds may pass between two looks or two heartbeats.</summary>
+    public int SecondsMin => Trouble is Trouble.Inbound or Trouble.SiloPorts or Trouble.PauseOfAll ? 8 : 2;
+
+    /// <summary>True if the victim cannot show its life, although the others could see it.</summary>
+    public bool IsAway(int silos) =>
+        Trouble is Trouble.Blackout or Trouble.Pause or Trouble.Resets || (Trouble == Trouble.OneFriend && silos > 4);
+
+    public bool Runs(WeatherSilo silo) =>
+        !silo.IsDead && Trouble != Trouble.PauseOfAll && !(Trouble == Trouble.Pause && silo.Place == Victim);
+
+    public bool Refuses(WeatherSilo from, WeatherSilo to) =>
+        to.HasCrashed || (Trouble == Trouble.Resets && (from.Place == Victim || to.Place == Victim));
+
+    /// <summary>True if a new connection gets an answer.</summary>
+    public bool Connects(WeatherSilo from, WeatherSilo to, bool toNode = false) =>
+        Runs(from) && Runs(to) && (from == to || !IsCut(from.Place, to.Place, toNode));
+
+    private bool IsCut(int from, int to, bool toNode)
+    {
+        var concerns = from == Victim || to == Victim;
+        return Trouble switch
+        {
+            Trouble.Blackout or Trouble.Resets => concerns,
+            Trouble.Inbound => to == Victim,
+            Trouble.Outbound => from == Victim,
+            Trouble.SiloPorts => concerns && !toNode,
+            Trouble.OneFriend => concerns && from != 0 && to != 0,
+            Trouble.NoQuorum => concerns || toNode,
+            _ => Trouble == Trouble.BlackoutOfAll,
+        };
+    }
+}

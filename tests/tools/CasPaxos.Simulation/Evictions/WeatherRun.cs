@@ -1,0 +1,127 @@
+using CasPaxos.Orleans.Failover;
+
+namespace CasPaxos.Simulation.Evictions;
+
+/// <summary>
+/// Puts a cluster through spells of <see cref="Weather"/>, and at the end through a real loss. Nobody may be evicted
+/// who was away for less than the pause limit, and the dead must be evicted in time.
+/// </summary>
+internal sealed class WeatherRun
+{
+    private const int Second = WeatherSilo.TicksPerSecond;
+
+    private readonly SimulationRandom _random;
+    private readonly WeatherCluster _cluster;
+    private readonly int _limit;
+    private readonly HashSet<WeatherSilo> _mayGo = [];
+    private int _awayTicks;
+    private int _evicted;
+    private string? _violation;
+
+    private WeatherRun(long seed)
+    {
+        _random = new SimulationRandom(seed);
+        _limit = _random.Pick<int>([9, 15, 15, 15, 35]);
+        var silos = _random.Chance(0.04) ? 33 : _random.Pick<int>([3, 4, 4, 6]);
+        _cluster = new WeatherCluster(_random, silos, _limit) { OnEvicted = Judge };
+    }
+
+    private WeatherSilo[] Silos => _cluster.Silos;
+
+    public static (string? Violation, int Evicted, int Refused) Run(long seed)
+    {
+        var run = new WeatherRun(seed);
+        for (var episodes = run.Silos.Length > 10 ? 1 : 3; episodes > 0; episodes--)
+        {
+            run.RunEpisode();
+        }
+
+        run.RunLoss();
+        return (run._violation, run._evicted, run._cluster.Refused);
+    }
+
+    private void RunEpisode()
+    {
+        var victim = _random.Between(1, Silos.Length - 1);
+        for (var spells = _random.Between(1, 4); spells > 0; spells--)
+        {
+            var trouble = _random.Chance(0.3) ? Trouble.Blackout : _random.Pick<Trouble>(Enum.GetValues<Trouble>());
+            var weather = new Weather(trouble, victim);
+            var least = weather.SecondsMin * Second;
+            Pass(weather, _random.Pick<int>([least, (_limit * Second) - 1, _random.Between(least, 30 * Second)]));
+        }
+
+        Pass(default, 2 * Second);
+        _cluster.Replace();
+        Pass(default, _random.Between(1, 10 * Second));
+    }
+
+    private void RunLoss()
+    {
+        var kind = _random.Between(0, 4);
+        if (kind == 0)
+        {
+            RunRequest();
+            return;
+        }
+
+        // Two nodes are left, so that there is a quorum.
+        var (isCrash, isMass) = (kind % 2 == 0, kind > 2);
+        WeatherSilo[] lost = isMass ? Silos[2..] : [Silos[_random.Between(1, Silos.Length - 1)]];
+        Array.ForEach(lost, silo => (silo.IsDead, silo.HasCrashed) = (true, isCrash));
+        var isQuick = isCrash && _limit <= 15 && Silos.Length <= 10;
+        var seconds = isQuick ? (isMass ? 6 : 1) : _limit + (isMass ? 10 : 5);
+        Require(lost, seconds);
+    }
+
+    /// <summary>The application asks for the eviction of a node that the quorum needs for a while.</summary>
+    private void RunRequest()
+    {
+        var outage = new Weather(Trouble.Blackout, Victim: 1);
+        Pass(outage, Second);
+        _cluster.Accuse(Silos[0], Silos[2], EvictionCause.Request);
+        Pass(outage, 5 * Second);
+        _mayGo.Add(Silos[2]);
+        Require([Silos[2]], seconds: 2);
+    }
+
+    private void Require(WeatherSilo[] evicted, int seconds)
+    {
+        _mayGo.UnionWith(evicted);
+        Pass(default, seconds * Second);
+        if (Array.Find(evicted, static silo => silo.EvictedAt is null) is { } stays)
+        {
+            _violation ??= $"{stays.Name} of {Silos.Length} has stayed for {seconds} s, with a limit of {_limit} s";
+        }
+    }
+
+    private void Pass(Weather weather, int ticks)
+    {
+        _cluster.Weather = weather;
+        for (; ticks > 0; ticks--)
+        {
+            _awayTicks = weather.IsAway(Silos.Length) ? _awayTicks + 1 : 0;
+            if (_awayTicks >= _limit * Second)
+            {
+                _mayGo.Add(Silos[weather.Victim]);
+            }
+
+            _cluster.Step();
+        }
+
+        if (weather.Trouble == Trouble.None)
+        {
+            _mayGo.Clear();
+        }
+    }
+
+    private void Judge(WeatherSilo silo, EvictionCause cause)
+    {
+        _evicted++;
+        if (!_mayGo.Contains(silo))
+        {
+            _violation ??= $"{silo.Name} was evicted ({cause}) in the weather {_cluster.Weather.Trouble}, after " +
+                $"{_awayTicks / Second} s away, with a limit of {_limit} s";
+        }
+    }
+}

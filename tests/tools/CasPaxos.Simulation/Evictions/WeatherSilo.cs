@@ -1,0 +1,57 @@
+using CasPaxos.Orleans.Failover;
+
+namespace CasPaxos.Simulation.Evictions;
+
+/// <summary>One process of <see cref="WeatherRun"/>, which watches others and is watched. Times are in ticks.</summary>
+internal sealed class WeatherSilo(int place, int joinedAt, int phase)
+{
+    public const int TicksPerSecond = 4;
+
+    public string Name { get; } = $"Silo {place}@{joinedAt}";
+
+    /// <summary>Its place on the ring. The first three are nodes.</summary>
+    public int Place => place;
+
+    /// <summary>Where in a period its timers fire.</summary>
+    public int Phase => phase;
+
+    public bool IsDead { get; set; }
+
+    /// <summary>True if its machine has outlived it, has closed its lifelines, and refuses connections.</summary>
+    public bool HasCrashed { get; set; }
+
+    public int? EvictedAt { get; set; }
+
+    public DateTime Heartbeat { get; set; }
+
+    public int AnsweredRollCalls { get; set; }
+
+    /// <summary>The old connections from the silos that it watches.</summary>
+    public Dictionary<WeatherSilo, OldConnection> Watched { get; } = [];
+
+    public OrderedDictionary<WeatherSilo, Suspicion> Suspects { get; } = [];
+
+    public SiloRow Row => new(Name, TimeOf(joinedAt), EvictedAt is not null, EvictedAt is { } at ? TimeOf(at) : null);
+
+    public static DateTime TimeOf(int tick) => DateTime.UnixEpoch.AddSeconds((double)tick / TicksPerSecond);
+}
+
+/// <summary>A TCP connection. After a loss, it sends again at intervals that double.</summary>
+internal sealed class OldConnection(int now)
+{
+    private int? _lostAt;
+
+    public int HeardAt { get; private set; } = now;
+
+    public void Step(int tick, bool isWayOpen, bool hasPulse)
+    {
+        if (!isWayOpen)
+        {
+            _lostAt ??= tick;
+        }
+        else if (_lostAt is { } since ? int.IsPow2(tick - since + 1) : hasPulse)
+        {
+            (_lostAt, HeardAt) = (null, tick);
+        }
+    }
+}
