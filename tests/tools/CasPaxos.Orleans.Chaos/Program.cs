@@ -122,6 +122,7 @@ var moveIn = new Command(
 moveIn.SetAction(async parsed => await MoveRun.RunAsync(parsed.GetValue(source), parsed.GetValue(seed)) ? 0 : 1);
 root.Add(moveIn);
 root.Add(EventCommand.Create(seed));
+root.Add(WeatherCommand.Create(seed));
 root.Add(SoakCommand.Create());
 return await root.Parse(args).InvokeAsync();
 

@@ -1,0 +1,144 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using CasPaxos.Orleans.Chaos.Application;
+using CasPaxos.Orleans.Testing;
+
+namespace CasPaxos.Orleans.Chaos;
+
+/// <summary>A node and a plain silo in each zone. It knows which of them may be evicted, and which were.</summary>
+/// <param name="sky">Their machines.</param>
+/// <param name="pauseLimit">In seconds; null for the default.</param>
+internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDisposable
+{
+    public const int Nodes = Sky.Zones;
+    public const int Count = 2 * Nodes;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private static readonly Uri[] Addresses =
+        [.. Enumerable.Range(0, Nodes).Select(static node => new Uri($"http://{Sky.NameOf(node)}:7070"))];
+
+    private readonly SiloProcess?[] _processes = new SiloProcess?[Count];
+    private readonly HashSet<string> _judged = [];
+
+    /// <summary>The places at which one eviction is in order.</summary>
+    private readonly List<int> _excused = [];
+
+    public TimeSpan PauseLimit { get; } = TimeSpan.FromSeconds(pauseLimit ?? 15);
+
+    public bool HasRaisedLimit => pauseLimit > 15;
+
+    public int[] Places { get; } = [.. Enumerable.Range(0, Count)];
+
+    public List<NodeDisk> Disks { get; } = [];
+
+    public SiloProcess this[int silo] => _processes[silo]!;
+
+    public Uri UrlOf(int silo) => new($"http://{sky.AddressOf(Places[silo])}:8080");
+
+    public async Task StartAllAsync()
+    {
+        while (Disks.Count < Nodes)
+        {
+            Disks.Add(await NodeDisk.CreateAsync());
+        }
+
+        var started = StartAsync([.. Enumerable.Range(0, Count)]);
+        await TestNodes.InitializeAsync(Addresses);
+        await started;
+    }
+
+    /// <summary>Starts silos at their places, and waits until they have joined.</summary>
+    public Task StartAsync(params int[] silos) => Task.WhenAll(silos.Select(async silo =>
+    {
+        await (_processes[silo]?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _processes[silo] = Start(silo);
+        await this[silo].WaitUntilReadyAsync(Patience);
+    }));
+
+    /// <summary>Kills silos, whose evictions are then in order.</summary>
+    public Task KillAsync(params int[] silos)
+    {
+        Excuse(silos);
+        return Task.WhenAll(silos.Select(silo => this[silo].KillAsync()));
+    }
+
+    public void Excuse(int[] silos) => _excused.AddRange(silos.Select(silo => Places[silo]));
+
+    /// <summary>Waits until all that are excused are evicted, and returns the time that this has taken.</summary>
+    public async Task<TimeSpan> WaitForEvictionsAsync(TimeSpan limit)
+    {
+        var clock = Stopwatch.StartNew();
+        for (Judge(); _excused.Count > 0; Judge())
+        {
+            Expect.That(clock.Elapsed < limit, $"A dead silo has stayed for {limit.TotalSeconds} s.");
+            await Task.Delay(200);
+        }
+
+        return clock.Elapsed;
+    }
+
+    /// <summary>Judges the evictions since the last call, and starts the evicted silos again.</summary>
+    public async Task SettleAsync()
+    {
+        var evicted = Judge();
+        _excused.Clear();
+        int[] ending = [.. Enumerable.Range(0, Count).Where(silo => evicted.Contains(Places[silo]))];
+        await Task.WhenAll(ending.Select(silo => this[silo].WaitForExitAsync(Patience)));
+        await StartAsync(ending);
+        var ended = Array.FindIndex(_processes, static process => process!.Id is null);
+        Expect.That(ended < 0, $"Silo {ended} has ended by itself.");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_processes.OfType<SiloProcess>().Select(static process => process.DisposeAsync().AsTask()));
+        await Task.WhenAll(Disks.Select(static disk => disk.DisposeAsync().AsTask()));
+    }
+
+    [GeneratedRegex(@"\((?<silo>S(?<address>[0-9.]+):[0-9:]+)\) is evicted\. (?<evidence>.*)\n")]
+    private static partial Regex Evictions();
+
+    /// <summary>Returns the places of the new evictions.</summary>
+    private List<int> Judge()
+    {
+        List<int> places = [];
+        var logs = string.Concat(_processes.Select(static process => process!.ReadLog()));
+        foreach (var found in Evictions().Matches(logs).Where(found => _judged.Add(found.Groups["silo"].Value)))
+        {
+            var place = Enumerable.Range(0, Sky.Places)
+                .Single(one => $"{sky.AddressOf(one)}" == found.Groups["address"].Value);
+            EventRun.Report($"  The silo on machine {place} is evicted. {found.Groups["evidence"]}");
+            Expect.That(_excused.Remove(place), $"The silo on machine {place} was not away for the pause limit.");
+            places.Add(place);
+        }
+
+        return places;
+    }
+
+    private SiloProcess Start(int silo)
+    {
+        var node = silo < Nodes ? silo : (int?)null;
+        var directory = Path.Combine(Disks[silo % Nodes].Directory, "store");
+        var settings = new Dictionary<string, string>(TestNodes.SettingsOf(Addresses, node, directory))
+        {
+            ["Workloads"] = Features.States,
+            ["Silo:KeepsTimeouts"] = "true",
+            ["Silo:ClusterId"] = "weather",
+            ["Silo:AdvertisedIPAddress"] = UrlOf(silo).Host,
+            ["Silo:SiloPort"] = "11111",
+            ["Silo:HttpUrl"] = UrlOf(silo).GetLeftPart(UriPartial.Authority),
+        };
+        if (pauseLimit is not null)
+        {
+            settings["CasPaxos:Cluster:PauseLimit"] = $"{PauseLimit}";
+        }
+
+        return SiloProcess.Start(
+            settings,
+            Path.Combine(sky.Folder.FullName, $"silo-{silo}.log"),
+            command: "",
+            sky.LauncherOf(Places[silo]),
+            typeof(Features).Assembly.Location);
+    }
+}
