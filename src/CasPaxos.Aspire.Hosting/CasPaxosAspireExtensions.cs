@@ -158,7 +158,9 @@ public static class CasPaxosAspireExtensions
                 .WithEnvironment($"{Section}DataDirectory", Path.Combine(folder, node.Resource.Name))
                 .WithEnvironment($"{Section}AllowSharedServer", "true")
                 .WithEnvironment($"{Section}AllowAnyFileSystem", "true")
-                .WithEnvironment($"{Section}PauseLimit", "1.00:00:00") // A node at a breakpoint is not evicted.
+
+                // A node at a breakpoint is not evicted. With this prefix, the project's own settings come later.
+                .WithEnvironment($"DOTNET_{Section}PauseLimit", "1.00:00:00")
                 .WithEnvironment("Orleans__Endpoints__AdvertisedIPAddress", "127.0.0.1")
                 .WithEnvironment("DOTNET_ENVIRONMENT", "Development"); // The nodes cannot share a launch profile.
         }

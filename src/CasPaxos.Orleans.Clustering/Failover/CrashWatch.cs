@@ -18,6 +18,7 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<SiloAddress, bool> _examined = [];
+    private volatile Action? _followAll;
 
     private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
 
@@ -27,6 +28,9 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
 
     private IClusterMembershipService Membership => field ??= services.GetRequiredService<IClusterMembershipService>();
 
+    /// <summary>The silos of Orleans' test host have no sockets, so only this tells of their end.</summary>
+    public void OnConnectionEnded() => _followAll?.Invoke();
+
     protected override async Task RunAsync(CancellationToken stop)
     {
         if (!Settings.Evicts)
@@ -35,7 +39,9 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         }
 
         var nodes = services.GetService<INodeSurvey>();
+        _ = Witnesses; // A connection may end while the services are disposed.
         Lifelines.Closed += silo => Follow(silo, stop);
+        _followAll = Settings.IsDevelopment ? FollowAll : null;
         await foreach (var members in Membership.MembershipUpdates.WithCancellation(stop))
         {
             if (members.Version < Membership.CurrentSnapshot.Version)
@@ -43,12 +49,14 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
                 continue;
             }
 
-            Witnesses.FindOthers(SiloStatus.Active).ToList().ForEach(silo => Follow(silo, stop));
+            FollowAll();
             if (nodes is not null)
             {
                 await TryAsync(() => EvictPredecessorsAsync(nodes, stop), stop);
             }
         }
+
+        void FollowAll() => Witnesses.FindOthers(SiloStatus.Active).ToList().ForEach(silo => Follow(silo, stop));
     }
 
     private async Task EvictPredecessorsAsync(INodeSurvey nodes, CancellationToken stop)
@@ -66,7 +74,7 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
 
     private void Follow(SiloAddress silo, CancellationToken stop)
     {
-        if (Settings.EvictsOnRefusal && Lifelines.HasClosed(silo) && _examined.TryAdd(silo, true))
+        if (!stop.IsCancellationRequested && Lifelines.ShowsCrash(silo, Settings) && _examined.TryAdd(silo, true))
         {
             FollowAsync(silo, stop).Ignore();
         }
@@ -102,12 +110,17 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         }
     }
 
-    private bool MayEvict(SiloAddress silo) => Lifelines.HasClosed(silo)
+    private bool MayEvict(SiloAddress silo) => Lifelines.ShowsCrash(silo, Settings)
         && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Witnesses.AreAllGuarded;
 
     /// <summary>Evicts the silo if the witnesses agree. Returns true if any of them is refused.</summary>
     private async Task<bool> ExamineAsync(SiloAddress silo, CancellationToken stop)
     {
+        if (!Lifelines.HasClosed(silo) && await Witnesses.PingAsync(silo, stop) != Finding.Refuses)
+        {
+            return false;
+        }
+
         var testimonies = await Witnesses.HearAsync(silo, stop);
         if (testimonies.Exists(static one => one.Finding == Finding.Answers))
         {

@@ -109,10 +109,7 @@ internal sealed class EvictionGuard(
                 ?? (nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken)),
             Answers = await answers,
             PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall || suspects.Of(silo).Refuses,
-
-            // In development, no firewall is in the way, and the test host's silos have no sockets for lifelines.
-            HasClosed = settings.IsExplicit || (settings.IsDevelopment && !lifelines.DeniesCrash(silo))
-                || (settings.EvictsOnRefusal && lifelines.HasClosed(silo)),
+            HasClosed = settings.IsExplicit || lifelines.ShowsCrash(silo, settings),
             PauseLimit = settings.PauseLimit,
             HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
             IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter,

@@ -49,6 +49,11 @@ internal static class FailoverHosting
         // Before TLS and the handshake, which would take a lifeline for an intruder.
         services.AddDefault<SiloConnectionOptions>(
             static connections => connections.ConfigureSiloInboundConnection(AcceptLifelines));
+        services.Configure<SiloConnectionOptions>(static connections =>
+        {
+            connections.ConfigureSiloInboundConnection(Watch);
+            connections.ConfigureSiloOutboundConnection(Watch);
+        });
     }
 
     private static IServiceCollection AddParticipant<T>(this IServiceCollection services)
@@ -62,6 +67,22 @@ internal static class FailoverHosting
     private static void AddDefault<TOptions>(this IServiceCollection services, Action<TOptions> configure)
         where TOptions : class => services.Insert(
         0, ServiceDescriptor.Singleton<IConfigureOptions<TOptions>>(new ConfigureOptions<TOptions>(configure)));
+
+    private static void Watch(IConnectionBuilder connections)
+    {
+        var watch = connections.ApplicationServices.GetRequiredService<CrashWatch>();
+        connections.Use(next => async connection =>
+        {
+            try
+            {
+                await next(connection);
+            }
+            finally
+            {
+                watch.OnConnectionEnded();
+            }
+        });
+    }
 
     private static void AcceptLifelines(IConnectionBuilder connections)
     {

@@ -53,6 +53,10 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
     public bool DeniesCrash(SiloAddress silo) =>
         Check(silo, static line => line is { HeardAt: not null, HasClosed: false });
 
+    /// <summary>True if refusals prove the end of a silo. In development, no firewall is in the way.</summary>
+    public bool ShowsCrash(SiloAddress silo, ProbeSettings settings) =>
+        settings.EvictsOnRefusal && (HasClosed(silo) || (settings.IsDevelopment && !DeniesCrash(silo)));
+
     /// <summary>The silo has answered since, so a proxy has closed its lifeline.</summary>
     public void ForgetClose(SiloAddress silo) => Change(silo, static line => line.HasClosed = false);
 

@@ -30,7 +30,8 @@ public sealed class AspireTests : IDisposable
         Assert.Equal(isLocal, cluster.Resource.HasAnnotationOfType<ResourceSnapshotAnnotation>());
         Assert.Equal(isLocal, node.ContainsKey("AllowSharedServer"));
         Assert.Equal(isLocal, node.ContainsKey("AllowAnyFileSystem"));
-        Assert.Equal(isLocal ? "1.00:00:00" : null, node.GetValueOrDefault("PauseLimit"));
+        var defaults = await SettingsOfAsync(cluster.Resource.Nodes[1].Resource, builder, "DOTNET_CasPaxos__Cluster__");
+        Assert.Equal(isLocal ? "1.00:00:00" : null, defaults.GetValueOrDefault("PauseLimit"));
         Assert.Equal(isLocal, node["DataDirectory"] is string);
         Assert.Same(cluster.Resource.ClusterSecret, node["ClusterSecrets__0"]);
         Assert.Equal(
@@ -78,9 +79,8 @@ public sealed class AspireTests : IDisposable
 
     /// <summary>Returns the variables of the section <c>CasPaxos:Cluster</c>, without this prefix.</summary>
     private static async Task<Dictionary<string, object>> SettingsOfAsync(
-        ProjectResource resource, IDistributedApplicationBuilder builder)
+        ProjectResource resource, IDistributedApplicationBuilder builder, string prefix = "CasPaxos__Cluster__")
     {
-        const string prefix = "CasPaxos__Cluster__";
         var context = new EnvironmentCallbackContext(builder.ExecutionContext, resource);
         foreach (var annotation in resource.Annotations.OfType<EnvironmentCallbackAnnotation>().ToList())
         {

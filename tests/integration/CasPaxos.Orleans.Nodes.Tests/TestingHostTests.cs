@@ -67,6 +67,28 @@ public sealed class TestingHostTests
             async () => await registers.IncrementAsync(new RegisterKey("count")) is Outcome.Applied);
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Timing")]
+    public async Task A_killed_silo_is_evicted_although_a_breakpoint_may_last_a_day()
+    {
+        var builder = new InProcessTestClusterBuilder(3);
+        builder.Options.ConfigureFileLogging = false;
+        await using var nodes = await builder.UseCasPaxosClusterAsync();
+        await using var cluster = builder.Build();
+        await cluster.DeployAsync();
+        var (victim, membership) =
+            (cluster.Silos[2], cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterMembershipService>());
+        var address = victim.SiloAddress;
+
+        await cluster.KillSiloAsync(victim);
+
+        var clock = System.Diagnostics.Stopwatch.StartNew();
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(address) == SiloStatus.Dead));
+        Timing.RequireBelow(clock.Elapsed, TimeSpan.FromSeconds(2), "The eviction");
+    }
+
     private static void AssertOurs(IServiceProvider silo)
     {
         object[] providers = [silo.GetRequiredService<IMembershipTable>(), silo.GetRequiredService<IReminderTable>()];

@@ -95,7 +95,8 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task With_the_limit_of_development_a_breakpoint_evicts_nobody_but_a_crash_does()
     {
-        _cluster = new NodeCluster(more: static _ => new() { ["CasPaxos__Cluster__PauseLimit"] = "1.00:00:00" });
+        const string AsInAspire = "DOTNET_CasPaxos__Cluster__PauseLimit";
+        _cluster = new NodeCluster(more: static _ => new() { [AsInAspire] = "1.00:00:00" });
         _cluster.Start(0, 1, 2);
         await _cluster.InitializeAsync();
         await _cluster.WaitUntilReadyAsync(0, 1, 2);

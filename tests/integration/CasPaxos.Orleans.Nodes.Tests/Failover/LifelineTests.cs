@@ -70,7 +70,7 @@ public sealed class LifelineTests : IDisposable
         await served;
 
         answers.TryRead(out var read);
-        Assert.Equal(answer, System.Text.Encoding.ASCII.GetString(read.Buffer));
+        Assert.Equal(answer, System.Text.Encoding.ASCII.GetString(read.Buffer.ToArray()));
     }
 
     [Fact]
