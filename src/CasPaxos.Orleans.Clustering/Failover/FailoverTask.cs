@@ -20,7 +20,11 @@ internal abstract class FailoverTask(int stage) : ILifecycleParticipant<ISiloLif
         },
         _ => _stop.CancelAsync());
 
-    public void Dispose() => _stop.Cancel();
+    public void Dispose()
+    {
+        _stop.Cancel();
+        GC.SuppressFinalize(this);
+    }
 
     protected abstract Task RunAsync(CancellationToken stop);
 }

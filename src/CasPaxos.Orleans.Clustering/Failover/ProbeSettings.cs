@@ -39,7 +39,7 @@ internal sealed class ProbeSettings(
     public bool Evicts => applies && Orleans.LivenessEnabled;
 
     /// <inheritdoc cref="EvictionCase.PauseLimit"/>
-    public TimeSpan? PauseLimit => IsExplicit ? null : clustering.Value.PauseLimit;
+    public TimeSpan? PauseLimit => IsExplicit || !applies ? null : clustering.Value.PauseLimit;
 
     public bool IsDevelopment => PauseLimit == PauseLimitOfDevelopment;
 

@@ -183,21 +183,26 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         var self = services.GetRequiredService<ILocalSiloDetails>();
         var evictor = services.GetRequiredService<Evictor>();
         var (began, evicted) = (Witnesses.Now, new Dictionary<SiloAddress, long>());
-        foreach (var silo in all.Shuffle().TakeWhile(_ => Witnesses.Now - began < EvictingMax))
+        try
         {
-            // As in Orleans, a silo that is leaving evicts nobody.
-            Testimony own = new(self.Name, Suspects.Of(silo).Knock, began);
-            if (Suspects.Of(silo).FindCause(Witnesses.Now, Settings.PauseLimit) is { } cause
-                && !Membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress).IsTerminating()
-                && await evictor.TryEvictAsync(silo, cause, [own], survey, stop) is { } version)
+            foreach (var silo in all.Shuffle().TakeWhile(_ => Witnesses.Now - began < EvictingMax))
             {
-                evicted.Add(silo, version);
+                // As in Orleans, a silo that is leaving evicts nobody.
+                Testimony own = new(self.Name, Suspects.Of(silo).Knock, began);
+                if (Suspects.Of(silo).FindCause(Witnesses.Now, Settings.PauseLimit) is { } cause
+                    && !Membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress).IsTerminating()
+                    && await evictor.TryEvictAsync(silo, cause, [own], survey, stop) is { } version)
+                {
+                    evicted.Add(silo, version);
+                }
             }
         }
-
-        if (evicted.Count > 0)
+        finally
         {
-            Witnesses.AnnounceAsync(evicted.Keys, evicted.Values.Max(), stop).Ignore();
+            if (evicted.Count > 0)
+            {
+                Witnesses.AnnounceAsync(evicted.Keys, evicted.Values.Max(), stop).Ignore();
+            }
         }
     }
 
