@@ -64,14 +64,11 @@ internal sealed record Suspicion
         LacksWitnesses = false,
     };
 
-    /// <summary>
-    /// Adds a look that has had a quorum. A heartbeat counts for two periods: the silo may live until the next one is
-    /// due, and after an outage, its first one may come as late.
-    /// </summary>
+    /// <summary>Adds a look that has had a quorum. A heartbeat counts until the next one is due.</summary>
     public Suspicion AfterLook(TimeSpan now, DateTime heartbeat)
     {
         var beatAt = Heartbeat is { } before && before != heartbeat ? now : BeatAt;
-        var lives = now - beatAt <= 2 * EvictionRules.HeartbeatPeriod;
+        var lives = now - beatAt <= EvictionRules.HeartbeatPeriod;
         return this with
         {
             Lives = Lives || lives,

@@ -12,6 +12,7 @@ namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 public sealed class WatchTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_refused_request_is_carried_out_when_its_obstacle_is_gone()
     {
         // With such probes, Orleans does not ask for any eviction itself.

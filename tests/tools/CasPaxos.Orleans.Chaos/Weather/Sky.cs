@@ -35,7 +35,7 @@ internal sealed class Sky(SiloNetwork network) : IAsyncDisposable
     public string[] LauncherOf(int place) =>
         [.. network.LauncherOf(place), "sh", "-c", "mount --bind \"$0\" /etc/hosts && exec \"$@\"", HostsOf(place)];
 
-    /// <summary>Returns the median time of a packet from one zone to another, which crosses two delays.</summary>
+    /// <summary>Returns the median time of a packet from one zone to another: into a zone, and out of one.</summary>
     public async Task<TimeSpan> MeasureDelayAsync()
     {
         using var ping = new Ping();
@@ -90,7 +90,10 @@ internal sealed class Sky(SiloNetwork network) : IAsyncDisposable
 
     private string HostsOf(int place) => Path.Combine(Folder.FullName, $"hosts-{place}");
 
-    /// <summary>Moves the machines of a zone to a bridge of their own. Not every kernel has netem.</summary>
+    /// <summary>
+    /// Moves the machines of a zone to a bridge of their own. Not every kernel has netem, and wirefilter knows only
+    /// whole milliseconds, so it delays one direction.
+    /// </summary>
     private string Delay(int zone)
     {
         var links = Enumerable.Range(0, Places).Where(place => place % Zones == zone)
@@ -103,7 +106,7 @@ internal sealed class Sky(SiloNetwork network) : IAsyncDisposable
             ip link set far{zone} master {links[0].Split('-')[0]} up
             for link in near{zone} {string.Join(' ', links)}; do ip link set $link master zone{zone} up; done
             vde_switch --daemon --hub --tap near{zone} --sock {socket} {quiet}
-            setsid -f sh -c 'sleep infinity | wirefilter -v {socket}:tap://far{zone} -d 0.5' {quiet}
+            setsid -f sh -c 'sleep infinity | wirefilter -v {socket}:tap://far{zone} -d LR1' {quiet}
             """;
     }
 }

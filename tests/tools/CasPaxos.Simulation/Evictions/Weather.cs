@@ -33,8 +33,10 @@ internal enum Trouble
 /// <param name="Victim">The place of the silo that it concerns.</param>
 internal readonly record struct Weather(Trouble Trouble, int Victim)
 {
+    public bool LeavesOnlyHeartbeats => Trouble is Trouble.Inbound or Trouble.SiloPorts;
+
     /// <summary>Shorter spells of these kinds may pass between two looks or two heartbeats.</summary>
-    public int SecondsMin => Trouble is Trouble.Inbound or Trouble.SiloPorts or Trouble.PauseOfAll ? 8 : 2;
+    public int SecondsMin => LeavesOnlyHeartbeats || Trouble == Trouble.PauseOfAll ? 8 : 2;
 
     /// <summary>True if the victim cannot show its life, although the others could see it.</summary>
     public bool IsAway(int silos) =>

@@ -98,9 +98,11 @@ internal sealed class WeatherRun
     private void Pass(Weather weather, int ticks)
     {
         _cluster.Weather = weather;
-        for (; ticks > 0; ticks--)
+        for (var tick = 0; tick < ticks; tick++)
         {
-            _awayTicks = weather.IsAway(Silos.Length) ? _awayTicks + 1 : 0;
+            // A silo that still cannot be reached is back only when its first heartbeat is due.
+            var isOnItsWay = _awayTicks > 0 && weather.LeavesOnlyHeartbeats && tick < 3 * Second;
+            _awayTicks = weather.IsAway(Silos.Length) || isOnItsWay ? _awayTicks + 1 : 0;
             if (_awayTicks >= _limit * Second)
             {
                 _mayGo.Add(Silos[weather.Victim]);

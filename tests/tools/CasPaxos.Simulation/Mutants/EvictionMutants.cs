@@ -97,7 +97,7 @@ internal static class EvictionMutants
         new(
             "eviction-between-heartbeats",
             "Silence counts from the last heartbeat, although the silo may have lived until the next was due.",
-            new Patch(Watch, "now - beatAt <= 2 * EvictionRules.HeartbeatPeriod", "now == beatAt")),
+            new Patch(Watch, "now - beatAt <= EvictionRules.HeartbeatPeriod", "now == beatAt")),
         new(
             "eviction-calls-no-roll",
             "A silent suspect is not asked for heartbeats.",
