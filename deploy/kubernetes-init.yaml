@@ -1,5 +1,6 @@
-# Initialises the nodes of kubernetes.yaml, once in the life of the cluster. Keep this file out of anything that applies
-# manifests again by itself: after the loss of all volumes, it would make an empty cluster that looks healthy.
+# scripts/manifests.sh has generated this from the Helm chart (7f1ea28bd80c5a59). README.md has the steps.
+# Initialises the nodes, once in the life of the cluster. Keep this job out of anything that applies manifests again by
+# itself: after the loss of all volumes, it would make an empty cluster that looks healthy.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -14,18 +15,19 @@ spec:
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
+        fsGroup: 1654
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: init
           image: caspaxos-silo:0.6
-          command: [caspaxos, init, --resume, --wait, "600"]
+          command: ["caspaxos","init","--resume","--wait","600"]
           env:
             - name: CASPAXOS_DIRECT
               value: >-
                 http://caspaxos-0.caspaxos-nodes:7070
                 http://caspaxos-1.caspaxos-nodes:7070
                 http://caspaxos-2.caspaxos-nodes:7070
-            - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: caspaxos, key: cluster}}}
+            - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster}}}
           resources:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 512Mi}

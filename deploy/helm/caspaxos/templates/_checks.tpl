@@ -1,0 +1,169 @@
+{{/* Refuses wrong values, all at once. Each template begins with this, because Helm renders them in any order. */}}
+{{- define "caspaxos.check" -}}
+{{- $rules := .Files.Get "rules.yaml" | fromYaml -}}
+{{- $problems := include "caspaxos.checkGroup" (dict "path" "" "values" .Values "rules" $rules) -}}
+{{- with $problems | default (include "caspaxos.checkTogether" .) -}}
+{{- fail (printf "Correct these values:%s" .) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "caspaxos.checkGroup" -}}
+{{- $known := list -}}
+{{- range keys .rules | sortAlpha -}}
+  {{- if hasPrefix $.path . -}}
+    {{- $known = trimPrefix $.path . | splitList "." | first | append $known | uniq -}}
+  {{- end -}}
+{{- end -}}
+{{- range $key, $_ := .values -}}
+  {{- if not (has $key $known) -}}
+    {{- printf "\n- %s%s is no value of this chart. Use one of: %s." $.path $key (join ", " $known) -}}
+  {{- end -}}
+{{- end -}}
+{{- range $key := $known -}}
+  {{- $path := print $.path $key -}}
+  {{- $value := index $.values $key -}}
+  {{- if hasKey $.rules $path -}}
+    {{- with include "caspaxos.findDemand" (dict "value" $value "rule" (get $.rules $path)) -}}
+      {{- printf "\n- %s is %s, but must be %s." $path (toJson $value) . -}}
+    {{- end -}}
+  {{- else if kindIs "map" $value -}}
+    {{- include "caspaxos.checkGroup" (dict "path" (print $path ".") "values" $value "rules" $.rules) -}}
+  {{- else -}}
+    {{- printf "\n- %s is %s, but must be a map, as 'helm show values' prints it." $path (toJson $value) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Says what a value must be; nothing if it fits its rule. */}}
+{{- define "caspaxos.findDemand" -}}
+{{- $kind := .rule.kind -}}
+{{- if eq $kind "text" -}}
+  {{- /* A file's number has lost its form, as 1.10 becomes 1.1. One from --set is whole, and has not. */ -}}
+  {{- if not (and (has (kindOf .value) (list "string" "int64")) (regexMatch .rule.pattern (toString .value))) -}}
+    {{- .rule.is }}{{ if kindIs "float64" .value }}, and not a number{{ end -}}
+  {{- end -}}
+{{- else if eq $kind "choice" -}}
+  {{- if not (has .value .rule.of) }}one of {{ join ", " .rule.of }}{{ end -}}
+{{- else if eq $kind "boolean" -}}
+  {{- if not (kindIs "bool" .value) }}true or false, without quotes{{ end -}}
+{{- else if eq $kind "number" -}}
+  {{- $isWhole := regexMatch "^(0|[1-9][0-9]{0,5})$" (toString .value) -}}
+  {{- if not (and $isWhole (ge (int .value) (int .rule.min)) (le (int .value) (int .rule.max))) -}}
+    a whole number from {{ .rule.min }} to {{ .rule.max -}}
+  {{- end -}}
+{{- else if kindIs "invalid" .value -}}
+{{- else if eq $kind "map" -}}
+  {{- if not (kindIs "map" .value) -}}
+    a map
+  {{- else if and .rule.keys (keys .value | concat .rule.keys | uniq | len | ne (len .rule.keys)) -}}
+    a map with no other keys than {{ join ", " .rule.keys -}}
+  {{- end -}}
+{{- else -}}
+  {{- $fits := kindIs "slice" .value -}}
+  {{- range ternary .value list $fits -}}
+    {{- $fits = and $fits (kindIs (eq $kind "list" | ternary "map" "string") .) -}}
+  {{- end -}}
+  {{- if not $fits }}{{ .rule.is }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Values that are right one by one, but do not fit together. */}}
+{{- define "caspaxos.checkTogether" -}}
+{{- $name := include "caspaxos.name" . -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,44}[a-z0-9])?$" $name) }}
+- The name {{ $name }} must begin with a letter, and have at most 46 letters, digits and dashes. Set another name.
+{{- end -}}
+{{- with .Values -}}
+{{- if lt (int .nodes.replicas) (int .nodes.members) }}
+- nodes.replicas is {{ .nodes.replicas }}, but each of the {{ .nodes.members }} nodes.members needs a pod. Raise it.
+{{- end -}}
+{{- if and .silos.enabled (eq .silos.autoscaler "cpu") -}}
+{{- if or (lt (int .silos.replicas) 1) (gt (int .silos.replicas) (int .silos.maxReplicas)) }}
+- silos.replicas is {{ .silos.replicas }}, but must be from 1 to silos.maxReplicas, {{ .silos.maxReplicas }}.
+{{- end -}}
+{{- if not (or ((.silos.resources).requests).cpu ((.silos.resources).limits).cpu) }}
+- silos.autoscaler is cpu, which compares the use with a request. Set silos.resources.requests.cpu.
+{{- end -}}
+{{- else if and (not .silos.enabled) (ne .silos.autoscaler "none") }}
+- silos.autoscaler is {{ .silos.autoscaler }}, but only plain silos may be scaled. Set silos.enabled to true.
+{{- end -}}
+{{- if and .tls.existingSecret (not .tls.enabled) }}
+- tls.existingSecret has no effect, because tls.enabled is false. Change one of the two.
+{{- end -}}
+{{- if and .backup.destination .backup.existingClaim }}
+- backup.destination and backup.existingClaim are both set, but a backup has one destination. Remove one.
+{{- else if not (or .backup.destination .backup.existingClaim) -}}
+{{- if or .backup.keySecret .backup.credentialsSecret }}
+- The Secrets in backup have no effect. Set backup.destination or backup.existingClaim.
+{{- end -}}
+{{- else if and .backup.encrypt (not .backup.keySecret) }}
+- backup.keySecret is missing. Make a key with 'openssl rand -hex 32', and keep a copy outside the cluster.
+  Put it into the entry 'key' of a Secret, and name that here. Or set backup.encrypt to false.
+{{- else if and .backup.keySecret (not .backup.encrypt) }}
+- backup.keySecret has no effect, because backup.encrypt is false. Change one of the two.
+{{- end -}}
+{{- if not .cli.command }}
+- cli.command is empty. Name the program, such as [caspaxos].
+{{- end -}}
+{{- if and (eq .init.when "now") $.Release.IsUpgrade }}
+- init.when is now, so an upgrade after the loss of all volumes would make an empty cluster. Set it to never.
+{{- end -}}
+{{- range list "app.kubernetes.io/name" "app.kubernetes.io/part-of" -}}
+{{- if hasKey ($.Values.podLabels | default dict) . }}
+- podLabels has {{ . }}, by which the chart finds its pods. Use another label.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- $taken := dict -}}
+{{- range print (include "caspaxos.ownEnv" .) "\n" (include "caspaxos.nodeEnv" .) | fromYamlArray -}}
+{{- $_ := set $taken (lower .name) "the chart sets it. Remove it, and use the value that README.md names for it" -}}
+{{- end -}}
+{{- range concat (include "caspaxos.settings" . | fromYamlArray) (.Values.env | default list) -}}
+{{- $key := .name | toString | replace ":" "__" | lower -}}
+{{- if hasKey $taken $key }}
+- settings or env has {{ .name }}, but {{ get $taken $key }}.
+{{- end -}}
+{{- $_ := set $taken $key "it is there twice. Set it once, in settings, spelt as 'helm show values' prints it" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses changes that would break the cluster that is installed. */}}
+{{- define "caspaxos.checkChange" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "caspaxos.name" .) -}}
+{{- $env := dict "Silo__ClusterId" "caspaxos" "Silo__ServiceId" "caspaxos" -}}
+{{- range (first .spec.template.spec.containers).env }}{{ $_ := set $env .name .value }}{{ end -}}
+{{- $claim := (first .spec.volumeClaimTemplates).spec -}}
+{{- $values := $.Values -}}
+{{- $ids := "Silos with different ids do not see each other, or their states." -}}
+{{- $tls := "Silos with different settings cannot talk. Restore a backup into a new release instead." -}}
+{{- $disk := "Kubernetes cannot change it. To enlarge the volumes, edit their claims." -}}
+{{- range list
+  (list "clusterId" $values.clusterId $env.Silo__ClusterId $ids)
+  (list "serviceId" $values.serviceId $env.Silo__ServiceId $ids)
+  (list "tls.enabled" $values.tls.enabled (hasKey $env "Silo__Tls__SiloName") $tls)
+  (list "tls.siloName" $values.tls.siloName ($env.Silo__Tls__SiloName | default $values.tls.siloName) $tls)
+  (list "nodes.storage.size" $values.nodes.storage.size $claim.resources.requests.storage $disk)
+  (list "nodes.storage.className" $values.nodes.storage.className ($claim.storageClassName | default "") $disk) -}}
+{{- if ne (toString (index . 1)) (toString (index . 2)) }}
+- {{ first . }} is {{ toJson (index . 1) }}, but must stay {{ toJson (index . 2) }}. {{ last . }}
+{{- end -}}
+{{- end -}}
+{{- $replicas := int $values.nodes.replicas -}}
+{{- if and (lt $replicas (int .spec.replicas)) (ne $replicas (int $values.nodes.drainedTo)) }}
+- nodes.replicas is {{ $replicas }}, but there are {{ .spec.replicas }} pods, and any of them may be a member.
+  Run 'caspaxos cluster drain' for the pods from number {{ $replicas }} on. Then set nodes.drainedTo={{ $replicas }}.
+{{- else if and (gt $replicas (int .spec.replicas)) (int $values.nodes.drainedTo) }}
+- nodes.drainedTo is {{ $values.nodes.drainedTo }}, but the new pods are not drained. Set it to 0.
+{{- end -}}
+{{- end -}}
+{{- if and .Release.IsUpgrade (include "caspaxos.isConnected" .) -}}
+{{- if not (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "caspaxos.name" .)) -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+{{- if and (eq (dig "annotations" "meta.helm.sh/release-name" "" .metadata) $.Release.Name)
+  (eq .spec.serviceName (print .metadata.name "-nodes")) }}
+- name must stay {{ .metadata.name }}. The addresses of the nodes and their volumes depend on it.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,106 @@
+{{/* The variables of all silos. Orleans reads those that begin with its name, and caspaxos-silo those with Silo. */}}
+{{- define "caspaxos.ownEnv" -}}
+{{- $secret := include "caspaxos.secret" . | quote -}}
+{{- $scheme := include "caspaxos.httpScheme" . -}}
+- {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: Orleans__Name, value: "$(POD)"}
+- {name: Orleans__ClusterId, value: {{ quote .Values.clusterId }}}
+- {name: Orleans__ServiceId, value: {{ quote .Values.serviceId }}}
+- {name: Orleans__Endpoints__AdvertisedIPAddress, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: Silo__Name, value: "$(POD)"}
+- {name: Silo__ClusterId, value: {{ quote .Values.clusterId }}}
+- {name: Silo__ServiceId, value: {{ quote .Values.serviceId }}}
+- {name: Silo__AdvertisedIPAddress, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: Silo__HttpUrl, value: "{{ $scheme }}://*:8080"}
+{{- if eq $scheme "http" }}
+- {name: Silo__AllowOpenHttp, value: "true"} # Tokens cross the network of the pods unencrypted.
+{{- end }}
+{{- if .Values.tls.enabled }}
+- {name: Silo__Tls__CertificatePath, value: /etc/caspaxos/tls/tls.crt}
+- {name: Silo__Tls__CertificateKeyPath, value: /etc/caspaxos/tls/tls.key}
+- {name: Silo__Tls__AuthorityPath, value: /etc/caspaxos/tls/ca.crt}
+- {name: Silo__Tls__SiloName, value: {{ quote .Values.tls.siloName }}}
+{{- end }}
+{{- range $number, $address := include "caspaxos.seeds" . | splitList "\n" }}
+- {name: CasPaxos__Cluster__Nodes__{{ $number }}, value: {{ quote $address }}}
+{{- end }}
+{{- if .Values.allowSharedServer }}
+- {name: CasPaxos__Cluster__AllowSharedServer, value: "true"}
+{{- end }}
+- {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: cluster}}}
+- {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: client}}}
+- {name: CasPaxos__Access__0__Name, value: admin}
+- {name: CasPaxos__Access__0__Rights, value: "Write, Admin"}
+- {name: CasPaxos__Access__0__Token, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: admin}}}
+- {name: CasPaxos__Access__1__Name, value: prometheus}
+- {name: CasPaxos__Access__1__Rights, value: Read}
+- {name: CasPaxos__Access__1__Prefix, value: prometheus/} # It needs no registers.
+- {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: prometheus}}}
+{{- with .Values.backup }}
+{{- if or .destination .existingClaim }}
+- {name: CasPaxos__ContinuousBackup, value: {{ .destination | default "/backups" | replace "$" "$$" | quote }}}
+- {name: CasPaxos__ContinuousBackupDays, value: {{ quote .days }}}
+{{- end }}
+{{- if .keySecret }}
+- {name: CasPaxos__ContinuousBackupKeyFile, value: /etc/caspaxos/backup/key}
+- {name: CASPAXOS_BACKUP_KEY_FILE, value: /etc/caspaxos/backup/key}
+{{- end }}
+{{- end }}
+# For 'kubectl exec {{ include "caspaxos.name" . }}-0 -- caspaxos …'. The command finds further members through these.
+{{ include "caspaxos.directEnv" . }}
+{{- end -}}
+
+{{- define "caspaxos.nodeEnv" -}}
+- {name: CasPaxos__Cluster__Node, value: {{ include "caspaxos.address" (list . "$(POD)") | quote }}}
+- {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
+- {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
+- name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+{{- if eq .Values.nodes.updateStrategy "RollingUpdate" }}
+- {name: CasPaxos__Cluster__StopDelayMax, value: "{{ .Values.nodes.stopDelaySeconds }}s"}
+{{- end }}
+{{- end -}}
+
+{{/* Lets the command caspaxos reach the nodes themselves. */}}
+{{- define "caspaxos.directEnv" -}}
+- name: CASPAXOS_DIRECT
+  value: >-
+    {{- include "caspaxos.seeds" . | nindent 4 }}
+- {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: {{ include "caspaxos.secret" . | quote }}, key: cluster}}}
+{{- if .Values.allowSharedServer }}
+- {name: CASPAXOS_ALLOW_SHARED_SERVER, value: "true"}
+{{- end }}
+{{- include "caspaxos.commandTlsEnv" . }}
+{{- end -}}
+
+{{- define "caspaxos.commandTlsEnv" -}}
+{{- if .Values.tls.enabled }}
+- {name: CASPAXOS_TLS_CERTIFICATE, value: /etc/caspaxos/tls/tls.crt}
+- {name: CASPAXOS_TLS_KEY, value: /etc/caspaxos/tls/tls.key}
+- {name: CASPAXOS_TLS_CA, value: /etc/caspaxos/tls/ca.crt}
+- {name: CASPAXOS_TLS_HOST, value: {{ quote .Values.tls.siloName }}}
+{{- end }}
+{{- end -}}
+
+{{/* The value 'settings' as variables, each on a new line. */}}
+{{- define "caspaxos.settings" -}}
+{{- range $key, $value := .Values.settings }}{{ include "caspaxos.flatten" (list $key $value) }}{{ end -}}
+{{- end -}}
+
+{{- define "caspaxos.flatten" -}}
+{{- $name := first . | replace ":" "__" -}}
+{{- $value := index . 1 -}}
+{{- if kindIs "map" $value -}}
+  {{- range $key, $part := $value }}{{ include "caspaxos.flatten" (list (print $name "__" $key) $part) }}{{ end -}}
+{{- else if kindIs "slice" $value -}}
+  {{- /* The first two access rules are those of the chart. */ -}}
+  {{- $first := eq (lower $name) "caspaxos__access" | ternary 2 0 -}}
+  {{- range $index, $part := $value -}}
+    {{- include "caspaxos.flatten" (list (print $name "__" (add $first $index)) $part) -}}
+  {{- end -}}
+{{- else if not (kindIs "invalid" $value) -}}
+  {{- /* Kubernetes would expand $(NAME), and Helm would write a million as 1e+06. */ -}}
+  {{- $text := kindIs "string" $value | ternary (toString $value) (toJson $value) | replace "$" "$$" -}}
+  {{- printf "\n- {name: %s, value: %s}" (toJson $name) (toJson $text) -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,20 @@
+{{- include "caspaxos.check" . -}}
+{{- define "caspaxos.checkEnv" -}}
+{{- $secret := include "caspaxos.secret" . | quote -}}
+- {name: CASPAXOS_NODES, value: {{ include "caspaxos.seeds" . | replace "\n" "," | quote }}}
+- {name: CASPAXOS_CLUSTER_ID, value: {{ quote .Values.clusterId }}}
+- {name: CASPAXOS_SERVICE_ID, value: {{ quote .Values.serviceId }}}
+- {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: client}}}
+- {name: CASPAXOS_TOKEN, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: admin}}}
+{{- include "caspaxos.commandTlsEnv" . }}
+{{- end -}}
+{{- $arguments := list "check" "production" -}}
+{{- with .Values.skipChecks }}{{ $arguments = concat $arguments (list "--skip" (join "," .)) }}{{ end -}}
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ include "caspaxos.name" . }}-check
+  annotations:
+    helm.sh/hook: test
+spec:
+  {{- include "caspaxos.commandPod" (list . $arguments (include "caspaxos.checkEnv" .)) | nindent 2 }}
