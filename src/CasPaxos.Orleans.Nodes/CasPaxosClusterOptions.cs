@@ -109,6 +109,13 @@ public sealed class CasPaxosClusterOptions
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
+    /// How long a node that was told to stop keeps its store in service while the running silos need it for a quorum.
+    /// Its grains have left by then. Set it if a rollout may stop a node while another is down, and let the supervisor
+    /// wait a minute longer. Default 0: the node waits 20 s for that. At most 1 day.
+    /// </summary>
+    public TimeSpan StopDelayMax { get; set; }
+
+    /// <summary>
     /// For development only: allows several nodes on one machine, which gives no redundancy. This causes a warning
     /// instead of an error. Default false.
     /// </summary>

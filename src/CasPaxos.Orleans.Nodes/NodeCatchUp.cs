@@ -29,6 +29,10 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     public long? Lacking => _catchUp?.Measure()?.Lacking;
 
+    /// <summary>Null if nothing can be known.</summary>
+    public CopyProgress? Progress =>
+        _catchUp is { } running ? running.Measure() : interval == TimeSpan.Zero ? null : new CopyProgress(interval);
+
     /// <summary>Does nothing if it runs already. It may be started again after a disposal.</summary>
     public void Start(RegisterHost host, HostedSlot hosted)
     {
@@ -56,8 +60,7 @@ internal sealed partial class NodeCatchUp(TimeSpan interval, ILogger logger) : I
 
     /// <summary>Adds how complete the store is. Any other warning is more urgent than that it is behind.</summary>
     public StoreFigures AddTo(StoreFigures store) =>
-        (_catchUp is { } running ? running.Measure() : interval == TimeSpan.Zero ? null : new CopyProgress(interval))
-            is not { } progress
+        Progress is not { } progress
             ? store
             : store with
             {

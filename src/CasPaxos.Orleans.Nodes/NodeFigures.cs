@@ -11,7 +11,11 @@ internal static class NodeFigures
 {
     /// <summary>Returns the options of a store whose status has these figures too.</summary>
     public static SqliteAcceptorOptions AddTo(
-        SqliteAcceptorOptions options, IServiceProvider services, NodeCatchUp catchUp, NodeOffer offer)
+        SqliteAcceptorOptions options,
+        IServiceProvider services,
+        NodeCatchUp catchUp,
+        NodeOffer offer,
+        NodeArrival arrival)
     {
         // The store may be asked while the services are disposed.
         var certificates = services.GetServices<ICertificateSource>();
@@ -19,10 +23,15 @@ internal static class NodeFigures
         var silo = services.GetService<ILocalSiloDetails>();
         return options with
         {
-            CompleteFigures = store => catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime)) with
+            CompleteFigures = store =>
             {
-                Zone = offer.Zone,
-                Silo = silo?.SiloAddress.ToParsableString(),
+                var figures = catchUp.AddTo(Complete(store, certificates.FindFirst(), lifetime));
+                return figures with
+                {
+                    Warning = figures.Warning ?? arrival.Warning,
+                    Zone = offer.Zone,
+                    Silo = silo?.SiloAddress.ToParsableString(),
+                };
             },
             CompleteFacts = offer.AddTo,
         };

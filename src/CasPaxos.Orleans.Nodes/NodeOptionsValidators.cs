@@ -41,6 +41,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
             errors.Within(options.CatchUpInterval, least, most, nameof(options.CatchUpInterval));
         }
 
+        errors.Within(options.StopDelayMax, TimeSpan.Zero, TimeSpan.FromDays(1), nameof(options.StopDelayMax));
         ConnectionGuardOptions.Check(options.ClusterSecrets, nameof(options.ClusterSecrets), errors);
         ConnectionGuardOptions.Check(options.ClientSecrets, nameof(options.ClientSecrets), errors);
         if (options is { ClusterSecrets.Count: 0, Tls: null })

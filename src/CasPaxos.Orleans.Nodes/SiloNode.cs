@@ -35,6 +35,7 @@ internal sealed partial class SiloNode
     private readonly Lazy<PeerOptions> _peers;
     private readonly NodeCatchUp _catchUp;
     private readonly NodeOffer _offer;
+    private readonly NodeArrival _arrival;
     private RegisterHost? _membership;
     private NodeServer? _server;
     private JobLoop? _role;
@@ -49,6 +50,7 @@ internal sealed partial class SiloNode
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();
         _catchUp = new NodeCatchUp(_cluster.CatchUpInterval, _logger);
+        _arrival = new NodeArrival(_catchUp, _logger);
         _offer = new NodeOffer(_cluster) { AreSilosCurrent = AreSilosCurrent };
         _cluster.Tls?.WatchFiles(loggers);
 
@@ -98,7 +100,7 @@ internal sealed partial class SiloNode
 
         var node = NodeAddress.Of(new Uri(address));
         return _cluster.Node is { } own && node == NodeAddress.Of(new Uri(own))
-            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services, _catchUp, _offer), slot, node)
+            ? new SqliteSlotStore(NodeFigures.AddTo(_cluster.Store, _services, _catchUp, _offer, _arrival), slot, node)
             : new GrpcSlotStore(new Uri(node), slot, _peers.Value);
     }
 
@@ -134,6 +136,7 @@ internal sealed partial class SiloNode
     public async ValueTask DisposeAsync()
     {
         await (_role?.StopAsync(CancellationToken.None) ?? Task.CompletedTask);
+        await _arrival.DisposeAsync();
         await _catchUp.DisposeAsync();
         if (Interlocked.Exchange(ref _server, null) is { } server)
         {
@@ -190,6 +193,8 @@ internal sealed partial class SiloNode
         var jobs = JobRunner.Of(_services);
         _watch.Start(jobs);
         role.FollowCatchUp();
+        var peers = new PeerContacts(_services, _membership ?? Service, _cluster.Node!);
+        _arrival.Start(peers, role, _services.GetService<HealthSources>());
         if (await server.FindCeilingAsync() is { } ceiling)
         {
             _watch.CheckCeiling(ceiling, TimeProvider.System.GetUtcNow());
@@ -204,7 +209,16 @@ internal sealed partial class SiloNode
         await (_role?.StopAsync(CancellationToken.None) ?? Task.CompletedTask);
         if (_server is { } server && FindMembership() is { } membership)
         {
-            await new StopGate(membership, HaveQuorum, TimeProvider.System, _logger).WaitAsync(cancellationToken);
+            // The delay takes the wait for a quorum over. It asks the stores, and so also sees a node that returns.
+            var delayed = _cluster.StopDelayMax > TimeSpan.Zero && !IsWaiting ? server.Slot.Slot : null;
+            var gate = new StopGate(
+                membership, silos => delayed is not null || HaveQuorum(silos), TimeProvider.System, _logger);
+            if (await gate.WaitAsync(cancellationToken) && delayed is not null)
+            {
+                await new StopDelay(_membership ?? Service, delayed.Incarnation, membership, _logger)
+                    .WaitAsync(_cluster.StopDelayMax);
+            }
+
             await server.StopAsync(cancellationToken);
         }
 

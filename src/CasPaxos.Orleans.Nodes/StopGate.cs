@@ -38,7 +38,8 @@ internal sealed partial class StopGate(
     /// Ends the wait after <see cref="StayForQuorum"/>, and not at once. The other silos are late too. Orleans updates
     /// the membership whatever the limit is, and without a quorum it would try for minutes.
     /// </param>
-    public async Task WaitAsync(CancellationToken hostLimit)
+    /// <returns>True if other silos are known to run on.</returns>
+    public async Task<bool> WaitAsync(CancellationToken hostLimit)
     {
         using var limit = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var late = hostLimit.Register(() => limit.CancelAfter(StayForQuorum));
@@ -75,6 +76,8 @@ internal sealed partial class StopGate(
         {
             LogQuorumLost(others.Running.Count);
         }
+
+        return others.Running.Count > 0;
     }
 
     private TimeSpan StayFor(Others others) =>

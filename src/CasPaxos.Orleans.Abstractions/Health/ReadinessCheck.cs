@@ -65,13 +65,3 @@ internal sealed class MayStopCheck(ReadinessCheck readiness) : IHealthCheck
             obstacle is null ? HealthStatus.Healthy : context.Registration.FailureStatus, StopRule.Describe(obstacle));
     }
 }
-
-/// <summary>
-/// Healthy while the process runs. It ignores the slots: a restart does not help if databases are down.
-/// </summary>
-internal sealed class LivenessCheck : IHealthCheck
-{
-    public Task<HealthCheckResult> CheckHealthAsync(
-        HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        Task.FromResult(HealthCheckResult.Healthy("The process runs."));
-}

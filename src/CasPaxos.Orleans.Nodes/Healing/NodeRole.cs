@@ -46,15 +46,17 @@ internal sealed partial class NodeRole(
     public BackgroundJob Job =>
         new("node role", Interval, LookAsync) { LogFailure = failure => LogUnfit(failure, failure.Message) };
 
-    /// <summary>True if no member is at this node, as far as this silo knows, and it may be a spare.</summary>
-    private bool IsSpare => options.CanBeSpare && !HasMemberAddress && !IsListed;
+    /// <summary>The slot of this node's store; null if the store is no member.</summary>
+    public int? Slot => server.Slot.Slot is { } own ? host.View.Configuration.FindSlot(own.Incarnation) : null;
 
-    private bool HasMemberAddress => host.View is var view
+    public bool HasMemberAddress => host.View is var view
         && (view.Configuration.Members.Any(member => member.Address == _address)
             || view.Slots.Any(slot => slot?.Address == _address));
 
-    private bool IsListed =>
-        server.Slot.Slot is { } own && host.View.Configuration.FindSlot(own.Incarnation) is not null;
+    /// <summary>True if no member is at this node, as far as this silo knows, and it may be a spare.</summary>
+    private bool IsSpare => options.CanBeSpare && !HasMemberAddress && !IsListed;
+
+    private bool IsListed => Slot is not null;
 
     /// <summary>Returns the state of the own store, for the health of this silo.</summary>
     public async Task<SlotStatus> StatusAsync(CancellationToken cancellationToken)

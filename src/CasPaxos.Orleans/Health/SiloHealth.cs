@@ -21,6 +21,7 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
         services.TryAddSingleton<IPeerClocks, PeerClocks>();
         services.TryAddSingleton<ClusterJobs>();
         ClockWatch.AddTo(services);
+        SiloLiveness.AddTo(services);
     }
 
     public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>

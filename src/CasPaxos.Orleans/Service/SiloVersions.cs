@@ -14,6 +14,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     private const string SoftwareProperty = "caspaxos.version";
     private const string RollCallProperty = "caspaxos.roll-call";
     private const string ClockProperty = "caspaxos.clock";
+    private const string ReachProperty = "caspaxos.reach";
     private const int ProtocolWithJobs = 6;
 
     /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
@@ -53,6 +54,9 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.JobsAsync"/>, as those of release 0.4 do.</summary>
     public bool TellsJobs(SiloAddress silo) => HasService(silo) && ProtocolOf(silo) >= ProtocolWithJobs;
 
+    /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.ReachAsync"/>, as those of release 0.5 do.</summary>
+    public bool ReachesMembers(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(ReachProperty) == true;
+
     /// <summary>False if a silo sweeps only as the caretaker of the cluster, as those of release 0.4 do.</summary>
     public bool SweepsItsTeam(SiloAddress silo) => TellsJobs(silo);
 
@@ -74,6 +78,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
                 properties[SoftwareProperty] = Versions.Software;
                 properties[RollCallProperty] = "true";
                 properties[ClockProperty] = "true";
+                properties[ReachProperty] = "true";
                 properties[ProtocolProperty] = Versions.Protocol.ToString(CultureInfo.InvariantCulture);
             }
         }

@@ -18,6 +18,13 @@ internal interface IStoreProbeGrain : IGrainWithStringKey
     [Alias("Probe")]
     Task<string?> ProbeAsync(string address);
 
+    /// <summary>
+    /// Says why the silo cannot use the store of a member; null if it can. Unlike <see cref="ProbeAsync"/>, it notices
+    /// if another node answers at the member's former IP address.
+    /// </summary>
+    [Alias("Reach")]
+    Task<string?> ReachAsync(int slot, Guid incarnation);
+
     /// <summary>Returns the <see cref="SiloReport"/> of the silo, as JSON.</summary>
     [Alias("Report")]
     Task<byte[]> ReportAsync();
@@ -40,13 +47,17 @@ internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor moni
 
     public async Task<byte[]> ReportAsync()
     {
-        if (this.GetPrimaryKeyString() != silo.SiloAddress.ToParsableString())
-        {
-            DeactivateOnIdle(); // Orleans has placed the grain here, because its own silo is not active.
-            throw new OrleansException("The silo is not active.");
-        }
-
+        ThrowIfElsewhere();
         return Documents.Write(await monitor.ReportAsync());
+    }
+
+    public async Task<string?> ReachAsync(int slot, Guid incarnation)
+    {
+        ThrowIfElsewhere();
+        var problem = stores.Find(slot, incarnation) is { } store
+            ? (await store.StatusAsync(CancellationToken.None)).Problem
+            : "It does not know this member yet.";
+        return problem is null ? null : $"Silo {silo.Name} cannot use slot {slot}. {problem}";
     }
 
     public Task<DateTimeOffset?> TimeAsync()
@@ -79,6 +90,15 @@ internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor moni
             : await store.FindProblemAsync(CancellationToken.None);
         return problem is null ? null : $"Silo {silo.Name} cannot reach '{address}'. {problem}";
     }
+
+    private void ThrowIfElsewhere()
+    {
+        if (this.GetPrimaryKeyString() != silo.SiloAddress.ToParsableString())
+        {
+            DeactivateOnIdle(); // Orleans has placed the grain here, because its own silo is not active.
+            throw new OrleansException("The silo is not active.");
+        }
+    }
 }
 
 /// <summary>
@@ -100,6 +120,13 @@ internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider mani
     /// <summary>Asks a silo what it sees of the present members.</summary>
     public async Task<SiloReport> ReportAsync(SiloAddress silo) =>
         Documents.Read<SiloReport>(await GrainOn(silo).ReportAsync());
+
+    /// <inheritdoc cref="IStoreProbeGrain.ProbeAsync"/>
+    public async Task<string?> ProbeAsync(SiloAddress silo, string address) => await GrainOn(silo).ProbeAsync(address);
+
+    /// <inheritdoc cref="IStoreProbeGrain.ReachAsync"/>
+    public async Task<string?> ReachAsync(SiloAddress silo, int slot, Guid incarnation) =>
+        await GrainOn(silo).ReachAsync(slot, incarnation);
 
     /// <inheritdoc cref="IStoreProbeGrain.TimeAsync"/>
     public async Task<DateTimeOffset?> TimeAsync(SiloAddress silo) => await GrainOn(silo).TimeAsync();
