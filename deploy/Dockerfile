@@ -9,7 +9,8 @@ RUN dotnet publish silo -c Release -o /app/silo -p:PublishReadyToRun=true \
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /app
-RUN ln -s /app/silo/caspaxos-silo /usr/local/bin/caspaxos-silo \
+RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/* \
+    && ln -s /app/silo/caspaxos-silo /usr/local/bin/caspaxos-silo \
     && ln -s /app/client/caspaxos-cli /usr/local/bin/caspaxos \
     && install -d -o 1654 -g 1654 /var/lib/caspaxos
 
@@ -27,5 +28,7 @@ ENV ASPNETCORE_HTTP_PORTS=
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["bash", "-c", \
     "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'HEAD /health/ready HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.1 200' <&3"]
 
-ENTRYPOINT ["caspaxos-silo"]
+# An evicted silo aborts its process, which process 1 may survive. So tini is that process. With -s, it also works
+# below the init process of a pod.
+ENTRYPOINT ["tini", "-s", "--", "caspaxos-silo"]
 CMD ["run"]

@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (7f1ea28bd80c5a59). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (c5543a936040fed4). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -11,6 +11,9 @@ namespace CasPaxos.Orleans.Health;
 /// <param name="IsAlwaysRoutine">False if that is routine only while the application starts or stops.</param>
 internal sealed record RoutineCheck(string Name, bool IsAlwaysRoutine)
 {
+    /// <summary>The source of the health check that exists while a node that has started is not ready yet.</summary>
+    public const string StartSource = "start";
+
     /// <summary>Registers this check, and puts <see cref="ProbeLog{TService}"/> in the place of .NET's log.</summary>
     public void AddTo(IServiceCollection services)
     {
@@ -36,17 +39,20 @@ internal sealed class ProbeLog<TService> : ILogger<TService>
     private readonly ILogger _log;
     private readonly RoutineCheck[] _checks;
     private readonly CancellationToken _stopping;
+    private readonly HealthSources? _sources;
     private long _settledAt;
 
     public ProbeLog(
-        ILoggerFactory loggers, IEnumerable<RoutineCheck> checks, IHostApplicationLifetime? application = null)
+        ILoggerFactory loggers,
+        IEnumerable<RoutineCheck> checks,
+        IHostApplicationLifetime? application = null,
+        HealthSources? sources = null)
     {
-        (_log, _checks) = (loggers.CreateLogger<TService>(), [.. checks]);
+        (_log, _checks, _sources) = (loggers.CreateLogger<TService>(), [.. checks], sources);
         if (application is not null)
         {
             (_stopping, _settledAt) = (application.ApplicationStopping, long.MaxValue);
-            application.ApplicationStarted.Register(
-                () => Volatile.Write(ref _settledAt, Environment.TickCount64 + (long)Settling.TotalMilliseconds));
+            application.ApplicationStarted.Register(Settle);
         }
     }
 
@@ -65,10 +71,18 @@ internal sealed class ProbeLog<TService> : ILogger<TService>
         Exception? exception,
         Func<TState, Exception?, string> formatter)
     {
+        if (Volatile.Read(ref _settledAt) != long.MaxValue
+            && _sources?.All.Any(static source => source.Name == RoutineCheck.StartSource) == true)
+        {
+            Settle();
+        }
+
         var isRoutine = logLevel == LogLevel.Error && exception is null
             && state is IEnumerable<KeyValuePair<string, object?>> values
             && values.FirstOrDefault(static value => value.Key == "HealthCheckName").Value is string name
             && _checks.Any(check => check.Name == name && (check.IsAlwaysRoutine || StartsOrStops));
         _log.Log(isRoutine ? LogLevel.Information : logLevel, eventId, state, exception, formatter);
     }
+
+    private void Settle() => Volatile.Write(ref _settledAt, Environment.TickCount64 + (long)Settling.TotalMilliseconds);
 }

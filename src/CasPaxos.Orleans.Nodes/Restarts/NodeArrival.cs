@@ -16,6 +16,7 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AskInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan UsualMax = TimeSpan.FromMinutes(2);
 
 #pragma warning disable CA2213 // It has no timer, and a second disposal still uses it.
     private readonly CancellationTokenSource _end = new();
@@ -32,7 +33,7 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
     /// <summary>Tells the other nodes not to count on this one; null if they may. It names no places.</summary>
     public string? Warning => _isMissed ? "It has started, but some silos cannot reach it yet." : null;
 
-    string IHealthSource.Name => "start";
+    string IHealthSource.Name => RoutineCheck.StartSource;
 
     /// <summary>Call it before the silo is active.</summary>
     /// <param name="peers">Asks the other silos.</param>
@@ -144,12 +145,16 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
         if (_age.Elapsed >= _logDue && !_end.IsCancellationRequested)
         {
             _logDue = _age.Elapsed + LogInterval;
-            LogWaits(problems);
+            Action<string> log = _age.Elapsed < UsualMax ? LogWaits : LogWaitsLong;
+            log(problems);
         }
     }
 
     [LoggerMessage(2075, LogLevel.Information, "This node has started, but is not ready yet. {Problems}")]
     private partial void LogWaits(string problems);
+
+    [LoggerMessage(2079, LogLevel.Warning, "This node has not become ready within two minutes. {Problems}")]
+    private partial void LogWaitsLong(string problems);
 
     [LoggerMessage(
         2076,

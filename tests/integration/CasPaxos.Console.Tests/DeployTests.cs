@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using CasPaxos.Orleans;
@@ -30,7 +32,9 @@ public sealed class DeployTests
     {
         var start = JsonSerializer.Deserialize<string[]>(_image["ENTRYPOINT"].Single())!;
 
-        Assert.Equal(typeof(SiloHostOptions).Assembly.GetName().Name, start.Single());
+        Assert.Equal(["tini", "-s", "--", typeof(SiloHostOptions).Assembly.GetName().Name!], start);
+        Assert.Contains(_image["RUN"], static line => line.Contains("apt-get install") && line.Contains(" tini "));
+        Assert.True(Pod.ShareProcessNamespace);
         Assert.Equal($"{Pod.SecurityContext.RunAsUser}", _image["USER"].Last());
         Assert.True(Pod.SecurityContext is { RunAsNonRoot: true, RunAsUser: > 0 });
         Assert.Contains($"/{new Uri(new SiloHostOptions().HttpUrl).Port} ", _image["HEALTHCHECK"].Single());
@@ -51,10 +55,42 @@ public sealed class DeployTests
         Assert.Equal("OnDelete", Set.Spec.UpdateStrategy?.Type); // RolloutTests shows why.
         Assert.Equal(("1", "kubernetes.io/hostname"), (budget.MaxUnavailable.Value, apart.TopologyKey));
         Assert.Equal(("None", true), (peers.ClusterIP, peers.PublishNotReadyAddresses));
-        Assert.Equal(labels, peers.Selector);
+        Assert.Empty(peers.Selector.Except(labels));
         Assert.All(
             [Set.Spec.Selector.MatchLabels, budget.Selector.MatchLabels, apart.LabelSelector.MatchLabels],
-            selector => Assert.Equal(labels, selector));
+            selector => Assert.Equal(peers.Selector, selector));
+    }
+
+    [Fact]
+    public void The_manifests_were_generated_from_the_chart_as_it_is()
+    {
+        var sources = Directory.GetFiles(Checkout.PathOf("deploy", "helm"), "*", SearchOption.AllDirectories)
+            .Where(static file => Path.GetExtension(file) != ".md").Order(StringComparer.Ordinal);
+        var text = string.Concat(sources.Select(File.ReadAllText)).Replace("\r", "");
+        var digest = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16];
+
+        Assert.All(
+            ["kubernetes.yaml", "kubernetes-init.yaml"],
+            name => Assert.True(
+                File.ReadLines(Checkout.PathOf("deploy", name)).First().Contains(digest),
+                $"deploy/{name} is out of date. Run scripts/manifests.sh."));
+    }
+
+    [SkippableFact]
+    public async Task Systemd_accepts_the_unit()
+    {
+        const string Analyze = "/usr/bin/systemd-analyze";
+        Skip.IfNot(File.Exists(Analyze), "systemd is not installed.");
+        using var folder = new TemporaryFolder("caspaxos-unit-");
+        var unit = await File.ReadAllTextAsync(Checkout.PathOf("deploy", "caspaxos.service"));
+        await File.WriteAllTextAsync(
+            folder.PathOf("caspaxos.service"), unit.Replace("=/usr/local/bin/", $"={AppContext.BaseDirectory}"));
+
+        var (succeeded, output) =
+            await Processes.TryRunAsync(Processes.Command(Analyze, "verify", folder.PathOf("caspaxos.service")));
+
+        Assert.True(succeeded, output);
+        Assert.DoesNotContain("caspaxos.service", output); // A misspelt key is only a warning.
     }
 
     [Fact]

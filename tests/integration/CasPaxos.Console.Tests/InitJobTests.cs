@@ -4,6 +4,7 @@ using k8s.Models;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>The job of the init, and a lost volume, under the real controllers of Kubernetes.</summary>
+[Collection(ControlPlane.Collection)]
 #pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class InitJobTests : IAsyncLifetime
 #pragma warning restore CA1001

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using k8s;
@@ -15,17 +14,26 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
 {
     public const string SiloLabel = "app.kubernetes.io/name=caspaxos";
 
-    private const int PodsMax = 6;
-
-    private readonly int[] _ports = [.. Enumerable.Range(0, PodsMax).Select(static _ => FreePorts.Next())];
-    private readonly Dictionary<string, RunningPod> _pods = [];
-    private readonly ConcurrentDictionary<string, Task<V1Secret>> _secrets = [];
+    private readonly Containers _containers = new(plane);
+    private readonly ConcurrentDictionary<string, RunningPod> _pods = [];
 
     public static string Job => Checkout.PathOf("deploy", "kubernetes-init.yaml");
 
     /// <summary>The HTTP APIs, by the numbers of the pods.</summary>
-    public Uri[] HttpUrls { get; } =
-        [.. Enumerable.Range(0, PodsMax).Select(static _ => new Uri($"http://127.0.0.1:{FreePorts.Next()}"))];
+    public Uri[] HttpUrls => _containers.HttpUrls;
+
+    /// <summary>The HTTP APIs to which the Service would send a request.</summary>
+    public Uri[] Endpoints =>
+        [.. _pods.Values.Where(static pod => pod is { IsReady: true, Stop: null }).Select(pod => pod.Silo.HttpUrl!)];
+
+    /// <summary>A pod whose container does not start, as if its machine were broken; null for none.</summary>
+    public string? Broken { get; set; }
+
+    /// <summary>A client that accepts any certificate, as the probes of a kubelet do.</summary>
+    public HttpClient Http { get; } = new(new HttpClientHandler
+    {
+        ServerCertificateCustomValidationCallback = HttpClientHandler.DangerousAcceptAnyServerCertificateValidator,
+    });
 
     /// <summary>For each pod that was deleted, how many others were ready.</summary>
     public List<int> ReadyAtDeletions { get; } = [];
@@ -36,7 +44,6 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
     /// <returns>The output of the job.</returns>
     public async Task<string> DeployAsync()
     {
-        Skip.If(ControlPlane.Programs is null, "Set CASPAXOS_KUBERNETES; see deploy/README.md.");
         await plane.StartAsync();
         string[] keys = ["cluster", "client", "admin", "prometheus"];
         await plane.RunAsync(
@@ -79,17 +86,28 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
     public async Task<int> ActAsync()
     {
         await Task.Delay(500);
-        var pods = await ListAsync(SiloLabel);
+        var pods = (await ListAsync("app.kubernetes.io/part-of=caspaxos"))
+            .Where(pod => !plane.HasMachines || pod.Spec.NodeName is not null).ToList();
         var deleted = _pods.Where(one => pods.All(pod => pod.Uid() != one.Value.Id)).ToList();
-        deleted.ForEach(one => _pods.Remove(one.Key));
+        deleted.ForEach(one => _pods.TryRemove(one));
         ReadyAtDeletions.AddRange(deleted.Select(_ => _pods.Values.Count(static other => other.IsReady)));
         await Task.WhenAll(deleted.Select(static one => StopAsync(one.Value.Silo)));
-        foreach (var pod in pods.Where(pod => !_pods.ContainsKey(pod.Name())))
+        var starting = pods.Where(pod => !_pods.ContainsKey(pod.Name()) && pod.Name() != Broken
+            && pod.DeletionTimestamp() is null);
+        await Task.WhenAll(starting.Select(
+            async pod => _pods[pod.Name()] = new RunningPod(pod.Uid(), await StartSiloAsync(pod))));
+        return (await Task.WhenAll(pods.Select(ReportAsync))).Count(static ready => ready);
+    }
+
+    /// <summary>Acts until some work has ended.</summary>
+    public async Task<T> WhileAsync<T>(Task<T> work)
+    {
+        while (!work.IsCompleted)
         {
-            _pods[pod.Name()] = new RunningPod(pod.Uid(), await StartSiloAsync(pod));
+            await ActAsync();
         }
 
-        return (await Task.WhenAll(pods.Select(ReportAsync))).Count(static ready => ready);
+        return await work;
     }
 
     /// <returns>The output of the container.</returns>
@@ -97,6 +115,13 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
     {
         var id = await plane.RunAsync("get", "job", name, "-o", "jsonpath={.metadata.uid}");
         var pod = (await PodsAsync($"batch.kubernetes.io/controller-uid={id}", count: 1))[0];
+        return await RunPodAsync(pod);
+    }
+
+    /// <summary>Runs a pod with the command line.</summary>
+    /// <returns>The output of the container.</returns>
+    public async Task<string> RunPodAsync(V1Pod pod)
+    {
         var (exitCode, output) = await ExecuteAsync(pod, pod.Spec.Containers.Single().Command);
         var phase = exitCode == 0 ? "Succeeded" : "Failed";
         await plane.RunAsync(
@@ -113,32 +138,19 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
         var program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
         await using var process = new LoggedProcess(
             plane.PathOf($"{Guid.NewGuid():n}.log"),
-            ["dotnet", "exec", program, .. command.Skip(1).Select(Localize)],
+            ["dotnet", "exec", program, .. command.Skip(1).Select(_containers.Localize)],
             variables);
         process.Start();
         return (await process.WaitForExitAsync(TimeSpan.FromMinutes(5)), process.ReadLog());
     }
 
-    public async Task<Dictionary<string, string>> VariablesAsync(V1Pod pod)
+    public Task<Dictionary<string, string>> VariablesAsync(V1Pod pod) => _containers.PrepareAsync(pod);
+
+    public async ValueTask DisposeAsync()
     {
-        var variables = new Dictionary<string, string>();
-        foreach (var variable in pod.Spec.Containers.Single().Env)
-        {
-            variables[variable.Name] = Localize(variable.ValueFrom switch
-            {
-                { SecretKeyRef: { } secret } => await ReadAsync(secret),
-                { FieldRef.FieldPath: "metadata.name" } => pod.Name(),
-                { FieldRef.FieldPath: "status.podIP" } => "127.0.0.1",
-                _ => variable.Value.Replace("$(POD)", pod.Name()),
-            });
-            Assert.DoesNotContain(".caspaxos-nodes", variables[variable.Name]);
-        }
-
-        return variables;
-    }
-
-    public async ValueTask DisposeAsync() =>
         await Task.WhenAll(_pods.Values.Select(static pod => pod.Silo.DisposeAsync().AsTask()));
+        Http.Dispose();
+    }
 
     private static async Task StopAsync(SiloProcess silo)
     {
@@ -146,12 +158,23 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
         await silo.DisposeAsync();
     }
 
-    private static async Task<bool> ProbeAsync(SiloProcess silo, V1Probe probe)
+    /// <summary>Runs the hook of a deleted pod, and stops its silo within the grace period.</summary>
+    private static async Task TerminateAsync(V1Pod pod, SiloProcess silo)
     {
-        using var http = new HttpClient();
+        await Task.Delay(TimeSpan.FromSeconds(pod.Spec.Containers[0].Lifecycle?.PreStop.Sleep.Seconds ?? 0));
+        if (silo.Id is not null)
+        {
+            silo.Terminate();
+            await silo.WaitForExitAsync(TimeSpan.FromSeconds(pod.Metadata.DeletionGracePeriodSeconds ?? 0));
+        }
+    }
+
+    private async Task<bool> ProbeAsync(SiloProcess silo, V1Probe probe)
+    {
         try
         {
-            using var answer = await http.GetAsync(new Uri(silo.HttpUrl!, probe.HttpGet.Path));
+            var url = new UriBuilder(silo.HttpUrl!) { Scheme = probe.HttpGet.Scheme, Path = probe.HttpGet.Path };
+            using var answer = await Http.GetAsync(url.Uri);
             return answer.IsSuccessStatusCode;
         }
         catch (HttpRequestException)
@@ -160,18 +183,33 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
         }
     }
 
-    /// <summary>Puts addresses on this machine in place of the names of the pods.</summary>
-    private string Localize(string value) => _ports.Index().Aggregate(value, static (text, port) =>
-        text.Replace($"caspaxos-{port.Index}.caspaxos-nodes:7070", $"127.0.0.1:{port.Item}"));
+    /// <summary>A pod on a machine stays until its kubelet has confirmed the end of its container.</summary>
+    private async Task FinishAsync(V1Pod pod, RunningPod? running)
+    {
+        if (running is not null)
+        {
+            running.IsReady = false;
+            running.Stop ??= TerminateAsync(pod, running.Silo);
+        }
 
-    private async Task<string> ReadAsync(V1SecretKeySelector secret) =>
-        Encoding.UTF8.GetString((await _secrets.GetOrAdd(secret.Name, async name =>
-            KubernetesJson.Deserialize<V1Secret>(await plane.RunAsync("get", "secret", name, "-ojson"))))
-            .Data[secret.Key]);
+        if (running?.Stop is not { IsCompleted: false })
+        {
+            await (running?.Stop ?? Task.CompletedTask);
+            await plane.RunAsync("delete", "pod", pod.Name(), "--force", "--wait=false", "--ignore-not-found");
+        }
+    }
 
     private async Task<bool> ReportAsync(V1Pod pod)
     {
-        var ready = _pods[pod.Name()].IsReady = await ProbeAsync(SiloOf(pod), pod.Spec.Containers[0].ReadinessProbe);
+        var running = _pods.GetValueOrDefault(pod.Name());
+        if (pod.DeletionTimestamp() is not null)
+        {
+            await FinishAsync(pod, running);
+            return false;
+        }
+
+        var ready = running is not null
+            && (running.IsReady = await ProbeAsync(running.Silo, pod.Spec.Containers[0].ReadinessProbe));
         var status = $$"""{"phase":"Running","conditions":[{"type":"Ready","status":"{{ready}}"}]}""";
         var isKnown = pod.Status.Conditions?.Any(one => one.Type == "Ready" && one.Status == $"{ready}") == true;
         return (isKnown || (await plane.TryAsync(
@@ -183,9 +221,7 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
     private async Task<SiloProcess> StartSiloAsync(V1Pod pod)
     {
         var settings = (await VariablesAsync(pod)).ToDictionary(one => one.Key.Replace("__", ":"), one => one.Value);
-        settings["Silo:HttpUrl"] = HttpUrls[pod.Name()[^1] - '0'].GetLeftPart(UriPartial.Authority);
         (settings["Silo:SiloPort"], settings["Silo:GatewayPort"]) = ($"{FreePorts.Next()}", $"{FreePorts.Next()}");
-        settings["CasPaxos:Cluster:DataDirectory"] = plane.PathOf(pod.Name());
         settings["CasPaxos:Cluster:AllowSharedServer"] = settings["CasPaxos:Cluster:AllowAnyFileSystem"] = "true";
         var silo = SiloProcess.Start(settings, plane.PathOf($"{pod.Name()}.log"));
         await silo.WaitUntilListeningAsync(silo.HttpUrl!);
@@ -196,5 +232,7 @@ internal sealed class Kubelet(ControlPlane plane) : IAsyncDisposable
     private sealed record RunningPod(string Id, SiloProcess Silo)
     {
         public bool IsReady { get; set; }
+
+        public Task? Stop { get; set; }
     }
 }

@@ -5,6 +5,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>Grows and shrinks the set of pods under the real controllers, as docs/deployment.md says.</summary>
+[Collection(ControlPlane.Collection)]
 [UnsupportedOSPlatform("windows")]
 #pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ReplicaTests : IAsyncLifetime

@@ -8,6 +8,7 @@ namespace CasPaxos.Console.Tests;
 /// The manifest and roll.sh under the real controllers of Kubernetes. The test is the kubelet: it restarts a silo when
 /// its pod is replaced, and reports its readiness.
 /// </summary>
+[Collection(ControlPlane.Collection)]
 [UnsupportedOSPlatform("windows")]
 public sealed class RolloutTests
 {
@@ -20,7 +21,6 @@ public sealed class RolloutTests
     [Trait("Category", "Slow")]
     public async Task A_rollout_never_takes_a_second_node_down_and_all_pods_start_without_waiting_for_each_other()
     {
-        Skip.If(ControlPlane.Programs is null, "Set CASPAXOS_KUBERNETES; see deploy/README.md.");
         await using var plane = new ControlPlane();
         await plane.StartAsync();
         await plane.RunAsync("apply", "-f", Checkout.PathOf("deploy", "kubernetes.yaml"));

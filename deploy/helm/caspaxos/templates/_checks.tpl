@@ -2,7 +2,7 @@
 {{- define "caspaxos.check" -}}
 {{- $rules := .Files.Get "rules.yaml" | fromYaml -}}
 {{- $problems := include "caspaxos.checkGroup" (dict "path" "" "values" .Values "rules" $rules) -}}
-{{- with $problems | default (include "caspaxos.checkTogether" .) -}}
+{{- with or $problems (include "caspaxos.checkTogether" .) -}}
 {{- fail (printf "Correct these values:%s" .) -}}
 {{- end -}}
 {{- end -}}

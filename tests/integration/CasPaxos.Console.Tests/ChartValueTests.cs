@@ -1,0 +1,85 @@
+using CasPaxos.Testing;
+using k8s;
+using k8s.Models;
+
+namespace CasPaxos.Console.Tests;
+
+/// <summary>What Helm makes of the chart's values. It needs no cluster.</summary>
+[Trait("Category", "Slow")]
+public sealed class ChartValueTests
+{
+    [SkippableTheory]
+    [InlineData("replicaCount: 5", "replicaCount is no value of this chart. Use one of: allowSharedServer, ")]
+    [InlineData("nodes: {storage: {class: a}}", "storage.class is no value of this chart. Use one of: className, size")]
+    [InlineData("nodes: {replicas: 2}", "nodes.replicas is 2, but must be a whole number from 3 to 300")]
+    [InlineData("nodes: {replicas: 3.5}", "nodes.replicas is 3.5, but must be a whole number")]
+    [InlineData("nodes: {replicas: null}", "nodes.replicas is null, but must be a whole number")]
+    [InlineData("nodes: {members: 5}", "each of the 5 nodes.members needs a pod")]
+    [InlineData("nodes: 5", "nodes is 5, but must be a map")]
+    [InlineData("nodes: {storage: {size: 10GB}}", "such as 10Gi")]
+    [InlineData("nodes: {updateStrategy: Recreate}", "one of RollingUpdate, OnDelete")]
+    [InlineData("nodes: {resources: {request: {cpu: 1}}}", "no other keys than requests, limits, claims")]
+    [InlineData("image: {tag: 1.10}", "a tag in quotes")]
+    [InlineData("image: {repository: 'shop:1'}", "without its tag")]
+    [InlineData("name: Shop", "lower-case letters")]
+    [InlineData("tls: {enabled: 'false'}", "true or false, without quotes")]
+    [InlineData("tls: {enabled: false, existingSecret: a}", "tls.existingSecret has no effect")]
+    [InlineData("silos: {autoscaler: cpu}", "Set silos.enabled to true")]
+    [InlineData("silos: {enabled: true, autoscaler: cpu, replicas: 11}", "from 1 to silos.maxReplicas, 10")]
+    [InlineData("silos: {enabled: true, autoscaler: cpu, resources: null}", "Set silos.resources.requests.cpu")]
+    [InlineData("backup: {destination: /backups}", "for a folder, set backup.existingClaim")]
+    [InlineData("backup: {destination: 's3://a/b'}", "keep a copy outside the cluster")]
+    [InlineData("backup: {keySecret: a}", "Set backup.destination")]
+    [InlineData("env: {A: b}", "a list such as [{name: TZ")]
+    [InlineData("env: [{name: CASPAXOS__CLUSTER__NODE, value: a}]", "the chart sets it")]
+    [InlineData("settings: {'Orleans:ServiceId': a}", "the chart sets it")]
+    [InlineData("podLabels: {app.kubernetes.io/name: a}", "Use another label")]
+    public async Task A_wrong_value_is_refused_with_the_remedy(string values, string remedy)
+    {
+        var (succeeded, output) = await RenderAsync(values);
+
+        Assert.False(succeeded);
+        Assert.Contains(remedy, output);
+    }
+
+    [SkippableFact]
+    public async Task Settings_stay_text_and_a_tool_that_only_renders_neither_initialises_nor_replaces_secrets()
+    {
+        var (succeeded, output) = await RenderAsync(
+            """
+            settings:
+              CasPaxos: {ProposersMax: 1000000, Access: [{Name: "$(POD): \"a\"\n#"}]}
+            """);
+
+        Assert.True(succeeded, output);
+        var objects = KubernetesYaml.LoadAllFromString(output, strict: true);
+        var variables = objects.OfType<V1StatefulSet>().Single().Spec.Template.Spec.Containers[0].Env
+            .ToDictionary(static variable => variable.Name, static variable => variable.Value);
+        Assert.Equal("1000000", variables["CasPaxos__ProposersMax"]);
+        Assert.Equal("$$(POD): \"a\"\n#", variables["CasPaxos__Access__2__Name"]);
+        Assert.Empty(objects.OfType<V1Job>());
+        Assert.Equal([true, true], objects.OfType<V1Secret>().Select(static secret => secret.Immutable == true));
+    }
+
+    [SkippableFact]
+    public async Task The_manifests_are_what_the_chart_generates()
+    {
+        ControlPlane.SkipIfMissing();
+        using var folder = new TemporaryFolder("caspaxos-manifests-");
+
+        await Processes.RunAsync(Processes.Command(Checkout.PathOf("scripts", "manifests.sh"), folder.PathOf()));
+
+        Assert.All(
+            ["kubernetes.yaml", "kubernetes-init.yaml"],
+            name => Assert.Equal(
+                File.ReadAllText(folder.PathOf(name)), File.ReadAllText(Checkout.PathOf("deploy", name))));
+    }
+
+    private static async Task<(bool Succeeded, string Output)> RenderAsync(string values)
+    {
+        ControlPlane.SkipIfMissing();
+        await using var plane = new ControlPlane();
+        await File.WriteAllTextAsync(plane.PathOf("values"), values);
+        return await plane.TryHelmAsync("template", "shop", ControlPlane.Chart, "-f", plane.PathOf("values"));
+    }
+}
