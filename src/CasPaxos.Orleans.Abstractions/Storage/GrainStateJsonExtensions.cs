@@ -30,7 +30,7 @@ public static class GrainStateJsonExtensions
             return null;
         }
 
-        return StateJson.TryConvert(record) is { } json
+        return StateJson.TryConvert(record, keepsReferences: true) is { } json
             ? Encoding.UTF8.GetString(json.Span)
             : throw new InvalidDataException(
                 $"The state in register '{key}' is neither JSON, nor was it written with the setting Binary. Read it " +

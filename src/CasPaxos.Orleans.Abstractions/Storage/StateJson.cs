@@ -13,13 +13,27 @@ internal sealed class StateJson
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
 
+    /// <summary>The ids that remain, because a reference to them does.</summary>
     private readonly HashSet<string> _referenced = [];
-    private readonly ArrayBufferWriter<byte> _output;
 
-    private StateJson(int bytes) => _output = new(bytes);
+    /// <summary>The objects that take the place of their references.</summary>
+    private readonly Dictionary<string, JsonElement> _objects = [];
+
+    /// <summary>The objects around the present value. A reference to one of them is a cycle.</summary>
+    private readonly HashSet<string> _open = [];
+
+    private readonly ArrayBufferWriter<byte> _output;
+    private readonly long _repeatsUntil;
+    private int _depth;
+
+    /// <summary>Objects that share objects can double the text at each level, so repetitions have a limit.</summary>
+    private StateJson(int bytes) =>
+        (_output, _repeatsUntil) = (new(bytes), Math.Min((1024 * 1024) + (100L * bytes), 128 * 1024 * 1024));
 
     /// <summary>Returns UTF-8; null if another serializer has written the state.</summary>
-    public static ReadOnlyMemory<byte>? TryConvert(GrainStateRecord record)
+    /// <param name="record">The state.</param>
+    /// <param name="keepsReferences">False to repeat a shared object in each place, so that paths find it.</param>
+    public static ReadOnlyMemory<byte>? TryConvert(GrainStateRecord record, bool keepsReferences = false)
     {
         var text = record.ToReadable();
         if (!Utf8.IsValid(text.Span))
@@ -33,10 +47,17 @@ internal sealed class StateJson
             var json = new StateJson(text.Length);
             if (text.Span.IndexOf("\"$ref\""u8) >= 0)
             {
-                json.FindReferences(document.RootElement);
+                json.FindReferences(document.RootElement, keepsReferences);
             }
 
+            var known = json._referenced.Count;
             json.Write(document.RootElement);
+            if (json._referenced.Count > known)
+            {
+                json._output.ResetWrittenCount(); // Only now is it known which objects need their ids.
+                json.Write(document.RootElement);
+            }
+
             return json._output.WrittenMemory;
         }
         catch (JsonException)
@@ -51,34 +72,39 @@ internal sealed class StateJson
     private static bool IsNamed(JsonProperty member, ReadOnlySpan<byte> name) =>
         JsonMarshal.GetRawUtf8PropertyName(member).SequenceEqual(name);
 
-    private void FindReferences(JsonElement value)
+    private void FindReferences(JsonElement value, bool keeps)
     {
         if (value.ValueKind == JsonValueKind.Array)
         {
             foreach (var item in value.EnumerateArray())
             {
-                FindReferences(item);
+                FindReferences(item, keeps);
             }
         }
         else if (value.ValueKind == JsonValueKind.Object)
         {
-            foreach (var member in value.EnumerateObject())
+            foreach (var (index, member) in value.EnumerateObject().Index())
             {
-                if (IsMetadata(member, "$ref"u8))
+                if (keeps && IsMetadata(member, "$ref"u8))
                 {
                     _referenced.Add(member.Value.GetRawText());
                 }
+                else if (!keeps && index == 0 && IsMetadata(member, "$id"u8))
+                {
+                    _objects.TryAdd(member.Value.GetRawText(), value);
+                }
 
-                FindReferences(member.Value);
+                FindReferences(member.Value, keeps);
             }
         }
     }
 
     private void Write(JsonElement value)
     {
+        _depth++;
         if (value.ValueKind == JsonValueKind.Object)
         {
-            WriteObject(value);
+            WriteShared(value);
         }
         else if (value.ValueKind == JsonValueKind.Array)
         {
@@ -96,6 +122,40 @@ internal sealed class StateJson
         else
         {
             _output.Write(JsonMarshal.GetRawUtf8Value(value));
+        }
+
+        _depth--;
+    }
+
+    /// <summary>Writes an object, or the one that it refers to.</summary>
+    private void WriteShared(JsonElement value)
+    {
+        if (_objects.Count == 0 || value.GetPropertyCount() == 0)
+        {
+            WriteObject(value);
+            return;
+        }
+
+        var first = value.EnumerateObject().First();
+        var isReference = IsMetadata(first, "$ref"u8) && value.GetPropertyCount() == 1;
+        var id = isReference || IsMetadata(first, "$id"u8) ? first.Value.GetRawText() : null;
+        if (isReference && _objects.TryGetValue(id!, out var shared))
+        {
+            if (_open.Contains(id!) || _output.WrittenCount > _repeatsUntil || _depth > Deep.MaxDepth / 2)
+            {
+                _referenced.Add(id!);
+            }
+            else
+            {
+                value = shared;
+            }
+        }
+
+        var isOpened = id is not null && _open.Add(id);
+        WriteObject(value);
+        if (isOpened)
+        {
+            _open.Remove(id!);
         }
     }
 

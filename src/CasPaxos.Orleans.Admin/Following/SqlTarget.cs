@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using CasPaxos.Following;
 using CasPaxos.Logs;
@@ -33,6 +34,8 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off
         """;
 
+    /// <summary>The keys of the current commit whose rows make the driver close its connection.</summary>
+    private readonly Dictionary<RegisterKey, Exception> _breakers = [];
     private SqlLedger? _ledger;
 
     public abstract IReadOnlyList<string> Prefixes { get; }
@@ -53,9 +56,20 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         RegisterKey? after, int limit, bool onlyFailed, CancellationToken stop) =>
         UseAsync(ledger => ledger.ListAsync(after, limit, onlyFailed, stop), stop);
 
-    public Task<long?> TryCommitAsync(
-        long? stamp, TargetHead head, IReadOnlyList<KeyChange> changes, CancellationToken stop) =>
-        UseAsync(ledger => CommitAsync(ledger, stamp, head, [.. changes], stop), stop);
+    public async Task<long?> TryCommitAsync(
+        long? stamp, TargetHead head, IReadOnlyList<KeyChange> changes, CancellationToken stop)
+    {
+        _breakers.Clear();
+        try
+        {
+            return await UseAsync(ledger => CommitAsync(ledger, stamp, head, [.. changes], stop), stop);
+        }
+        catch (BrokenByRowException)
+        {
+            await FindBreakersAsync([.. changes], head.Build, stop);
+            return await UseAsync(ledger => CommitAsync(ledger, stamp, head, [.. changes], stop), stop);
+        }
+    }
 
     /// <summary>Connects if necessary. After any failure, the next call gets a new connection.</summary>
     public async Task<T> UseAsync<T>(Func<SqlLedger, Task<T>> use, CancellationToken stop)
@@ -99,6 +113,9 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
     protected virtual bool IsAboutRow(DbException failure) => failure.SqlState?[..2] is "22" or "23" or "54" or "P0"
         || failure is PostgresException { Routine: "ExecWithCheckOptions" };
 
+    /// <summary>True if no row of a change may be written, because no savepoint could undo its failure.</summary>
+    protected bool BreaksConnection(KeyChange change) => _breakers.ContainsKey(change.Key);
+
     /// <summary>Undoes a step that fails because of a key, and returns why. Any other failure ends the pass.</summary>
     protected async Task<Exception?> TryAsync(Func<Task> step, CancellationToken stop)
     {
@@ -110,7 +127,7 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         }
         catch (Exception failure) when (!stop.IsCancellationRequested && !EndsPass(failure))
         {
-            found = failure;
+            found = Sql.Connection.State == ConnectionState.Open ? failure : throw new BrokenByRowException(failure);
             await Sql.Transaction.RollbackAsync(Savepoint, stop);
         }
 
@@ -130,7 +147,7 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         null => false,
         DbException database => !IsAboutRow(database),
         RegisterException or RegisterGrainException or AcceptorUnavailableException or LogUnavailableException
-            or LogConflictException or AdminException => true,
+            or LogConflictException or AdminException or BrokenByRowException => true,
         _ => EndsPass(failure.InnerException),
     };
 
@@ -151,6 +168,45 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         }
     }
 
+    private async Task<DbTransaction> BeginAsync(CancellationToken stop)
+    {
+        Sql.Transaction = await Sql.Connection.BeginTransactionAsync(stop);
+        if (Sql.IsPostgres)
+        {
+            await Sql.ExecuteAsync(PostgresSettings, [], stop);
+        }
+
+        return Sql.Transaction;
+    }
+
+    /// <summary>
+    /// Npgsql closes its connection if it cannot encode a value that it has begun to send. So this halves the changes
+    /// in transactions of their own, which are rolled back.
+    /// </summary>
+    private async Task FindBreakersAsync(KeyChange[] changes, long build, CancellationToken stop)
+    {
+        try
+        {
+            await UseAsync(
+                async _ =>
+                {
+                    await using var transaction = await BeginAsync(stop);
+                    await ApplyAsync(changes, build, stop);
+                    return Sql.Transaction = null;
+                },
+                stop);
+        }
+        catch (BrokenByRowException broken) when (changes is [var only])
+        {
+            _breakers[only.Key] = broken.InnerException!;
+        }
+        catch (BrokenByRowException)
+        {
+            await FindBreakersAsync(changes[..(changes.Length / 2)], build, stop);
+            await FindBreakersAsync(changes[(changes.Length / 2)..], build, stop);
+        }
+    }
+
     private async Task<long?> CommitAsync(
         SqlLedger ledger, long? stamp, TargetHead head, KeyChange[] changes, CancellationToken stop)
     {
@@ -159,12 +215,7 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
             await RequireOwnLedgerAsync(ledger, stop);
         }
 
-        await using var transaction = Sql.Transaction = await Sql.Connection.BeginTransactionAsync(stop);
-        if (Sql.IsPostgres)
-        {
-            await Sql.ExecuteAsync(PostgresSettings, [], stop);
-        }
-
+        await using var transaction = await BeginAsync(stop);
         var failed = await ledger.TrySwapHeadAsync(stamp, head, stop);
         if (failed is not null && head.BeginsBuild)
         {
@@ -189,6 +240,7 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         List<LedgerEntry?> entries = [];
         var failure = Array.Exists(changes, static change => change.Current is null)
             ? new KeyFailedException("The register cannot be read. Run 'caspaxos verify'.")
+            : Array.Find(changes, BreaksConnection) is { } breaker ? _breakers[breaker.Key]
             : await TryAsync(async () => entries = await WriteAsync(changes, build, stop), stop);
         if (failure is null)
         {
@@ -216,4 +268,7 @@ internal abstract class SqlTarget : IFollowerTarget, IAsyncDisposable
         OnFailure?.Invoke(only.Key, (failure as KeyFailedException)?.Unreadable ?? failure);
         return [(left ?? new(ETag.Absent, build)) with { Failure = Describe(failure) }];
     }
+
+    private sealed class BrokenByRowException(Exception cause)
+        : Exception("The driver has closed its connection, because it cannot send a row.", cause);
 }

@@ -60,7 +60,7 @@ internal sealed class SnapshotCodec<TView>(Serializer serializer, int version)
         for (var left = reader.ReadInt32(); left > 0; left--)
         {
             var name = reader.ReadString();
-            Require(TypeShape.Find(name) == reader.ReadInt64(), name);
+            Require(TypeShape.Matches(name, reader.ReadInt64()), name);
         }
 
         return (serializer.Deserialize<TView>(data[(int)reader.BaseStream.Position..])!, at);

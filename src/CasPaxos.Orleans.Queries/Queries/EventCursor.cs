@@ -21,6 +21,9 @@ internal enum EventStep
 /// <param name="Reached">The entry of the ledger for the rows so far.</param>
 internal readonly record struct EventCursor(LedgerEntry Reached)
 {
+    /// <summary>The build of rows that are made again if their log is whole, and otherwise count as current.</summary>
+    public const long Outdated = -1;
+
     /// <summary>The position of rows that no entry follows.</summary>
     private const long Lost = -1;
 
@@ -40,8 +43,9 @@ internal readonly record struct EventCursor(LedgerEntry Reached)
             return root.First == 0 ? new(start) { DeletesFirst = true } : new(start with { Position = Lost });
         }
 
+        var kept = before.Build == Outdated ? build : before.Build;
         return before.Build == build || root.First > 0
-            ? new(start with { Build = before.Build, Position = before.Position, Number = before.Number })
+            ? new(start with { Build = kept, Position = before.Position, Number = before.Number })
             : new(start) { DeletesFirst = true };
     }
 

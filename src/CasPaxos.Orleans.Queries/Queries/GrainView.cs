@@ -55,8 +55,8 @@ internal sealed partial class GrainView<TContext>(QueryDefinition definition, IS
         if (_file is null)
         {
             using var model = CreateModel();
-            var schema = model.Database.GenerateCreateScript();
-            _file = new(Folder.ChooseFile(Definition, identity: $"{source} {schema}"), schema, Services);
+            var schema = new ViewSchema(source, model.Database.GenerateCreateScript());
+            _file = new(Folder.ChooseFile(Definition, schema), schema, Services);
         }
 
         return _file.CreateWriter();

@@ -77,6 +77,11 @@ internal sealed class MappedTarget(string name, List<GrainSource> sources, Func<
 
         async Task<bool> SaveAsync(Func<Task> step)
         {
+            if (BreaksConnection(change))
+            {
+                return false;
+            }
+
             var failure = await TryAsync(
                 async () =>
                 {

@@ -21,6 +21,7 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
            select ($"DELETE FROM {table} WHERE {KeyColumn}", new CascadeGuard(context, root)),
     ];
 
+    private readonly GeneratedValues _values = new(context, sql);
     private (int Rows, long Bytes) _unsaved;
 
     /// <summary>Says why a model cannot hold the rows; null if it can.</summary>
@@ -50,6 +51,7 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
     public void Reset()
     {
         context.ChangeTracker.Clear();
+        _values.Reset();
         _unsaved = default;
     }
 
@@ -68,17 +70,19 @@ internal sealed class RowWriter(DbContext context, SqlSession sql, IEnumerable<T
     /// <param name="rows">The rows.</param>
     /// <param name="bytes">The size of their source. It limits how much waits in memory.</param>
     /// <param name="stop">Stops waiting.</param>
-    public Task AddAsync(RegisterKey key, IEnumerable<object> rows, int bytes, CancellationToken stop)
+    public async Task AddAsync(RegisterKey key, IEnumerable<object> rows, int bytes, CancellationToken stop)
     {
         foreach (var row in rows)
         {
-            context.Add(row).Property(KeyColumn).CurrentValue = key.Text;
+            (await _values.AddAsync(row, stop)).Property(KeyColumn).CurrentValue = key.Text;
             _unsaved.Rows++;
         }
 
         _unsaved.Bytes += bytes;
-        var hasRoom = _unsaved is { Rows: < RowsMax, Bytes: < ScanRequest.ValueBytesMax };
-        return hasRoom ? Task.CompletedTask : SaveAsync(stop);
+        if (_unsaved is not { Rows: < RowsMax, Bytes: < ScanRequest.ValueBytesMax })
+        {
+            await SaveAsync(stop);
+        }
     }
 
     public async Task SaveAsync(CancellationToken stop)

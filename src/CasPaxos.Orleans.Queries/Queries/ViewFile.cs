@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Queries.Dialect;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -14,11 +15,11 @@ internal sealed class ViewFile<TContext>
     /// <summary>A power failure may lose the last commits. They go together with their positions.</summary>
     private const string Settings = """
         PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON; PRAGMA cache_size = -32768;
-        PRAGMA busy_timeout = 50; PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 8000
+        PRAGMA busy_timeout = 50; PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 8000; PRAGMA foreign_keys = ON
         """;
 
     private readonly string _path;
-    private readonly string _schema;
+    private readonly ViewSchema _schema;
     private readonly string _readOnly;
     private readonly IServiceProvider _services;
     private readonly Func<TContext> _createReader;
@@ -26,7 +27,7 @@ internal sealed class ViewFile<TContext>
     private volatile bool _isBuilt;
     private bool _isChecked;
 
-    public ViewFile(string path, string schema, IServiceProvider services)
+    public ViewFile(string path, ViewSchema schema, IServiceProvider services)
     {
         (_path, _schema, _services) = (path, schema, services);
         _readOnly = $"{new SqliteConnectionStringBuilder { DataSource = path, Mode = SqliteOpenMode.ReadOnly }}";
@@ -45,11 +46,11 @@ internal sealed class ViewFile<TContext>
 
     public Exception? Damage => _damage;
 
-    /// <summary>Returns null if the context takes no options.</summary>
+    /// <summary>Returns null if the context takes no options. Without the dialect, no file changes its name.</summary>
     public static TContext? CreateModel(IServiceProvider services)
     {
         Batteries_V2.Init();
-        var options = Configure("Data Source=:memory:").Options;
+        var options = new DbContextOptionsBuilder<TContext>().UseSqlite("Data Source=:memory:").Options;
         return typeof(TContext).GetConstructors().SelectMany(static one => one.GetParameters())
             .Any(parameter => parameter.ParameterType.IsInstanceOfType(options))
             ? ActivatorUtilities.CreateInstance<TContext>(services, options)
@@ -65,7 +66,7 @@ internal sealed class ViewFile<TContext>
         try
         {
             context.Database.OpenConnection();
-            Prepare((SqliteConnection)context.Database.GetDbConnection());
+            Prepare(context);
             return context;
         }
         catch
@@ -93,11 +94,11 @@ internal sealed class ViewFile<TContext>
     }
 
     private static DbContextOptionsBuilder<TContext> Configure(string connection) =>
-        new DbContextOptionsBuilder<TContext>().UseSqlite(connection);
+        ViewDialect.AddTo(new DbContextOptionsBuilder<TContext>().UseSqlite(connection));
 
-    private void Prepare(SqliteConnection connection)
+    private void Prepare(TContext writer)
     {
-        using var command = connection.CreateCommand();
+        using var command = ((SqliteConnection)writer.Database.GetDbConnection()).CreateCommand();
         Use(Settings).ExecuteNonQuery();
         if (!_isChecked && Use("PRAGMA quick_check(1)").ExecuteScalar() is not "ok" and var problem)
         {
@@ -105,10 +106,9 @@ internal sealed class ViewFile<TContext>
         }
 
         _isChecked = true;
-        if (Use("SELECT count(*) FROM sqlite_schema").ExecuteScalar() is 0L)
+        if (_schema.Prepare(writer))
         {
             IsBuilt = false;
-            Use($"BEGIN; {_schema} COMMIT;").ExecuteNonQuery();
         }
 
         SqliteCommand Use(string sql)

@@ -23,14 +23,19 @@ internal sealed partial class ViewFolder(IServiceProvider services) : IDisposabl
 
     /// <summary>Returns the file of a view, and deletes its other ones (rule Q9).</summary>
     /// <param name="view">The view.</param>
-    /// <param name="identity">Its source and its schema. A file is never used for other ones.</param>
-    public string ChooseFile(QueryDefinition view, string identity)
+    /// <param name="schema">Its source and its tables. A file is never used for other ones.</param>
+    public string ChooseFile(QueryDefinition view, ViewSchema schema)
     {
-        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(identity)), 0, 8);
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(schema.Identity)), 0, 8);
         var (folder, stem) = (Open(), $"{view.Name}.v{view.Version}.{hash}");
         if (Directory.GetFiles(folder, $"{stem}.*.db") is [var known])
         {
             return known;
+        }
+
+        if (Directory.GetFiles(folder, $"{view.Name}.v{view.Version}.*.db") is [var other] && schema.Fits(other))
+        {
+            return other;
         }
 
         // The name is new, because queries may still have a damaged predecessor and its log open.

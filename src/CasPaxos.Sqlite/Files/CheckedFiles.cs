@@ -41,7 +41,8 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     /// Which sync has failed; null if none. The content of the disk is then unknown: the operating system may regard
     /// data as written that is not, so a later sync can succeed without writing it.
     /// </summary>
-    public string? FailedSync => _failedSync;
+    public string? FailedSync =>
+        _failedSync ?? (Failure is { } thrown ? $"an operation on its files failed with {thrown}" : null);
 
     /// <summary>The size of the log that is in use, in bytes.</summary>
     public long LogBytes => Volatile.Read(ref _logEnd);

@@ -20,7 +20,7 @@ internal enum FileKind
 /// A layer between SQLite and its files (a "VFS shim"). Every read, write, truncation and sync passes through it, and
 /// it may change or refuse them. Layers can be stacked. All files of one layer share its state.
 /// </summary>
-/// <remarks>SQLite calls the overridden methods from native code, so they must not throw.</remarks>
+/// <remarks>SQLite calls the overridden methods from native code, so an exception becomes an I/O error.</remarks>
 internal abstract unsafe class FileLayer : IDisposable
 {
     /// <summary>SQLite's result codes SQLITE_OK and SQLITE_IOERR.</summary>
@@ -40,6 +40,7 @@ internal abstract unsafe class FileLayer : IDisposable
     private readonly NativeVfs* _below;
     private readonly NativeVfs* _vfs;
     private readonly GCHandle _self;
+    private volatile Exception? _failure;
     private bool _disposed;
 
     /// <summary>Registers a layer with SQLite, under a new name.</summary>
@@ -68,6 +69,9 @@ internal abstract unsafe class FileLayer : IDisposable
 
     /// <summary>The unique name under which a connection selects this layer.</summary>
     public string Name { get; }
+
+    /// <summary>The first exception of an overridden method. The state of the layer is unknown afterwards.</summary>
+    public Exception? Failure => _failure;
 
     /// <summary>Returns the file below one that SQLite has opened through a layer.</summary>
     public static FileBelow FileOf(void* file) => new(Below(file), (FileKind)((LayeredFile*)file)->Kind);
@@ -175,19 +179,63 @@ internal abstract unsafe class FileLayer : IDisposable
     private static FileLayer LayerOf(void* file) =>
         (FileLayer)GCHandle.FromIntPtr(((LayeredFile*)file)->Layer).Target!;
 
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Read(void* file, byte* buffer, int amount, long offset) =>
-        LayerOf(file).Read(FileOf(file), new Span<byte>(buffer, amount), offset);
+    private static int Fail(void* file, Exception failure)
+    {
+        LayerOf(file)._failure ??= failure;
+        return IoError;
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Write(void* file, byte* bytes, int amount, long offset) =>
-        LayerOf(file).Write(FileOf(file), new Span<byte>(bytes, amount), offset);
+    private static int Read(void* file, byte* buffer, int amount, long offset)
+    {
+        try
+        {
+            return LayerOf(file).Read(FileOf(file), new Span<byte>(buffer, amount), offset);
+        }
+        catch (Exception failure)
+        {
+            return Fail(file, failure);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Truncate(void* file, long size) => LayerOf(file).Truncate(FileOf(file), size);
+    private static int Write(void* file, byte* bytes, int amount, long offset)
+    {
+        try
+        {
+            return LayerOf(file).Write(FileOf(file), new Span<byte>(bytes, amount), offset);
+        }
+        catch (Exception failure)
+        {
+            return Fail(file, failure);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Sync(void* file, int flags) => LayerOf(file).Sync(FileOf(file), flags);
+    private static int Truncate(void* file, long size)
+    {
+        try
+        {
+            return LayerOf(file).Truncate(FileOf(file), size);
+        }
+        catch (Exception failure)
+        {
+            return Fail(file, failure);
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Sync(void* file, int flags)
+    {
+        try
+        {
+            return LayerOf(file).Sync(FileOf(file), flags);
+        }
+        catch (Exception failure)
+        {
+            return Fail(file, failure);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int DeviceCharacteristics(void* file) =>
@@ -210,8 +258,17 @@ internal abstract unsafe class FileLayer : IDisposable
         MethodsBelow(file)->CheckReservedLock(Below(file), reserved);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int FileControl(void* file, int operation, void* argument) =>
-        LayerOf(file).Control(FileOf(file), operation, (nint)argument);
+    private static int FileControl(void* file, int operation, void* argument)
+    {
+        try
+        {
+            return LayerOf(file).Control(FileOf(file), operation, (nint)argument);
+        }
+        catch (Exception failure)
+        {
+            return Fail(file, failure);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int SectorSize(void* file) => MethodsBelow(file)->SectorSize(Below(file));

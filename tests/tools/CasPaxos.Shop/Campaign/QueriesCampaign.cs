@@ -17,6 +17,11 @@ internal sealed class QueriesCampaign(
 
     private static readonly string[] Operated = ["undone", "forgotten"];
 
+    private readonly SampleJudge _samples = new(grains);
+
+    /// <summary>The silos take turns with them.</summary>
+    public static string[] Cultures { get; } = ["fr-FR Europe/Paris", "tr-TR Asia/Kathmandu", "sv-SE America/St_Johns"];
+
     /// <returns>The exit status.</returns>
     public static async Task<int> RunAsync(int seed)
     {
@@ -26,6 +31,7 @@ internal sealed class QueriesCampaign(
         var settings = new Dictionary<string, string>
         {
             ["Shop:Database"] = database,
+            ["Shop:Samples"] = $"{await SampleDb.CreateAsync(postgres, "samples")};MaxPoolSize=4",
             ["Shop:Version"] = "1",
             ["Shop:Mapping"] = "1",
         };
@@ -72,8 +78,11 @@ internal sealed class QueriesCampaign(
         (string Name, Func<Task> RunAsync)[] acts =
         [
             ("write the first orders", () => Task.WhenAll(Operated.Select(key => WriteAsync(key, 1)))),
+            ("write samples", () => _samples.WriteAsync(random.Next())),
+            ("compare queries with LINQ", CompareSamplesAsync),
             ("kill the database", postgres.KillAsync),
             ("undo and forget grains", UndoAndForgetAsync),
+            ("change and forget samples", ChangeSamplesAsync),
             ("start the database", postgres.RestartAsync),
             ("kill the mirror", () => KillAndStartAsync(mirror)),
             ("deploy a new mapping", () => DeployAsync(version: 2, mapping: 2)),
@@ -82,6 +91,7 @@ internal sealed class QueriesCampaign(
             ("kill any silo", nodes.Silos[random.Next(3)].RestartAsync),
             ("lose a node, and replace it", ReplaceAsync),
             ("grow to two teams", GrowAsync),
+            ("compare queries with LINQ again", CompareSamplesAsync),
         ];
         var clock = Stopwatch.StartNew();
         foreach (var (name, runAsync) in acts)
@@ -95,6 +105,42 @@ internal sealed class QueriesCampaign(
 
     private Task WriteAsync(string key, long total) => Task.WhenAll(
         grains.GetGrain<IOrderGrain>(key).SetAsync("Oslo", total), grains.GetGrain<IAccount>(key).DepositAsync(total));
+
+    private async Task ChangeSamplesAsync()
+    {
+        await _samples.WriteAsync(random.Next());
+        using var cluster = await TestNodes.OpenAsync([.. nodes.Addresses.Take(3).Select(one => new Uri(one))]);
+        await new CasPaxosAdmin(cluster, Service, new() { Timeout = TimeSpan.FromMinutes(1) })
+            .ForgetAsync(grains.GetGrain<ISampleGrain>(1).GetGrainId());
+    }
+
+    private async Task CompareSamplesAsync()
+    {
+        var judged = new HashSet<string>();
+        while (judged.Count < Cultures.Length)
+        {
+            var reader = grains.GetGrain<ISampleReaderGrain>(Guid.NewGuid());
+            var (culture, found) = await reader.CompareAsync(random.Next());
+            Require($"The view in {culture}", found);
+            judged.Add(culture);
+        }
+
+        var oneWord = SampleJudge.Sql.Replace(' ', '\t');
+        Require("caspaxos sql", await _samples.CompareSqlAsync(await nodes.RunAsync($"sql {oneWord} --plain")));
+        NpgsqlConnection.ClearAllPools();
+        await Eventually.ReachedAsync(
+            async () => string.Join('\n', await _samples.CompareProjectionAsync(settings["Shop:Samples"])),
+            static found => found == "");
+        Console.WriteLine($"The projection, sql and the views in {string.Join(", ", judged)} answer as LINQ does.");
+
+        static void Require(string target, List<string> differences)
+        {
+            if (differences is not [])
+            {
+                throw new InvalidDataException($"{target} differs from LINQ.\n{string.Join('\n', differences)}");
+            }
+        }
+    }
 
     private async Task UndoAndForgetAsync()
     {

@@ -1,0 +1,103 @@
+using System.Linq.Expressions;
+using Microsoft.EntityFrameworkCore.Query;
+using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace CasPaxos.Orleans.Queries.Dialect;
+
+/// <summary>
+/// Attaches its collation to each decimal, time and duration in a finished query. SQLite then uses it wherever it
+/// compares: in conditions, joins, orders, groups, sets, minima and maxima.
+/// </summary>
+internal sealed class Collator(Expression outermost) : ExpressionVisitor
+{
+    private int _attached;
+
+    protected override Expression VisitExtension(Expression node) => node switch
+    {
+        SelectExpression select => VisitSelect(select),
+
+        // An index can answer these, and equal values have equal texts.
+        SqlBinaryExpression { OperatorType: ExpressionType.Equal or ExpressionType.NotEqual } equality
+            when HasOneText(equality.Left) && HasOneText(equality.Right) => node,
+        InExpression { Subquery: null } among when HasOneText(among.Item) => node,
+
+        ColumnExpression or JsonScalarExpression or SqlFunctionExpression or ScalarSubqueryExpression
+            or CaseExpression => Collate((SqlExpression)node),
+        _ => base.VisitExtension(node),
+    };
+
+    private static bool HasOneText(SqlExpression value) =>
+        value is ColumnExpression or SqlParameterExpression or SqlConstantExpression
+        && ViewTypeMappings.CollationOf(value.TypeMapping) is Collations.Decimal or Collations.Duration;
+
+    private SqlExpression Collate(SqlExpression node)
+    {
+        var before = _attached;
+        var value = (SqlExpression)base.VisitExtension(node);
+        if (ViewTypeMappings.CollationOf(node.TypeMapping) is not { } collation)
+        {
+            // SQLite would hand the collation of an operand on to the result.
+            return _attached > before && node.TypeMapping is StringTypeMapping
+                ? new CollateExpression(value, "BINARY")
+                : value;
+        }
+
+        // A column such as decimal(18,2) holds numbers. Only the column itself converts a text for comparison.
+        if (node is not ColumnExpression && node.TypeMapping is DecimalTypeMapping { StoreType: not "TEXT" } numeric)
+        {
+            value = new SqlUnaryExpression(
+                ExpressionType.Convert, value, value.Type, numeric.WithStoreTypeAndSize("TEXT", size: null));
+        }
+
+        _attached++;
+        return new CollateExpression(value, collation);
+    }
+
+    /// <summary>Its own visit would also pass the columns that identify a row, which must remain columns.</summary>
+    private SelectExpression VisitSelect(SelectExpression select)
+    {
+        var isOnlyRead = ReferenceEquals(select, outermost) && !select.IsDistinct;
+        return select.Update(
+            VisitAll(select.Tables),
+            (SqlExpression?)Visit(select.Predicate),
+            VisitAll(select.GroupBy),
+            (SqlExpression?)Visit(select.Having),
+            [.. select.Projection.Select(
+                one => isOnlyRead && one.Expression is ColumnExpression ? one : (ProjectionExpression)Visit(one))],
+            VisitAll(select.Orderings),
+            (SqlExpression?)Visit(select.Offset),
+            (SqlExpression?)Visit(select.Limit));
+    }
+
+    private List<T> VisitAll<T>(IReadOnlyList<T> nodes)
+        where T : Expression => [.. nodes.Select(node => (T)Visit(node))];
+
+    internal sealed class Factory(
+        IQueryTranslationPostprocessorFactory sqlite, QueryTranslationPostprocessorDependencies dependencies)
+        : IQueryTranslationPostprocessorFactory
+    {
+        public QueryTranslationPostprocessor Create(QueryCompilationContext queryCompilationContext) =>
+            new Postprocessor(sqlite.Create(queryCompilationContext), dependencies, queryCompilationContext);
+    }
+
+    private sealed class Postprocessor(
+        QueryTranslationPostprocessor sqlite,
+        QueryTranslationPostprocessorDependencies dependencies,
+        QueryCompilationContext context) : QueryTranslationPostprocessor(dependencies, context)
+    {
+        public override Expression Process(Expression query)
+        {
+            query = sqlite.Process(query);
+            if (query is not ShapedQueryExpression { QueryExpression: SelectExpression select } shaped)
+            {
+                return query;
+            }
+
+            // A split query has its further statements in the shaper.
+            var collator = new Collator(select);
+            shaped = shaped.UpdateQueryExpression(collator.Visit(select));
+            return shaped.UpdateShaperExpression(collator.Visit(shaped.ShaperExpression));
+        }
+    }
+}
