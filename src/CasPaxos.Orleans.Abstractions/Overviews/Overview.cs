@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Membership;
+using static System.FormattableString;
 
 namespace CasPaxos.Orleans.Overviews;
 
@@ -91,7 +92,7 @@ internal sealed record Overview(
     /// <summary>Returns the cells after the first two <see cref="TeamColumns"/>.</summary>
     public static string[] FiguresOf(TeamHealth health) =>
     [
-        $"{health.Serving} of {health.Team.Slots.Count}", health.Team.Share, $"{health.Team.Partitions:N0}",
+        $"{health.Serving} of {health.Team.Slots.Count}", health.Team.Share, Invariant($"{health.Team.Partitions:N0}"),
         health.Team.Activity, string.Join(", ", health.Team.Slots),
         health.Zones.Count > 0 ? string.Join(", ", health.Zones) : "–",
     ];
@@ -103,10 +104,10 @@ internal sealed record Overview(
 
     public string Describe(MemberChangeProgress change) =>
         (Teams?.Sum(static one => one.Team.Giving) is > 0 and var moving
-            ? $"A hand-over of {moving:N0} partitions"
+            ? Invariant($"A hand-over of {moving:N0} partitions")
             : "A change") +
-        $" by {change.By} is under way: {change.Registers:N0}" +
-        $"{(change.Total is { } total ? $" of about {total:N0}" : "")} registers copied" +
+        Invariant($" by {change.By} is under way: {change.Registers:N0}") +
+        $"{(change.Total is { } total ? Invariant($" of about {total:N0}") : "")} registers copied" +
         $"{(change.TimeLeft is { } left ? $", about {left} left" : "")}.";
 
     /// <summary>Removes what only admins may see: names, addresses, and the messages of stores and sockets.</summary>
@@ -154,7 +155,7 @@ internal sealed record QueryView(string Name, double LagSeconds, long FailedKeys
 internal sealed record Way(int Slot, double? Milliseconds, bool HasAcceptor)
 {
     public override string ToString() =>
-        (Milliseconds is { } time ? $"{time:0.0} ms" : "unusable") + (HasAcceptor ? ", acceptor here" : "");
+        (Milliseconds is { } time ? Invariant($"{time:0.0} ms") : "unusable") + (HasAcceptor ? ", acceptor here" : "");
 }
 
 /// <summary>A slot. It has a problem if no silo can use it. Figures that are not known are null.</summary>
@@ -171,8 +172,8 @@ internal sealed record SlotView(
     /// <summary>Returns the cells of the <see cref="Columns"/>.</summary>
     public string[] Figures() => Array.ConvertAll(
         [
-            $"{State}".ToLowerInvariant(), $"{Epoch}", $"{Rows:N0}", $"{Behind:N0}",
-            Bytes is null ? "unknown" : $"{Bytes / 1024.0 / 1024:#,0.0 MiB}", $"{Address}",
+            $"{State}".ToLowerInvariant(), $"{Epoch}", Invariant($"{Rows:N0}"), Invariant($"{Behind:N0}"),
+            Bytes is null ? "unknown" : Invariant($"{Bytes / 1024.0 / 1024:#,0.0 MiB}"), $"{Address}",
         ],
         static cell => cell is "" ? "–" : cell);
 }

@@ -57,7 +57,7 @@ internal sealed record MirroredRow(string Place, object[] Values, int StateVersi
             [
                 start.Kind == DateTimeKind.Local ? start.ToUniversalTime() : new(start.Ticks, DateTimeKind.Utc),
                 (long)period.TotalMilliseconds,
-                unchecked((int)GrainId.Parse(grain).GetUniformHashCode()),
+                unchecked((int)GrainId.Parse(grain, CultureInfo.InvariantCulture).GetUniformHashCode()),
             ]);
     }
 

@@ -3,6 +3,7 @@ using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Roots;
+using static System.FormattableString;
 
 namespace CasPaxos.Orleans.PointInTime;
 
@@ -36,12 +37,12 @@ internal static class PastRegisters
         {
             if (RootImport.IsLog(value) && LogRootFormat.Decode(value) is var log)
             {
-                return $"(a log of {log.Next:N0} {(log.Next == 1 ? "entry" : "entries")}" +
-                    (log.First > 0 ? $", {log.First:N0} of them trimmed" : "") +
+                return Invariant($"(a log of {log.Next:N0} {(log.Next == 1 ? "entry" : "entries")}") +
+                    (log.First > 0 ? Invariant($", {log.First:N0} of them trimmed") : "") +
                     $"{(log.LastAppend is { } time ? $", the last from {time:u}" : "")})";
             }
 
-            return RootImport.ManifestOf(value) is { } large ? $"(a large value of {large.Length:N0} bytes)"
+            return RootImport.ManifestOf(value) is { } large ? Invariant($"(a large value of {large.Length:N0} bytes)")
                 : GrainOwner.Of(key, value) is not { IsState: true } ? $"{ValueText.Of(value)}"
                 : GrainStateRecord.Parse(new RegisterKey(key), value) is { Cleared: false } state
                     ? $"{ValueText.Of(state.ToReadable())}"

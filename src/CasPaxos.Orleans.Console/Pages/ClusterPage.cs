@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers.Membership;
 using Microsoft.AspNetCore.Http;
+using static System.FormattableString;
 using static CasPaxos.Orleans.Web.Html;
 using static CasPaxos.Orleans.Web.Parts;
 
@@ -33,7 +34,7 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             <div>{Teams(cluster)}</div>{Slots(cluster)}{Nodes(cluster)}{Silos(cluster, Destination.Of(cluster))}
             <div>{Queries(cluster)}</div><div>{Evictions(cluster)}</div>{History(cluster)}
             {Table("Busiest registers", ["Key", "Share of operations"], cluster.Busiest.Select(
-                static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), $"about {one.Share:P0}"]))}</div>
+                static object?[] (one) => [KeyLink(new RegisterKey(one.Key)), H($"about {one.Share:P0}")]))}</div>
             {(visit.IsAdmin ? ChangeForm(visit) : null)}
             """);
         return new Page(visit, "Cluster", body) { Refresh = ("cluster", RefreshMilliseconds) };
@@ -66,7 +67,7 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         var body = H($"""
             {Notice("The change is possible. Nothing was changed yet.", isGood: true)}
             {Facts(
-                ("Registers to copy", plan.Change?.Total is { } total ? $"about {total:N0}" : null),
+                ("Registers to copy", plan.Change?.Total is { } total ? Invariant($"about {total:N0}") : null),
                 ($"Prepare quorum{ofHome}", plan.PrepareQuorum),
                 ($"Accept quorum{ofHome}", plan.AcceptQuorum),
                 ("Weights", plan.Members.Any(static member => member.Weight > 1)
@@ -141,8 +142,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         [
             one.Name,
             silo.Name,
-            Badge($"{one.LagSeconds:N1} s", !one.IsFailing),
-            Badge($"{one.FailedKeys:N0}", one.FailedKeys == 0, works: true),
+            Badge(Invariant($"{one.LagSeconds:N1} s"), !one.IsFailing),
+            Badge(Invariant($"{one.FailedKeys:N0}"), one.FailedKeys == 0, works: true),
         ]));
 
     private static Html History(Overview cluster) => H($"""

@@ -6,6 +6,7 @@ using System.Text.Json.Serialization;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using Orleans.Configuration;
+using static System.FormattableString;
 
 namespace CasPaxos.Orleans;
 
@@ -151,7 +152,7 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
     {
         if (Version < 0 || Rows.IsDefault)
         {
-            return Rows.IsDefault ? "it has no rows" : $"it has version {Version}";
+            return Rows.IsDefault ? "it has no rows" : Invariant($"it has version {Version}");
         }
 
         var silos = new HashSet<string>();
@@ -271,7 +272,7 @@ internal sealed record MembershipRow
     public string? FindProblem() =>
         !IsAddress(Silo) ? "this is not the address of a silo"
         : !Enum.IsDefined(Status) ? $"its status {Status} is invalid"
-        : WrittenAt < 0 ? $"it has version {WrittenAt}"
+        : WrittenAt < 0 ? Invariant($"it has version {WrittenAt}")
         : ProxyPort is < 0 or > IPEndPoint.MaxPort ? $"its port {ProxyPort} is invalid"
         : (Suspicions ?? []).Any(each => !IsAddress(each?.By)) ? "a vote against it has no valid silo address"
         : null;

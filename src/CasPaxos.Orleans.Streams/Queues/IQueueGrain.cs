@@ -1,3 +1,5 @@
+using static System.FormattableString;
+
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>
@@ -64,8 +66,9 @@ internal sealed record ProviderLimits(
 
     /// <summary>Says why a record is too large; null if it is not.</summary>
     public string? FindExcess(StreamId stream, int bytes) => bytes <= EventBytesMax ? null
-        : $"The event for stream '{stream}' has {bytes:N0} bytes, and the limit is {EventBytesMax:N0}. Nothing was " +
-            $"stored. Publish less at a time, or raise {nameof(CasPaxosStreamOptions.EventBytesMax)} on the silos.";
+        : Invariant($"The event for stream '{stream}' has {bytes:N0} bytes, and the limit is {EventBytesMax:N0}. ") +
+            "Nothing was stored. Publish less at a time, or raise " +
+            $"{nameof(CasPaxosStreamOptions.EventBytesMax)} on the silos.";
 }
 
 /// <summary>The records of one process for one queue.</summary>

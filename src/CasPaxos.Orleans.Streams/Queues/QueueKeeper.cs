@@ -1,4 +1,5 @@
 using CasPaxos.Logs;
+using static System.FormattableString;
 
 namespace CasPaxos.Orleans.Streaming;
 
@@ -64,10 +65,11 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         var backlog = SharedBacklog + admitted + _behind.GetValueOrDefault(stream);
         var held = log.FutureOffset - Math.Min(DeliveredOffset, _inheritedOffset) + admitted;
         return backlog > 0 && backlog + bytes > backlogMax
-            ? $"its backlog is {backlog:N0} bytes, and the limit is {backlogMax:N0}. Try again when its consumers " +
-                $"have caught up, or raise {nameof(CasPaxosStreamOptions.BacklogBytesMax)}."
+            ? Invariant($"its backlog is {backlog:N0} bytes, and the limit is {backlogMax:N0}. Try again when its ") +
+                $"consumers have caught up, or raise {nameof(CasPaxosStreamOptions.BacklogBytesMax)}."
             : held > backlog && held + bytes > Math.Max(heldMax, backlogMax)
-            ? $"a consumer that is behind keeps {held:N0} bytes from being deleted, and the limit is {heldMax:N0}. " +
+            ? Invariant($"a consumer that is behind keeps {held:N0} bytes from being deleted, ") +
+                Invariant($"and the limit is {heldMax:N0}. ") +
                 $"Repair or move that consumer, or raise {nameof(CasPaxosStreamOptions.HeldBytesMax)}."
             : null;
     }

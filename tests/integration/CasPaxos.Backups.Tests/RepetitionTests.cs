@@ -8,6 +8,7 @@ using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Time.Testing;
+using static System.FormattableString;
 
 namespace CasPaxos.Backups.Tests;
 
@@ -233,7 +234,8 @@ public sealed class RepetitionTests : IDisposable
         await using var again = Start(["restore", Place, "--init", .. time]);
 
         Assert.True(await again.WaitForExitAsync() == 0, again.ReadLog());
-        Assert.Contains($"shows {_now.AddMinutes(-minutesAgo):yyyy-MM-dd HH:mm:ss.fff} UTC", again.ReadLog());
+        Assert.Contains(
+            Invariant($"shows {_now.AddMinutes(-minutesAgo):yyyy-MM-dd HH:mm:ss.fff} UTC"), again.ReadLog());
 
         LoggedProcess Start(string[] arguments)
         {

@@ -2,6 +2,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
+using static System.FormattableString;
 
 namespace CasPaxos.Backups.Tests;
 
@@ -46,10 +47,11 @@ public sealed class RestoreTests : IDisposable
         Assert.Contains(misspelt, await RunAsync(1, [.. restore, $"{at:O}", place + "x"]));
         Assert.Contains(misspelt, await RunAsync(1, "check", "backup", place + "x"));
         var printed = await RunAsync(
-            0, [.. restore, $"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}", place]);
+            0, [.. restore, Invariant($"{at.ToOffset(TimeSpan.FromHours(2)):yyyy-MM-dd HH:mm:ss.fff}"), place]);
 
         Assert.Contains(
-            $"{at:yyyy-MM-dd HH:mm:ss.fff} UTC, which is {at.AddHours(2):yyyy-MM-dd HH:mm:ss.fff} +02:00", printed);
+            Invariant($"{at:yyyy-MM-dd HH:mm:ss.fff} UTC, which is {at.AddHours(2):yyyy-MM-dd HH:mm:ss.fff} +02:00"),
+            printed);
         Assert.Equal("right", (await RunAsync(0, "get", "basket")).Trim());
         Assert.Contains(
             "Silos that have deactivated the grains: 3",

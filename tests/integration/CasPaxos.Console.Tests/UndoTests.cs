@@ -6,6 +6,7 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing;
 using Orleans.Journaling;
+using static System.FormattableString;
 
 #pragma warning disable ORLEANSEXP005
 
@@ -120,7 +121,8 @@ public sealed class UndoTests : IDisposable
         var now = DateTime.UtcNow;
         await Eventually.HoldsAsync(() => Task.FromResult(Directory.Exists(Place) && Directory
             .EnumerateFiles(Place, "*.gz", SearchOption.AllDirectories)
-            .Any(path => string.CompareOrdinal(Path.GetFileName(path)[11..], $"{now:yyyyMMdd'T'HHmmss.fff}~") > 0)));
+            .Any(path => string.CompareOrdinal(
+                Path.GetFileName(path)[11..], Invariant($"{now:yyyyMMdd'T'HHmmss.fff}~")) > 0)));
         return (string)JsonNode.Parse(await app.RunAsync(0, "backups", Place, "--json"))!
             ["ranges"]!.AsArray()[^1]!["to"]!;
     }

@@ -6,6 +6,7 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Xunit.Abstractions;
+using static System.FormattableString;
 using static CasPaxos.Docs.Tests.CapacityLoad;
 
 namespace CasPaxos.Docs.Tests;
@@ -99,7 +100,9 @@ public sealed class CapacityTests(ITestOutputHelper output)
         var row = File.ReadLines(Checkout.PathOf("docs", "capacity.md"))
             .Single(line => line.StartsWith($"| {what}", StringComparison.Ordinal));
         var formula = Regex.Replace(
-            row.Split('`')[^2].Replace('×', '*').Replace(",", ""), "[A-Z]", name => $"{_variables[name.Value]:F1}");
+            row.Split('`')[^2].Replace('×', '*').Replace(",", ""),
+            "[A-Z]",
+            name => Invariant($"{_variables[name.Value]:F1}"));
         using var calculator = new DataTable();
         return Convert.ToDouble(calculator.Compute(formula, filter: null), CultureInfo.InvariantCulture);
     }

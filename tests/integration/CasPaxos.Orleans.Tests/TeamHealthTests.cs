@@ -79,7 +79,7 @@ public sealed class TeamHealthTests
         Assert.Equal(["1 of 3", "50.0 %"], Overview.FiguresOf(cluster.Teams![1])[..2]);
         Assert.Equal(["1", "rack-2"], cluster.FiguresOf(cluster.Slots[5])[..2]);
         Assert.Equal(
-            [("Team 0", "serves", $"{2.0:0.0} ms, acceptor here"), ("Team 1", "no quorum", "slots 3, 4 unusable")],
+            [("Team 0", "serves", "2.0 ms, acceptor here"), ("Team 1", "no quorum", "slots 3, 4 unusable")],
             Destination.Of(cluster).Select(to => (to.Name, to.State, to.Describe(cluster.Silos[0])!)));
     }
 

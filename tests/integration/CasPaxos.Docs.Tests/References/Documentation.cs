@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using static System.FormattableString;
 
 namespace CasPaxos.Docs.Tests.References;
 
@@ -53,7 +54,7 @@ internal static partial class Documentation
             ? Product.Assemblies.Select(assembly => assembly.GetType(id[2..id.LastIndexOf('.')]))
                 .FirstOrDefault(type => type is { IsEnum: false })?.GetField(parts[^1])
             : null;
-        return field is { IsLiteral: true } && field.GetRawConstantValue() is int number ? $"{number:N0}"
+        return field is { IsLiteral: true } && field.GetRawConstantValue() is int number ? Invariant($"{number:N0}")
             : id != owner && parts[^1] == PartsOf(owner)[^1] ? $"`{parts[^2]}.{parts[^1]}`"
             : $"`{parts[^1]}`";
     }
