@@ -1,6 +1,8 @@
+using System.Reflection;
 using CasPaxos.Orleans.Following;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -18,6 +20,11 @@ namespace CasPaxos.Orleans.Queries;
 /// </remarks>
 internal sealed class GeneratedValues(DbContext context, SqlSession sql)
 {
+#pragma warning disable EF1001
+    private static readonly FieldInfo? ValuesFromDatabase =
+        typeof(InternalEntryBase).GetField("_storeGeneratedValues", BindingFlags.Instance | BindingFlags.NonPublic);
+#pragma warning restore EF1001
+
     private readonly HashSet<IProperty> _keysOfMapping = [];
     private readonly HashSet<IProperty> _keysOfDatabase = [];
 
@@ -49,13 +56,25 @@ internal sealed class GeneratedValues(DbContext context, SqlSession sql)
         && property.GetDefaultValueSql() is null && property.GetComputedColumnSql() is null
         && property["Npgsql:ValueGenerationStrategy"]?.ToString() != "IdentityAlwaysColumn";
 
-    /// <summary>Entity Framework regards only a value from the database as set even if it is 0.</summary>
-    private static void Keep(EntityEntry entry, IProperty property, object? value)
+    /// <summary>
+    /// Entity Framework writes a 0 only if it is marked as coming from the database. Before it saves, it removes these
+    /// marks from each entry that holds such values, so the entry must lose the values and keep the marks. The public
+    /// ways are worse: another model needs a migration, and <c>IDatabase</c> skips the application's hooks.
+    /// </summary>
+    private static void KeepUnset(EntityEntry entry, IProperty property)
     {
-#pragma warning disable EF1001 // The interface is public, but only an internal class leads to it.
+        if (property.IsKey())
+        {
+            entry.CurrentValues[property] = property.Sentinel;
+        }
+
+#pragma warning disable EF1001
         IUpdateEntry update = entry.GetInfrastructure();
 #pragma warning restore EF1001
-        update.SetStoreGeneratedValue(property, value, setModified: false);
+        update.SetStoreGeneratedValue(property, property.Sentinel, setModified: false);
+        (ValuesFromDatabase ?? throw new KeyFailedException(
+            $"This version of Entity Framework would replace the value of {property.Name}. Configure it with " +
+            "ValueGeneratedNever(), and without a default.")).SetValue(update, null);
     }
 
     /// <param name="entry">The copy that is stored.</param>
@@ -75,12 +94,12 @@ internal sealed class GeneratedValues(DbContext context, SqlSession sql)
                 // SQLite numbers no key of several columns.
                 if (!sql.IsPostgres)
                 {
-                    Keep(entry, property, Convert.ChangeType(ordinal, property.ClrType, provider: null));
+                    entry.CurrentValues[property] = Convert.ChangeType(ordinal, property.ClrType, provider: null);
                 }
             }
             else if (IsNumberInList(property) || await IsMeantAsync(property, stop))
             {
-                Keep(entry, property, property.Sentinel);
+                KeepUnset(entry, property);
             }
         }
 
@@ -97,10 +116,7 @@ internal sealed class GeneratedValues(DbContext context, SqlSession sql)
                 .Any(key => key.IsShadowProperty() || (parts.Count > 1 && parts.TrueForAll(one => IsUnset(key, one))));
             for (var i = 0; i < parts.Count; i++)
             {
-                var part = navigation.IsCollection
-                    ? entry.Collection(navigation).FindEntry(copies[i])
-                    : entry.Reference(navigation).TargetEntry;
-                await KeepAsync(part!, parts[i], isUnnumbered ? i + 1 : 0, stop);
+                await KeepAsync(context.Entry(copies[i]), parts[i], isUnnumbered ? i + 1 : 0, stop);
             }
         }
 
