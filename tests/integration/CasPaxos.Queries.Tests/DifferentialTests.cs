@@ -56,6 +56,30 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
     }
 
     [Fact]
+    public async Task A_view_joins_groups_and_splits_as_LINQ_does()
+    {
+        await using var db = await OpenAsync();
+        var objects = (await db.Samples.ToListAsync()).AsQueryable();
+        Func<IQueryable<Sample>, object>[] queries =
+        [
+            rows => rows.AsSplitQuery().OrderBy(row => row.At).ThenBy(row => row.Id).Take(9),
+            rows => rows.Join(rows, row => row.At, other => other.Details.At, (row, _) => row.Count).Sum(),
+            rows => rows.SelectMany(row => row.Lines).Average(line => line.Amount),
+            rows => rows.Select(row => new { row.Time, row.Flag }).Distinct().Count(),
+            rows => rows.Select(row => row.At).Union(rows.Select(row => row.Details.At)).Count(),
+            rows => rows.GroupBy(row => row.Span).Where(group => group.Sum(row => row.Tax) > 9)
+                .OrderBy(group => group.Key).Select(group => group.Max(row => row.Price)),
+            rows => rows.GroupBy(row => row.Day)
+                .Select(group => group.OrderBy(row => row.Price).ThenBy(row => row.Id).First().Id)
+                .AsEnumerable().Order(),
+            rows => rows.Count(row => row.Tags.Contains("oslo") == row.Tags.Contains("Oslo")),
+            rows => rows.Count(row => new[] { true, row.Flag }.Contains(!row.Flag)),
+        ];
+
+        Assert.All(queries, query => Assert.Equal(SampleText.Of(query(objects)), SampleText.Of(query(db.Samples))));
+    }
+
+    [Fact]
     public async Task Texts_sort_by_their_code_points_unless_a_query_asks_for_the_culture()
     {
         CultureInfo.CurrentCulture = new("sv-SE");

@@ -22,6 +22,15 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
             when HasOneText(equality.Left) && HasOneText(equality.Right) => node,
         InExpression { Subquery: null } among when HasOneText(among.Item) => node,
 
+        // Entity Framework omits the parentheses in "a IN (…) = b IN (…)" and in "NOT a IN (…)".
+        SqlBinaryExpression { OperatorType: ExpressionType.Equal or ExpressionType.NotEqual } equality =>
+            equality.Update(Enclose(equality.Left), Enclose(equality.Right)),
+        InExpression among when IsCondition(among.Item) => among.Update(
+            Enclose(among.Item),
+            (SelectExpression?)Visit(among.Subquery),
+            among.Values is null ? null : VisitAll(among.Values),
+            among.ValuesParameter),
+
         ColumnExpression or JsonScalarExpression or SqlFunctionExpression or ScalarSubqueryExpression
             or CaseExpression => Collate((SqlExpression)node),
         _ => base.VisitExtension(node),
@@ -30,6 +39,14 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
     private static bool HasOneText(SqlExpression value) =>
         value is ColumnExpression or SqlParameterExpression or SqlConstantExpression
         && ViewTypeMappings.CollationOf(value.TypeMapping) is Collations.Decimal or Collations.Duration;
+
+    private static bool IsCondition(SqlExpression value) => value.Type == typeof(bool) && value is InExpression
+        or SqlBinaryExpression or LikeExpression or SqlUnaryExpression { OperatorType: not ExpressionType.Convert };
+
+    private SqlExpression Enclose(SqlExpression operand) => IsCondition(operand)
+        ? new SqlUnaryExpression(
+            ExpressionType.Convert, (SqlExpression)Visit(operand), typeof(bool), operand.TypeMapping)
+        : (SqlExpression)Visit(operand);
 
     private SqlExpression Collate(SqlExpression node)
     {

@@ -107,7 +107,13 @@ internal sealed class DotNetFunction
     private object? Call(object?[] values)
     {
         var result = Run(values) ?? _noResult;
-        return result is null or double.NaN or float.NaN ? null : _result?.ConvertToProvider(result) ?? result;
+        return result switch
+        {
+            null or double.NaN or float.NaN => null,
+            _ when _result is not null => _result.ConvertToProvider(result),
+            string text when text.Contains('\0', StringComparison.Ordinal) => Encoding.UTF8.GetBytes(text),
+            _ => result,
+        };
     }
 
     /// <summary>

@@ -147,14 +147,15 @@ internal sealed class DotNetTranslator(
             typed => rebuild([.. typed.Zip(operands, static (value, operand) =>
                 value.Type == operand.Type ? value : Expression.Convert(value, operand.Type))]));
 
-        // As a text, a string would end at its first U+0000.
+        // Strings cross as bytes, because a text would end at its first U+0000.
         List<SqlExpression> all =
         [
             Sql.Constant(number),
             .. arguments.Select(one => one.Type == typeof(string) ? Sql.Convert(one, typeof(byte[])) : one),
         ];
         var isNullable = node.Type != typeof(bool);
-        return Sql.Function(DotNetFunction.Name, all, isNullable, all.Select(static _ => false), type, mapping);
+        var result = Sql.Function(DotNetFunction.Name, all, isNullable, all.Select(static _ => false), type, mapping);
+        return type == typeof(string) && mapping.Converter is null ? Sql.Convert(result, type, mapping) : result;
     }
 
     internal sealed class Factory(RelationalSqlTranslatingExpressionVisitorDependencies dependencies)

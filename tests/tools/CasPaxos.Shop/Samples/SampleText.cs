@@ -4,7 +4,7 @@ using System.Globalization;
 namespace CasPaxos.Shop;
 
 /// <summary>Prints values so that equal texts mean equal values.</summary>
-internal static class SampleText
+public static class SampleText
 {
     /// <summary>Shows all but the trailing zeros of a decimal, which no view keeps.</summary>
     public static string Of(object? value) => value switch
