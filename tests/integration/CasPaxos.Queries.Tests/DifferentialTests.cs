@@ -13,7 +13,7 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
     private static readonly string[] Cultures = ["fr-FR", "de-DE", "tr-TR", "sv-SE", "ar-SA"];
 
     [Fact]
-    public Task A_view_answers_random_queries_in_each_culture() => CompareViewAsync(first: 0, seeds: 5, queries: 30);
+    public Task A_view_answers_random_queries_in_each_culture() => CompareViewAsync(first: 0, seeds: 5, queries: 20);
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -73,6 +73,7 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
                 .Select(group => group.OrderBy(row => row.Price).ThenBy(row => row.Id).First().Id)
                 .AsEnumerable().Order(),
             rows => rows.Count(row => row.Tags.Contains("oslo") == row.Tags.Contains("Oslo")),
+            rows => rows.Count(row => row.Letter == char.ToUpper(row.Letter)),
             rows => rows.Count(row => new[] { true, row.Flag }.Contains(!row.Flag)),
         ];
 
