@@ -1,7 +1,9 @@
 using System.CommandLine;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
@@ -92,7 +94,11 @@ internal static class UndoCommand
                 $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
         }
 
-        return Report(context, file, undo, context.Get(Apply) ? await ApplyAsync(context, file, undo) : null);
+        var warnings = await ForgottenNames.WarnAsync(
+            service.Client, undo.Plan.Changes, file.Moment ?? file.Began, context.Token);
+        warnings.ForEach(warning => context.Printer.Note($"Warning: {warning}"));
+        var saved = context.Get(Apply) ? await ApplyAsync(context, service.Client, file, undo) : null;
+        return Report(context, file, undo, saved, warnings);
     }
 
     private static UndoTarget ReadTarget(CommandContext context)
@@ -132,11 +138,13 @@ internal static class UndoCommand
     }
 
     /// <returns>The file with the former values; null if nothing had to change.</returns>
-    private static async Task<string?> ApplyAsync(CommandContext context, ExportHeader file, UndoSession undo)
+    private static async Task<string?> ApplyAsync(
+        CommandContext context, RegisterClient registers, ExportHeader file, UndoSession undo)
     {
         var saved = await undo.SaveAsync(context.Get(Save), context.Printer.Note, context.Token);
         try
         {
+            await UndoFiles.AddAsync(registers, undo.Plan, saved, context.Token);
             await undo.ApplyAsync(context.Token);
             return saved;
         }
@@ -165,10 +173,14 @@ internal static class UndoCommand
                 .SelectMany(token => ConnectionText.MaskOf(option.Name)?.Invoke(token.Value) ?? [token.Value])
                 .DefaultIfEmpty()
             select value is null ? $" {option.Name}" : $" {option.Name} {ShellText.Quote(value)}";
-        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{string.Concat(connection)}";
+        var key = context.Get(ExportSource.KeyFile) is { } path
+            ? $" {ExportSource.KeyFile.Name} {ShellText.Quote(path)}"
+            : "";
+        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{key}{string.Concat(connection)}";
     }
 
-    private static int Report(CommandContext context, ExportHeader file, UndoSession undo, string? saved)
+    private static int Report(
+        CommandContext context, ExportHeader file, UndoSession undo, string? saved, List<string> warnings)
     {
         var plan = undo.Plan;
         var takeBack = saved is null ? null : TakeBack(context, plan, saved);
@@ -192,6 +204,7 @@ internal static class UndoCommand
                 undo.Silos,
                 saved,
                 takeBack,
+                warnings,
             },
             [
                 ExportSource.Describe(file),

@@ -4,7 +4,6 @@ using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Backups;
 
 namespace CasPaxos.Client;
 
@@ -45,14 +44,11 @@ internal static class ForgetCommand
         await using var service = await context.ConnectDirectAsync(new ChangeCatalog(RestoreCommand.ValueBytesMost));
         var search = new ForgetSearch(service.Client, selector, serviceId);
         var (owner, report) = await search.FindAsync(context.Get(Apply), context.Token);
-        var backups = await BackupRetention.ReadAsync(service.Client, context.Token);
         if (owner is not null && context.Get(Apply))
         {
             try
             {
-                await RememberAsync(service.Client, owner, report, context.Token);
-                report = await ForgetSearch.Prepare([service.Client], owner).ApplyAsync(
-                    () => new Deactivation(service.Client).RunAsync(owner, context.Token), context.Token);
+                report = await DeleteAsync(service.Client, owner, report, context.Token);
             }
             catch (Exception failure) when (failure is not AdminException)
             {
@@ -86,15 +82,19 @@ internal static class ForgetCommand
         }
 
         var purge = purges ? await PurgeCommand.RunAsync(context, service.Client) : null;
-        return Report(context, owner, report, purge, backups, isAbsent);
+        var copies = await DataCopies.FindAsync(service.Client, owner, context.Token);
+        return Report(context, owner, report, purge, copies, isAbsent);
     }
 
-    /// <summary>Comes before the deletion, because the command may be killed. A misspelt name is not kept.</summary>
-    private static Task RememberAsync(
+    private static Task<ForgetReport> DeleteAsync(
         RegisterClient registers, SelectedGrain grain, ForgetReport preview, CancellationToken stop) =>
-        preview.Changes.Exists(static change => change.Stored is not null)
-            ? ForgottenNames.AddAsync(registers, grain, stop)
-            : Task.CompletedTask;
+        ForgottenNames.RememberAsync(
+            registers,
+            grain,
+            preview,
+            () => ForgetSearch.Prepare([registers], grain)
+                .ApplyAsync(() => new Deactivation(registers).RunAsync(grain, stop), stop),
+            stop);
 
     private static string? Summarize(ForgetChange change) =>
         change.Stored is not { } value ? null
@@ -107,7 +107,7 @@ internal static class ForgetCommand
         SelectedGrain? owner,
         ForgetReport report,
         List<string>? purge,
-        BackupRetention? backups,
+        DataCopies copies,
         bool isAbsent)
     {
         var isApplied = context.Get(Apply);
@@ -127,11 +127,12 @@ internal static class ForgetCommand
                 changes = report.Changes.Select(one =>
                     new { one.Action, key = one.Key.Text, one.What, now = isApplied ? null : Summarize(one) }),
                 remains,
-                backupsUntil = backups?.Until,
+                backupsUntil = copies.Continuous?.Until,
+                copies = copies.Places,
             },
             [
                 .. remains.Select(static text => $"REMAINS: {ShellText.Escape(text)}"),
-                backups?.ToString() ?? "Backup files keep the data until they are deleted.",
+                .. copies.Places.Select(static text => ShellText.Escape(text)),
                 isAbsent ? "Nothing was deleted, because no such grain has stored anything."
                 : isApplied
                     ? $"Registers: {numbers} {PurgeCommand.Conclude(purge)}"

@@ -16,6 +16,9 @@ internal static class MirrorCommand
 {
     private const string Variable = "CASPAXOS_MIRROR_TO";
 
+    /// <summary>The width of Orleans' column.</summary>
+    private const int NameMax = 512;
+
     private static readonly Option<string?> To = new("--to")
     {
         Description = $"The connection string of the database with Orleans' tables. Default: {Variable}.",
@@ -33,6 +36,13 @@ internal static class MirrorCommand
         Description = "Copies binary states too. The application must then read both forms.",
     };
 
+    private static readonly Option<string[]> StateName = new("--state-name")
+    {
+        Description = "Gives a state of one grain type another name in Orleans' table, which ignores the type. " +
+            "Repeat it for several.",
+        HelpName = "TYPE/STATE=NAME",
+    };
+
     private static readonly Option<bool> Final = new("--final")
     {
         Description = "After all silos have stopped: copies the rest, checks it, and closes the mirror for good.",
@@ -46,6 +56,7 @@ internal static class MirrorCommand
         To,
         KeyPrefix,
         AnySerializer,
+        StateName,
         Final);
 
     private static async Task<int> RunAsync(CommandContext context)
@@ -69,8 +80,10 @@ internal static class MirrorCommand
                     "return, including grains.");
             }
 
+            var shared = await mirror.FindSharedNamesAsync(context.Token);
+            shared.ForEach(names => context.Printer.Note($"Warning: {names}"));
             return context.Get(Final)
-                ? await CloseAsync(context, mirror, report, remains)
+                ? await CloseAsync(context, mirror, report, remains, shared)
                 : await FollowAsync(context, mirror, report);
         }
         catch (TargetRefusedException refusal)
@@ -119,7 +132,11 @@ internal static class MirrorCommand
     }
 
     private static async Task<int> CloseAsync(
-        CommandContext context, Mirror mirror, MirrorReport report, List<MirrorRemains> remains)
+        CommandContext context,
+        Mirror mirror,
+        MirrorReport report,
+        List<MirrorRemains> remains,
+        List<SharedNames> shared)
     {
         await mirror.CatchUpAsync(report.ShowCopying, context.Token);
         await report.ShowFailuresAsync();
@@ -133,8 +150,15 @@ internal static class MirrorCommand
 
         return context.Finish(
             remains.Count == 0 ? ExitCodes.Applied : ExitCodes.Problems,
-            new { closed = true, rows, versioned, remains },
-            [$"The mirror is closed, with {rows:N0} states and reminders. Start the application on ADO.NET."]);
+            new { closed = true, rows, versioned, remains, sharedNames = shared },
+            [
+                $"The mirror is closed, with {rows:N0} states and reminders. " + (shared.Count == 0
+                    ? "Start the application on ADO.NET."
+                    : "Start the application on ADO.NET only if these grain types never have a key in common: " +
+                        ShellText.Escape(string.Join("; ", shared.Select(one => string.Join(" and ", one.Types)))) +
+                        ". Otherwise delete the mirror's row in caspaxos_followers, and repeat the command with " +
+                        "--state-name."),
+            ]);
     }
 
     private static bool IsOutage(Exception failure) =>
@@ -151,7 +175,25 @@ internal static class MirrorCommand
 
         var service = GlobalOptions.FindServiceId(context)
             ?? throw CommandFailedException.Usage("Name the ServiceId of your application with --service-id.");
-        return new(service, prefixes, context.Get(AnySerializer));
+        return new(service, prefixes, context.Get(AnySerializer)) { StateNames = ReadStateNames(context) };
+    }
+
+    private static Dictionary<string, string> ReadStateNames(CommandContext context)
+    {
+        var names = new Dictionary<string, string>();
+        foreach (var text in context.Get(StateName) ?? [])
+        {
+            if (text.Split('=', StringSplitOptions.TrimEntries) is not [var state, { Length: > 0 and <= NameMax } name]
+                || !state.Contains('/', StringComparison.Ordinal) || name.Contains('`', StringComparison.Ordinal)
+                || !names.TryAdd(state, name))
+            {
+                throw CommandFailedException.Usage(
+                    $"--state-name is '{ShellText.Escape(text)}'. Write it as supplier/profile=supplier-profile, " +
+                    $"once for each state. The new name has 1 to {NameMax} characters, and no backtick.");
+            }
+        }
+
+        return names;
     }
 
     private static NpgsqlDataSource OpenDatabase(CommandContext context)

@@ -14,7 +14,8 @@ internal static class ProductionCommand
         ("replicas", MachineChecks.Replicas), ("zones", MachineChecks.Zones), ("spare", MachineChecks.Spare),
         ("disks", MachineChecks.Disks), ("clocks", MachineChecks.Clocks), ("secrets", SetupChecks.Secrets),
         ("access", SetupChecks.Access), ("tls", SetupChecks.Tls), ("backup", SetupChecks.Backup),
-        ("settings", SetupChecks.Settings),
+        ("settings", SetupChecks.Settings), ("agreement", AgreementChecks.Agreement),
+        ("health", AgreementChecks.Health),
     ];
 
     private static readonly string[] Names = Array.ConvertAll(Checks, static check => check.Name);
@@ -95,7 +96,9 @@ internal static class ProductionCommand
         {
             var overview = await silos.OverviewAsync(stop);
             if (attempt == AttemptsMax
-                || (overview.Heals is not null && overview.Silos.All(static silo => silo.Ways is not null)))
+                || (overview.Heals is not null && overview.Silos.All(static silo =>
+                    silo is { Ways: { } ways, Setup: not { Shared: not null, Degradations: null } }
+                    && ways.All(static way => way.Milliseconds is not null))))
             {
                 return overview;
             }

@@ -55,6 +55,11 @@ internal static class SetupChecks
     public static Finding Backup(ClusterFacts facts)
     {
         const string Page = "docs/continuous-backup.md";
+        if (AgreementChecks.FindBackupDifferences(facts) is { } differences)
+        {
+            return differences;
+        }
+
         var backups = facts.Setups.SelectMany(static setup => setup.Backups).ToList();
         var problem = backups.Find(static backup => backup.NeedsAttention)?.Summary
             ?? facts.Collect(static setup => [setup.BackupProblem]);
@@ -74,7 +79,7 @@ internal static class SetupChecks
         }
 
         return backups.Max(static backup => backup.Verified) is { } at
-            ? Finding.Pass($"The backup of {at:u} was read back and verified.")
+            ? AgreementChecks.FindUnknown(facts) ?? Finding.Pass($"The backup of {at:u} was read back and verified.")
             : Finding.Fail(
                 $"No recent backup is verified yet. {backups[0].Summary}",
                 "Repeat the check in a few minutes. If this lasts, look at the silos' log event 2788.");

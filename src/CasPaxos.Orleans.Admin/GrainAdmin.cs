@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
@@ -25,16 +24,23 @@ internal sealed class GrainAdmin(AdminHost host)
         var registers = (await host.OpenAsync(stop)).Client;
         var forget = ForgetSearch.Prepare((await host.OpenAllAsync(stop)).Select(one => one.Registers), selected);
         var deactivation = new Deactivation(registers, host.ListSilos);
-        var report = applies
-            ? await LimitAsync(() => forget.ApplyAsync(() => deactivation.RunAsync(selected, stop), stop), stop)
-            : await forget.PreviewAsync(stop);
+        var report = applies ? await LimitAsync(DeleteAsync, stop) : await forget.PreviewAsync(stop);
+        var copies = await DataCopies.FindAsync(registers, selected, stop);
         return new()
         {
             // The marker of a move is no data of the grain.
             Deleted = [.. from one in report.Changes where one is { IsDue: true, Stored: not null } select one.What],
             Remains = report.Remains,
-            BackupsUntil = (await BackupRetention.ReadAsync(registers, stop))?.Until,
+            Copies = copies.Places,
+            BackupsUntil = copies.Continuous?.Until,
         };
+
+        async Task<ForgetReport> DeleteAsync() => await ForgottenNames.RememberAsync(
+            registers,
+            selected,
+            await forget.PreviewAsync(stop),
+            () => forget.ApplyAsync(() => deactivation.RunAsync(selected, stop), stop),
+            stop);
     }
 
     public async Task<UndoResult> UndoAsync(BackupSource source, UndoRequest request, CancellationToken stop)
@@ -55,15 +61,21 @@ internal sealed class GrainAdmin(AdminHost host)
 
         async Task<UndoResult> RunAsync()
         {
-            var file = await undo.PlanAsync(new(source, request.Note), applies: !request.DryRun, stop);
+            var backup = new BackupInput(source, request.Note);
+            var file = await undo.PlanAsync(backup, applies: !request.DryRun, stop);
+            var moment = file.Moment ?? file.Began;
+            var warnings = await ForgottenNames.WarnAsync(registers, undo.Plan.Changes, moment, stop);
+            warnings.ForEach(backup.Warn);
             string? saved = null;
             if (!request.DryRun)
             {
                 saved = await undo.SaveAsync(request.SaveTo, request.Note, stop);
+                await UndoFiles.AddAsync(registers, undo.Plan, saved, stop);
                 await undo.ApplyAsync(stop);
             }
 
-            return UndoResult.Of(undo, file.Moment ?? file.Began, saved);
+            return UndoResult.Of(
+                undo, moment, saved is null ? null : new(saved) { KeyFile = backup.Keys?.Path }, warnings);
         }
     }
 

@@ -15,10 +15,13 @@ public sealed class UndoResult
     /// <summary>A sentence for each reason why the undo is not complete.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>A sentence for each forgotten grain that the undo brings back. A dry run has them too.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>The former values; null if nothing was changed. An undo from there takes this one back.</summary>
     public BackupSource? Saved { get; init; }
 
-    internal static UndoResult Of(UndoSession undo, DateTimeOffset moment, string? saved)
+    internal static UndoResult Of(UndoSession undo, DateTimeOffset moment, BackupSource? saved, List<string> warnings)
     {
         var changes = undo.Plan.Changes.ToLookup(static change => change.Action);
         var restored = changes[UndoAction.Change].Concat(changes[UndoAction.Create]).Select(static one => one.Key);
@@ -36,7 +39,8 @@ public sealed class UndoResult
                 .. undo.Conflicts.Select(static key => $"'{key}' changes all the time, or its lock is held."),
                 .. silent,
             ],
-            Saved = saved is null ? null : new(saved),
+            Warnings = warnings,
+            Saved = saved,
         };
     }
 }

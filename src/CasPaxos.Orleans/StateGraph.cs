@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -18,6 +19,7 @@ internal sealed class StateGraph
     private ObjectFields _ignored = new();
     private int _depthMax = int.MaxValue;
     private bool _collects;
+    private bool _onlyValues;
     private Predicate<FieldInfo>? _skips;
 
     /// <summary>Returns the application's types that occur in a state.</summary>
@@ -48,6 +50,14 @@ internal sealed class StateGraph
     /// </summary>
     public static string? FindDifferenceOutside(Predicate<FieldInfo> skipped, object state, object? copy) =>
         new StateGraph { _skips = skipped }.Describe(state, copy);
+
+    /// <summary>
+    /// Does the same, but only values count: not whether objects are shared, the comparers of collections, the width of
+    /// a boxed number, or that a missing text or collection has become an empty one.
+    /// </summary>
+    /// <returns>The field with the first difference, or else the type of the state; null if there is none.</returns>
+    public static MemberInfo? FindOtherValue(Predicate<FieldInfo> skipped, object state, object? copy) =>
+        new StateGraph { _skips = skipped, _onlyValues = true }.Compare(state, copy, Place.Of(state));
 
     /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
     public static void RequireEqual(object state, object? copy, ObjectFields? ignored = null)
@@ -81,7 +91,7 @@ internal sealed class StateGraph
     {
         if (left is null or string or GrainReference || right is null || left.GetType().IsPrimitive)
         {
-            return Equals(left, right) ? null : place.Member;
+            return Equals(left, right) || (_onlyValues && AreAlike(left, right)) ? null : place.Member;
         }
 
         if (place.Depth > _depthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -110,7 +120,7 @@ internal sealed class StateGraph
             }
 
             // A change of an object that occurs twice shows in both places, so the copy must have one object too.
-            if (!layout.IsImmutable)
+            if (!layout.IsImmutable && !_onlyValues)
             {
                 return place.Member;
             }
@@ -156,7 +166,7 @@ internal sealed class StateGraph
         }
 
         var inner = new Place(place.Member, itemType, place.Depth + 1);
-        if (Compare(layout.ComparerOf(left), other.ComparerOf(right), inner) is not null)
+        if (!_onlyValues && Compare(layout.ComparerOf(left), other.ComparerOf(right), inner) is not null)
         {
             return place.Member;
         }
@@ -183,6 +193,15 @@ internal sealed class StateGraph
 
         return others.MoveNext() ? place.Member : null;
     }
+
+    private static bool AreAlike(object? left, object? right) => (left, right) switch
+    {
+        (null, IEnumerable items) => (items is string || StateLayout.Of(items.GetType()).ItemsOf(items) is not null)
+            && !items.Cast<object?>().Any(),
+        (IFormattable one, IFormattable other and (long or double)) =>
+            one.ToString(null, CultureInfo.InvariantCulture) == other.ToString(null, CultureInfo.InvariantCulture),
+        _ => false,
+    };
 
     private static string NameOf(MemberInfo place) => place is FieldInfo
         ? $"{place.DeclaringType!.Name}.{place.Name.TrimStart('<').Split('>')[0]}"

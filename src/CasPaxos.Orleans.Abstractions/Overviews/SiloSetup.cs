@@ -29,6 +29,22 @@ internal sealed record SiloSetup
 
     /// <summary>Why the backups lack data or have a doubtful key; null if they do not.</summary>
     public string? BackupProblem { get; init; }
+
+    /// <summary>Its settings that other silos must have too; null from release 0.5, and through such a silo.</summary>
+    public IReadOnlyList<SharedSetting>? Shared { get; init; }
+
+    /// <summary>What degrades its health, apart from the slots of the service; null if that is not known.</summary>
+    public IReadOnlyList<string>? Degradations { get; init; }
+}
+
+/// <summary>A setting that must be the same on all silos that have it.</summary>
+/// <param name="Name">Its name, for people.</param>
+/// <param name="Value">Its value, or a short digest of a secret.</param>
+/// <param name="IsDigest">True if the value tells people nothing.</param>
+internal sealed record SharedSetting(string Name, string Value, bool IsDigest = false)
+{
+    /// <summary>Begins the names of the settings of the continuous backup.</summary>
+    public const string OfBackup = "CasPaxos:ContinuousBackup";
 }
 
 /// <summary>The scheduled or the continuous backup, as one silo sees it.</summary>

@@ -10,6 +10,14 @@ internal abstract class OptionsCheck
     /// <summary>The warnings that the check has logged.</summary>
     public IReadOnlyList<string> Warnings { get; protected set; } = [];
 
+    /// <summary>Empty for options without a name.</summary>
+    public abstract string Name { get; }
+
+    public abstract Type Type { get; }
+
+    /// <summary>Returns the options as the process has first read them.</summary>
+    public abstract object Read(IServiceProvider services);
+
     /// <summary>Returns the problems; null if there are none.</summary>
     public abstract OptionsValidationException? Find(IServiceProvider services);
 
@@ -31,15 +39,18 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
     where TOptions : class
     where TValidator : class, IValidateOptions<TOptions>
 {
-    public string Name => name;
+    private TOptions? _first;
+
+    public override string Name => name;
+
+    public override Type Type => typeof(TOptions);
+
+    public override object Read(IServiceProvider services) => _first ??= Create(services);
 
     public override OptionsValidationException? Find(IServiceProvider services)
     {
-        // A monitor would build the options after each change of the configuration, and throw there if they are wrong.
-        // Providers with a name have one anyway, and share its options.
-        var options = name.Length == 0
-            ? services.GetRequiredService<IOptionsFactory<TOptions>>().Create(name)
-            : services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
+        var options = Create(services);
+        _first ??= options;
         SettingsWarnings.AddForSecrets(options);
         Warnings = [.. SettingsWarnings.Of(options)];
         SettingsWarnings.Log(
@@ -48,6 +59,12 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
         var failures = SettingsWarnings.FindRefusals(options).Concat(result.Failures ?? []).ToList();
         return failures is [] ? null : new OptionsValidationException(name, typeof(TOptions), failures);
     }
+
+    // A monitor would build the options after each change of the configuration, and throw there if they are wrong.
+    // Providers with a name have one anyway, and share its options.
+    private TOptions Create(IServiceProvider services) => name.Length == 0
+        ? services.GetRequiredService<IOptionsFactory<TOptions>>().Create(name)
+        : services.GetRequiredService<IOptionsMonitor<TOptions>>().Get(name);
 }
 
 /// <summary>Validates all options of this project together, so that an operator sees all mistakes at once.</summary>

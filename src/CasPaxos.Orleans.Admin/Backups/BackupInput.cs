@@ -21,6 +21,9 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     /// <summary>Set it if the moment is written into a cluster, where an earlier run may have begun.</summary>
     public Repetition? Repetition { get; set; }
 
+    /// <summary>After a read: the keys of an encrypted file, or those that were given for a place.</summary>
+    public BackupKeys? Keys { get; private set; }
+
     /// <summary>False for a file, which has only one moment.</summary>
     public bool IsContinuous => IsPlace(source.Location);
 
@@ -136,6 +139,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         var increments = choice.Chain.Count == 2 ? "1 increment" : $"{choice.Chain.Count - 1:N0} increments";
         note($"Reading the moment {BackupCatalog.Format(choice.Moment)}: a base and {increments}, " +
             $"{choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
+        Keys = store.Keys; // A moment from before the encryption is undone in a cluster that has it now.
         var isPlain = store.Keys is not null && choice.Chain.Any(static file => !file.IsEncrypted);
         foreach (var warning in choice.Warnings.Concat(
             isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
@@ -180,7 +184,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             ? input
             : await CopyAsync(input, copy => input.CopyToAsync(copy, stop).WaitAsync(stop));
         return BackupCipher.IsEncrypted(file)
-            ? await CopyAsync(file, copy => BackupCipher.DecryptAsync(file, copy, ReadKeys(), stop))
+            ? await CopyAsync(file, copy => BackupCipher.DecryptAsync(file, copy, Keys = ReadKeys(), stop))
             : file;
     }
 }

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
@@ -11,28 +12,35 @@ internal sealed class ExportFile : IDisposable
 {
     private readonly string _path;
     private readonly FileStream _partial;
+
+    /// <summary>The lines of a file that is to be encrypted. They never have a name on a disk.</summary>
+    private readonly FileStream? _plain;
+
+    private readonly BackupKeys? _keys;
     private readonly ExportReader? _earlier;
 
     /// <param name="path">The name of the complete file. If it ends with <c>.gz</c>, the file is packed.</param>
     /// <param name="header">Describes the export.</param>
     /// <param name="resume">True to keep the registers that an earlier run has written.</param>
+    /// <param name="keys">Null not to encrypt it. An encrypted file is neither packed nor resumed.</param>
     /// <exception cref="AdminException">The file exists, or the earlier run was another export.</exception>
-    public ExportFile(string path, ExportHeader header, bool resume)
+    public ExportFile(string path, ExportHeader header, bool resume, BackupKeys? keys = null)
     {
         if (Path.Exists(path))
         {
             throw AdminException.Invalid($"{path} exists. Choose another name, or delete it.");
         }
 
+        (_keys, _plain) = (keys, keys is null ? null : ScratchFile.Create());
         (_path, _partial) = (path, Open($"{path}.partial"));
         _earlier = resume && _partial.Length > 0 ? ReadEarlier(header) : null;
         Tally = _earlier?.Tally ?? new ExportTally();
         _partial.SetLength(Tally.Bytes);
         _partial.Position = Tally.Bytes;
-        Writer = new ExportWriter(_partial, Tally, () =>
+        Writer = new ExportWriter(_plain ?? _partial, Tally, () =>
         {
-            _partial.SetLength(0);
-            return _partial;
+            (_plain ?? _partial).SetLength(0);
+            return _plain ?? _partial;
         });
     }
 
@@ -48,7 +56,13 @@ internal sealed class ExportFile : IDisposable
     /// <summary>Gives the file its name.</summary>
     public async Task CompleteAsync(CancellationToken cancellationToken)
     {
-        if (!_path.EndsWith(".gz", StringComparison.Ordinal))
+        if (_plain is not null)
+        {
+            _plain.Position = 0;
+            await BackupCipher.EncryptAsync(_plain, _partial, _keys!, cancellationToken);
+        }
+
+        if (_plain is not null || !_path.EndsWith(".gz", StringComparison.Ordinal))
         {
             DiskSync.Publish(_partial, _path);
             return;
@@ -72,6 +86,7 @@ internal sealed class ExportFile : IDisposable
         var isEmpty = _partial.CanSeek && _partial.Length == 0;
         _earlier?.Dispose();
         Tally.Dispose();
+        _plain?.Dispose();
         _partial.Dispose();
         if (isEmpty)
         {

@@ -1,12 +1,14 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Forgetting;
 
-/// <summary>A grain that the command has begun to forget.</summary>
+/// <summary>A grain that the command or the API has begun to forget.</summary>
 /// <param name="Service">The service id.</param>
 /// <param name="Digest">Stands for its type and key, which would otherwise be kept in the clear.</param>
 internal sealed record ForgottenName(string Service, string Digest)
@@ -16,19 +18,103 @@ internal sealed record ForgottenName(string Service, string Digest)
 }
 
 /// <summary>
-/// The grains that the command has forgotten last. A repeated run finds no data, and only this tells it from a run with
-/// a misspelt name once the tombstones are erased.
+/// The grains that were forgotten last. A repeated run finds no data, and only this tells it from a run with a misspelt
+/// name once the tombstones are erased. It also lets an undo warn.
 /// </summary>
 internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
 {
-    private const int CountMax = 1000;
+    public const int CountMax = 1000;
+
+    /// <summary>By digest: when the deletion has ended. It is missing before that, and from release 0.5.</summary>
+    public IReadOnlyDictionary<string, DateTimeOffset> Ended { get; init; } = new Dictionary<string, DateTimeOffset>();
+
+    /// <summary>All names that are no longer in the list were forgotten before this time; null if it has all.</summary>
+    public DateTimeOffset? DroppedBefore { get; init; }
 
     public static SystemRecord<ForgottenNames> In(RegisterClient registers) => new(registers, "forgotten");
 
-    public static Task AddAsync(RegisterClient registers, SelectedGrain grain, CancellationToken stop)
+    /// <summary>Runs the deletion of a grain, and keeps its name. A misspelt name is not kept.</summary>
+    /// <param name="registers">The cluster.</param>
+    /// <param name="grain">The grain.</param>
+    /// <param name="preview">What the grain has stored.</param>
+    /// <param name="delete">The deletion.</param>
+    /// <param name="stop">Stops the work.</param>
+    public static async Task<ForgetReport> RememberAsync(
+        RegisterClient registers,
+        SelectedGrain grain,
+        ForgetReport preview,
+        Func<Task<ForgetReport>> delete,
+        CancellationToken stop)
     {
-        var name = ForgottenName.Of(grain);
-        return In(registers).UpdateAsync(
-            found => new([.. (found?.Names ?? []).Where(one => one != name).TakeLast(CountMax - 1), name]), stop);
+        // This comes first, because the process may be killed.
+        await (HasData(preview) ? AddAsync(registers, grain, stop) : Task.CompletedTask);
+        var report = await delete();
+        await (HasData(preview) || HasData(report)
+            ? AddAsync(registers, grain, registers.Time.GetUtcNow(), stop)
+            : Task.CompletedTask);
+        return report;
+
+        static bool HasData(ForgetReport report) => report.Changes.Exists(static change => change.Stored is not null);
     }
+
+    public static Task AddAsync(RegisterClient registers, SelectedGrain grain, CancellationToken stop) =>
+        AddAsync(registers, grain, ended: null, stop);
+
+    /// <summary>Returns a warning for each forgotten grain that an undo would bring back.</summary>
+    /// <param name="registers">The cluster.</param>
+    /// <param name="changes">The plan of the undo.</param>
+    /// <param name="moment">The time of its backup.</param>
+    /// <param name="stop">Stops waiting.</param>
+    public static async Task<List<string>> WarnAsync(
+        RegisterClient registers, IEnumerable<UndoChange> changes, DateTimeOffset moment, CancellationToken stop) =>
+        (await In(registers).ReadAsync(stop)).Value?.Warn(
+            from change in changes
+            where change is { Action: UndoAction.Create or UndoAction.Change, Owner: not null }
+            select new SelectedGrain(change.Owner!.Service, change.Owner.Id.Type, change.Owner.Id.Key),
+            moment) ?? [];
+
+    /// <summary>Returns the list with one more name. Pure.</summary>
+    public ForgottenNames With(ForgottenName name, DateTimeOffset? ended, DateTimeOffset now)
+    {
+        var others = Names.Where(one => one != name).ToList();
+        var kept = others.TakeLast(CountMax - 1).ToList();
+        var times = kept.Where(one => one.Digest != name.Digest && Ended.ContainsKey(one.Digest))
+            .DistinctBy(static one => one.Digest).ToDictionary(static one => one.Digest, one => Ended[one.Digest]);
+        if (ended is { } time)
+        {
+            times[name.Digest] = time;
+        }
+
+        var dropped = others.SkipLast(kept.Count)
+            .Select(one => (DateTimeOffset?)Ended.GetValueOrDefault(one.Digest, now));
+        return new([.. kept, name]) { Ended = times, DroppedBefore = dropped.Append(DroppedBefore).Max() };
+    }
+
+    /// <summary>A backup from after the deletion has only what the grain has stored since. Pure.</summary>
+    public List<string> Warn(IEnumerable<SelectedGrain> restored, DateTimeOffset moment)
+    {
+        var (grains, names) = (restored.Distinct().ToList(), Names.ToHashSet());
+        List<string> warnings =
+        [
+            .. from grain in grains
+               let name = ForgottenName.Of(grain)
+               where names.Contains(name) && moment <= Ended.GetValueOrDefault(name.Digest, moment)
+               select $"The grain {ShellText.Escape($"{grain}")} was forgotten, and this undo brings its data back. " +
+                   "If it must stay erased, forget it again afterwards.",
+        ];
+        if (grains.Count > warnings.Count && moment <= DroppedBefore)
+        {
+            warnings.Add(string.Create(
+                CultureInfo.InvariantCulture,
+                $"More than {CountMax:N0} grains were forgotten since the backup, so the cluster no longer knows " +
+                $"all. Compare the restored grains with your own list."));
+        }
+
+        return warnings;
+    }
+
+    private static Task<ForgottenNames?> AddAsync(
+        RegisterClient registers, SelectedGrain grain, DateTimeOffset? ended, CancellationToken stop) =>
+        In(registers).UpdateAsync(
+            found => (found ?? new([])).With(ForgottenName.Of(grain), ended, registers.Time.GetUtcNow()), stop);
 }

@@ -25,7 +25,8 @@ internal enum KeyForm
 /// <param name="Service">The service id.</param>
 /// <param name="Type">The grain type, without type arguments.</param>
 /// <param name="IsInteger">False for strings and Guids.</param>
-internal sealed record DeclaredKey(string Service, string Type, bool IsInteger);
+/// <param name="IsGuid">A class with Guids has a second entry with this. Release 0.5 ignores it.</param>
+internal sealed record DeclaredKey(string Service, string Type, bool IsInteger, bool IsGuid = false);
 
 /// <summary>
 /// The kinds of keys that silos have found in their grain classes, for commands, which cannot see those. Nothing is
@@ -33,7 +34,7 @@ internal sealed record DeclaredKey(string Service, string Type, bool IsInteger);
 /// </summary>
 internal sealed record DeclaredKeys(IReadOnlyList<DeclaredKey> Keys)
 {
-    public static SystemRecord<DeclaredKeys> In(RegisterClient registers) => new(registers, "grain-keys");
+    public static SystemRecord<DeclaredKeys> In(RegisterClient registers) => new(registers, Exporter.GrainKeysRecord);
 
     public static IEnumerable<DeclaredKey> Of(string service, GrainType type, Type grainClass)
     {
@@ -45,6 +46,11 @@ internal sealed record DeclaredKeys(IReadOnlyList<DeclaredKey> Keys)
         if (Has<IGrainWithStringKey>() || Has<IGrainWithGuidKey>() || Has<IGrainWithGuidCompoundKey>())
         {
             yield return new(service, NameOf(type), IsInteger: false);
+        }
+
+        if (Has<IGrainWithGuidKey>() || Has<IGrainWithGuidCompoundKey>())
+        {
+            yield return new(service, NameOf(type), IsInteger: false, IsGuid: true);
         }
 
         bool Has<T>() => grainClass.IsAssignableTo(typeof(T));
@@ -64,5 +70,8 @@ internal sealed record DeclaredKeys(IReadOnlyList<DeclaredKey> Keys)
             _ => KeyForm.Unknown,
         };
 
-    private static string NameOf(GrainType type) => $"{type}".Split("[[")[0];
+    public bool HadGuids(string service, GrainType type) => Keys.Contains(new(service, NameOf(type), false, true));
+
+    /// <summary>Leaves out the arguments of a generic type.</summary>
+    public static string NameOf(GrainType type) => $"{type}".Split("[[")[0];
 }

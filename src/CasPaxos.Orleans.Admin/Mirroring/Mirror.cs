@@ -28,7 +28,9 @@ internal sealed class Mirror : IAsyncDisposable
     {
         (_registers, _settings, _cluster) = (cluster.Client, settings, new(cluster.Client, cluster.Open));
         _target = new(database, _registers, settings);
-        _definition = new(_cluster.Configuration.ClusterId, settings.Service, 1, string.Join(", ", _target.Prefixes));
+        var names = settings.StateNames.Select(static one => $"{one.Key} as {one.Value}").Order(StringComparer.Ordinal);
+        var shape = string.Join(", ", _target.Prefixes.Concat(names));
+        _definition = new(_cluster.Configuration.ClusterId, settings.Service, 1, shape);
         _lease = new(_cluster, _target, _definition, takesOver ? TimeSpan.Zero : TargetLease.UsualPatience);
         (_follower, _loop) = (new(_cluster, _target, _lease), new(_registers.Time));
     }
@@ -116,6 +118,10 @@ internal sealed class Mirror : IAsyncDisposable
 
     public Task<List<MirrorRemains>> CountRemainsAsync(CancellationToken stop) =>
         MirrorRemains.CountAsync(_registers, _settings.Service, _target.Prefixes, stop);
+
+    /// <inheritdoc cref="SharedNames.FindAsync"/>
+    public Task<List<SharedNames>> FindSharedNamesAsync(CancellationToken stop) =>
+        SharedNames.FindAsync(_registers, _settings, stop);
 
     public async Task<List<(RegisterKey Key, string? Reason)>> ListFailuresAsync(int limit, CancellationToken stop)
     {

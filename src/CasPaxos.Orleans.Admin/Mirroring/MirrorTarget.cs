@@ -12,7 +12,13 @@ namespace CasPaxos.Orleans.Mirroring;
 /// <param name="Service">The service id.</param>
 /// <param name="KeyPrefixes">The key prefixes of its grain storages.</param>
 /// <param name="AnySerializer">True if the application will read binary states too.</param>
-internal sealed record MirrorSettings(string Service, IReadOnlyList<string> KeyPrefixes, bool AnySerializer);
+internal sealed record MirrorSettings(string Service, IReadOnlyList<string> KeyPrefixes, bool AnySerializer)
+{
+    /// <summary>By a grain type, a slash and the name of a state: the name that it gets in Orleans' table.</summary>
+    public IReadOnlyDictionary<string, string> StateNames { get; init; } = new Dictionary<string, string>();
+
+    public string NameInTable(string type, string state) => StateNames.GetValueOrDefault($"{type}/{state}", state);
+}
 
 /// <summary>Orleans' own tables in PostgreSQL. It changes only rows that it has written (rule Q12).</summary>
 internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient registers, MirrorSettings settings)
@@ -141,7 +147,7 @@ internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient re
             {
                 throw new KeyFailedException(
                     "Another state or another writer has its row. Orleans' table ignores the grain type, and " +
-                    "confuses keys such as ada and ADA.");
+                    "confuses keys such as ada and ADA. --state-name keeps the states of two types apart.");
             }
         }
     }
@@ -151,7 +157,10 @@ internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient re
         if (TableOf(key) == MirroredTable.States)
         {
             return await FollowedStates.OpenAsync(registers, key, stored, stop) is var (name, record)
-                ? MirroredRow.OfState(name, record, settings.AnySerializer)
+                ? MirroredRow.OfState(
+                    name with { State = settings.NameInTable($"{name.Grain.Type}", name.State) },
+                    record,
+                    settings.AnySerializer)
                 : null;
         }
 

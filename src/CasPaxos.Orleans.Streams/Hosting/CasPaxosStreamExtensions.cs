@@ -1,4 +1,5 @@
 using CasPaxos.Orleans;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
@@ -136,6 +137,8 @@ public static class CasPaxosStreamExtensions
         });
         services.AddKeyedSingleton(name, (provider, _) => new StreamAdmin(
             HostOf(provider).Catalog, HostOf(provider).Provider, provider.GetRequiredService<Serializer>()));
+        services.AddKeyedSingleton<IJournalCheck>(name, (provider, _) =>
+            new QueueCheck(name, OptionsOf(provider), provider.GetRequiredService<Serializer>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new TurnRelease(HostOf(provider)));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new QueueMap.Label(name, () => OptionsOf(provider).Queues));

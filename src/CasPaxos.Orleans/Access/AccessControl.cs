@@ -39,6 +39,9 @@ internal sealed partial class AccessControl : IDisposable
     /// <summary>True if there are no rules. Everybody who reaches the silo may then use the registers.</summary>
     public bool IsOpen => _rules.IsOpen;
 
+    /// <summary>The rules that are in force.</summary>
+    public AccessRules Rules => _rules;
+
     /// <summary>Identifies a caller.</summary>
     /// <param name="token">The caller's token; null for none.</param>
     /// <param name="certificate">

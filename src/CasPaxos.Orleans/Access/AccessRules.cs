@@ -21,6 +21,9 @@ internal sealed class AccessRules
     /// <summary>True if there are no rules. Everybody who reaches the silo may then use the registers.</summary>
     public bool IsOpen => _entries.Length == 0;
 
+    /// <summary>Returns a text for each rule. Equal rules have the same one, however they are written.</summary>
+    public IEnumerable<string> Describe() => _entries.Select(static one => $"{one.Name} {one.Secret} {one.Grant}");
+
     /// <summary>Finds the owner of a token and its rights. The name is null if nobody has this token.</summary>
     public (string? Name, AccessGrant[] Grants) Find(string token)
     {

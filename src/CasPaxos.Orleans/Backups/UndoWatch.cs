@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
@@ -12,7 +13,7 @@ namespace CasPaxos.Orleans.Backups;
 
 /// <summary>
 /// Deactivates the grains of this silo that are undone or forgotten, so that their next calls read what is stored.
-/// It also tells the commands for this which kinds of keys the grain classes have.
+/// It also tells the commands for this which kinds of keys, and which states, the grain classes have.
 /// </summary>
 internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -44,8 +45,20 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
         _interval = options.Value.UndoInterval;
     }
 
-    public void Participate(ISiloLifecycle lifecycle) =>
+    public void Participate(ISiloLifecycle lifecycle)
+    {
         JobRunner.Of(_services).Add(lifecycle, new("undo notices", _interval, LookAsync) { StartsAtOnce = true });
+        lifecycle.Subscribe(nameof(UndoWatch), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, StopAsync);
+    }
+
+    /// <summary>A silo that stops right after its start may have stored data all the same.</summary>
+    private async Task StopAsync(CancellationToken stop)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(TimeSpan.FromSeconds(2));
+        await (_interval > TimeSpan.Zero ? DeclareAsync(limit.Token) : Task.CompletedTask)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     private async Task LookAsync(CancellationToken stop)
     {
@@ -63,9 +76,15 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
             await record.UpdateAsync(found => found is null ? null : new([.. found.Notices.Select(Confirm)]), stop);
         }
 
+        await DeclareAsync(stop);
+    }
+
+    private async Task DeclareAsync(CancellationToken stop)
+    {
         if (!_hasDeclared)
         {
             await DeclaredKeys.AddAsync(_registers.Client, ListKeys(), stop);
+            await DeclaredStates.SetAsync(_registers.Client, ListStates(), stop);
             _hasDeclared = true;
         }
     }
@@ -77,6 +96,23 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
         [
             .. _services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
                 .SelectMany(one => DeclaredKeys.Of(_service, resolver.GetGrainType(one), one)),
+        ];
+    }
+
+    private List<DeclaredType> ListStates()
+    {
+        var resolver = _services.GetRequiredService<GrainTypeResolver>();
+        var storages = AddedProvider.ListIn(_services).Where(static one => one.Options is CasPaxosGrainStorageOptions)
+            .ToLookup(static one => one.Name, static one => ((CasPaxosGrainStorageOptions)one.Options).KeyPrefix);
+        return
+        [
+            .. from grain in _services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+               let states =
+                   from state in DeclaredState.ListOf(grain)
+                   where state.Kind != StateKind.Journal
+                   from prefix in storages[state.Storage]
+                   select $"{prefix}/{state.Name}"
+               select new DeclaredType(_service, DeclaredKeys.NameOf(resolver.GetGrainType(grain)), [.. states]),
         ];
     }
 

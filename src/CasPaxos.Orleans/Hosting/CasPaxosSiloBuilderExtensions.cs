@@ -11,6 +11,7 @@ using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
@@ -75,7 +76,9 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<ServiceReporter>();
         services.AddSingleton<ClusterMonitor>();
-        services.AddSingleton<SetupReporter>();
+        services.AddSingleton<SetupReporter>().AddSingleton<SharedSettings>().AddSingleton<OwnHealth>();
+        services.TryAddSingleton<HealthSources>();
+        ServiceList.AddTo(services);
         services.AddSingleton<StoreProbes>();
         services.AddSingleton<ClientKeys>();
         services.AddSingleton<ClientRequests>();

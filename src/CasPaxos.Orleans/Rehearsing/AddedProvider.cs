@@ -15,6 +15,7 @@ internal sealed record AddedProvider(string Name, string ServiceId, DirectRegist
     public static void Record<TProvider, TOptions>(IServiceCollection services, string name)
         where TOptions : DirectRegisterOptions
     {
+        ServiceList.AddTo(services);
         var ours = FindLast();
         services.AddSingleton(new Entry(provider => FindLast() != ours ? null : new AddedProvider(
             name,

@@ -1,10 +1,12 @@
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Rehearsing;
 
 /// <summary>Reads a backup file, or one moment of a continuous backup, for a rehearsal.</summary>
-internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, Action<string> warn)
+internal sealed class BackupScan(
+    RehearsalOptions options, Func<RehearsedSource, RegisterCheck> checkOf, Action<string> warn)
 {
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
@@ -54,6 +56,8 @@ internal sealed class BackupScan(RehearsalOptions options, RegisterCheck check, 
             warn($"The file has only the keys that begin with '{header.Prefix}'. No other data was checked.");
         }
 
+        var keys = header.GrainKeys is null ? null : Documents.Read<DeclaredKeys>(Documents.Write(header.GrainKeys));
+        var check = checkOf(new(keys));
         using var spool = new PartSpool();
         await Parallel.ForEachAsync(
             SetPartsAside(lines, spool, stop), stop, (line, token) => check.RunAsync(line, spool, token));

@@ -6,7 +6,7 @@ namespace CasPaxos.Orleans.Rehearsing;
 /// </summary>
 public static class CasPaxosRehearsal
 {
-    /// <summary>Reports what this build cannot read, and what its next write would drop.</summary>
+    /// <summary>Reports what this build cannot find or read, and what its next write would lose.</summary>
     /// <param name="services">The services of the silo's host. It must be built, but need not be started.</param>
     /// <param name="options">The source; null for the running cluster in the silo's settings.</param>
     /// <param name="cancellationToken">Stops the rehearsal.</param>
@@ -19,8 +19,8 @@ public static class CasPaxosRehearsal
         options ??= new RehearsalOptions();
         options.Validate();
 
-        var (build, tally) = (new RehearsedBuild(services), new FindingTally());
-        var check = new RegisterCheck(build, tally);
+        var (build, tally) = (new RehearsedBuild(services, new(Keys: null)), new FindingTally());
+        tally.Add(grainType: "", key: null, build.ListRefusals());
         foreach (var gap in build.ListGaps(hasOneCluster: options is not { Backup: null, Cluster: null }))
         {
             tally.Add(grainType: "", key: null, [Observation.NotChecked(gap)]);
@@ -28,10 +28,12 @@ public static class CasPaxosRehearsal
 
         var source = await Task.Run(
             () => options.Backup is null
-                ? new ClusterScan(services, options, check).RunAsync(build.Providers, cancellationToken)
-                : new BackupScan(options, check, tally.Warn).RunAsync(cancellationToken),
+                ? new ClusterScan(services, options, CheckOf).RunAsync(cancellationToken)
+                : new BackupScan(options, CheckOf, tally.Warn).RunAsync(cancellationToken),
             cancellationToken);
         return tally.ToReport(source, options.Accepted);
+
+        RegisterCheck CheckOf(RehearsedSource read) => new(new(services, read), tally);
     }
 
     /// <summary>Does the same as a command of the application, and prints the report.</summary>

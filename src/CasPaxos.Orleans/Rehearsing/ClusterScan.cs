@@ -1,5 +1,8 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -11,7 +14,8 @@ using Microsoft.Extensions.Options;
 namespace CasPaxos.Orleans.Rehearsing;
 
 /// <summary>Reads a running cluster for a rehearsal, as an export does. It does not join the cluster.</summary>
-internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions options, RegisterCheck check)
+internal sealed class ClusterScan(
+    IServiceProvider services, RehearsalOptions options, Func<RehearsedSource, RegisterCheck> checkOf)
 {
     /// <summary>Each log needs round trips of its own.</summary>
     private const int RegistersAtOnce = 8;
@@ -21,12 +25,17 @@ internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions op
     /// <summary>Several providers may name the same databases.</summary>
     private readonly HashSet<Guid> _clusters = [];
 
+    /// <summary>The cluster of each provider that has databases of its own.</summary>
+    private readonly Dictionary<string, Guid> _homes = [];
+
+    private Guid? _service;
+
     /// <returns>What it has read, for people.</returns>
-    public async Task<string> RunAsync(IReadOnlyList<AddedProvider> providers, CancellationToken stop)
+    public async Task<string> RunAsync(CancellationToken stop)
     {
         try
         {
-            await (options.Cluster is { } given ? ScanAsync(given, stop) : ScanProvidersAsync(providers, stop));
+            await (options.Cluster is { } given ? ScanAsync(given, id: null, stop) : ScanProvidersAsync(stop));
             return $"the running cluster {string.Join(" and ", _clusters)}".TrimEnd();
         }
         catch (Exception failure) when (failure is ClusterException or RegisterException or RegisterGrainException)
@@ -35,19 +44,55 @@ internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions op
         }
     }
 
-    private async Task ScanProvidersAsync(IReadOnlyList<AddedProvider> providers, CancellationToken stop)
-    {
-        if (providers.Any(static provider => !provider.Options.HasDatabases))
-        {
-            // A silo that runs knows the way, also to a development cluster, which no other process can reach.
-            await (services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.IsCancellationRequested == true
-                ? ScanAsync(services.GetRequiredService<IRegisterClient>(), stop)
-                : OpenAndScanAsync(DescribeService(), stop));
-        }
+    /// <summary>Names the databases of a provider. It may contain passwords, and is never shown.</summary>
+    private static string PlaceOf(DirectRegisterOptions provider) =>
+        string.Join('\n', [.. provider.ConnectionStrings, .. provider.ConnectionNames, .. provider.ServiceKeys]);
 
-        foreach (var provider in providers.Where(static provider => provider.Options.HasDatabases))
+    private static RegisterClient ClientOf(OpenedCluster cluster) => new(
+        cluster.Configuration,
+        shards: 1,
+        (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
+        static _ => 0);
+
+    /// <summary>Reads the service too if no provider uses it any more, since it may still have their data.</summary>
+    private async Task ScanProvidersAsync(CancellationToken stop)
+    {
+        var own = services.GetServices<OptionsCheck>()
+            .Where(static one => one.Type.Name is not ("CasPaxosClusteringOptions" or "CasPaxosGrainDirectoryOptions"))
+            .Select(check => check.Read(services))
+            .OfType<DirectRegisterOptions>().Where(static one => one.HasDatabases).DistinctBy(PlaceOf).ToList();
+        var opened = new List<OpenedCluster>();
+        try
         {
-            await OpenAndScanAsync(provider.Options.ToHostOptions(provider.Name), stop);
+            foreach (var provider in own)
+            {
+                opened.Add(await OpenAsync(provider.ToHostOptions("rehearsal"), stop));
+                _homes[PlaceOf(provider)] = opened[^1].Configuration.ClusterId;
+            }
+
+            var slots = services.GetRequiredService<IOptions<CasPaxosOptions>>().Value.Slots;
+            if (services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.IsCancellationRequested == true
+                && services.GetService<IRegisterClient>() is { } running)
+            {
+                // A silo that runs knows the way, also to a development cluster, which no other process can reach.
+                _service = (running as SiloRegisters)?.Configuration.ClusterId;
+                await ScanAsync(running, _service, stop);
+            }
+            else if ((slots.Count > 0 && !slots.Any(static slot => slot.IsInGrainStorage)) || own is []
+                || AddedProvider.ListIn(services).Exists(static provider => !provider.Options.HasDatabases))
+            {
+                opened.Insert(0, await OpenAsync(DescribeService(), stop));
+                _service = opened[0].Configuration.ClusterId;
+            }
+
+            foreach (var cluster in opened)
+            {
+                await ScanAsync(ClientOf(cluster), cluster.Configuration.ClusterId, stop);
+            }
+        }
+        finally
+        {
+            opened.ForEach(static cluster => cluster.Dispose());
         }
     }
 
@@ -78,28 +123,38 @@ internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions op
     private ISlotStore? FindNode(string? address, int slot) =>
         address is null ? null : services.GetService<IInitStores>()?.Connect(address, slot);
 
-    private async Task OpenAndScanAsync(RegisterHostOptions host, CancellationToken stop)
-    {
-        using var cluster = await ClusterSlots.OpenAsync(
+    private async Task<OpenedCluster> OpenAsync(RegisterHostOptions host, CancellationToken stop) =>
+        await ClusterSlots.OpenAsync(
             host.FindStores(services),
             (given, address, slot) =>
                 SlotAddresses.IsNode(address) ? FindNode(address, slot) : services.FindStore(given, address, slot),
             host.AllowSharedServer,
             stop,
             host.ClusterId);
-        if (_clusters.Add(cluster.Configuration.ClusterId))
+
+    /// <param name="registers">A cluster.</param>
+    /// <param name="id">Its id; null if every provider counts as using it.</param>
+    /// <param name="stop">Stops the work.</param>
+    private async Task ScanAsync(IRegisterClient registers, Guid? id, CancellationToken stop)
+    {
+        if (id is { } known && !_clusters.Add(known))
         {
-            var registers = new RegisterClient(
-                cluster.Configuration,
-                shards: 1,
-                (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
-                static _ => 0);
-            await ScanAsync(registers, stop);
+            return;
         }
+
+        var keys = ((registers as SiloRegisters)?.Client ?? registers as RegisterClient) is { } client
+            ? (await DeclaredKeys.In(client).ReadAsync(stop)).Value
+            : null;
+        var check = checkOf(new(keys)
+        {
+            IsUsedBy = provider => id is null
+                || id == (provider is { HasDatabases: true } ? _homes[PlaceOf(provider)] : _service ?? id),
+        });
+        await ScanAsync(registers, check, stop);
     }
 
     /// <summary>Lists all keys, because a wrong build may look for its states under another prefix.</summary>
-    private async Task ScanAsync(IRegisterClient registers, CancellationToken stop)
+    private async Task ScanAsync(IRegisterClient registers, RegisterCheck check, CancellationToken stop)
     {
         var query = new ListQuery("") { Limit = _pace.PageSize, WithValues = true, KeepsPacked = true };
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = RegistersAtOnce, CancellationToken = stop };
@@ -109,7 +164,7 @@ internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions op
             using var spool = new PartSpool(buckets: query.Limit);
             var next = page.Next is null ? Task.FromResult<RegisterPage?>(null) : ListAsync(page.Next);
             await Task.WhenAll(next, Parallel.ForEachAsync(
-                Exporter.LinesOf(page), parallel, (line, token) => CheckAsync(registers, line, spool, token)));
+                Exporter.LinesOf(page), parallel, (line, token) => CheckAsync(registers, check, line, spool, token)));
             await _pace.AddAsync(
                 page.Registers.Count, spool.Bytes + page.Registers.Sum(static one => (long)one.Value.Length), stop);
             page = await next;
@@ -120,7 +175,7 @@ internal sealed class ClusterScan(IServiceProvider services, RehearsalOptions op
     }
 
     private async ValueTask CheckAsync(
-        IRegisterClient registers, ExportLine listed, PartSpool spool, CancellationToken stop)
+        IRegisterClient registers, RegisterCheck check, ExportLine listed, PartSpool spool, CancellationToken stop)
     {
         if (RootListing.RootOf(listed) is null || !RegisterCheck.NeedsParts(listed.Key!))
         {

@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Storage;
+
 namespace CasPaxos.Orleans.Rehearsing;
 
 /// <summary>What one state or journal has shown; see <see cref="RehearsalFinding"/>.</summary>
@@ -19,8 +21,11 @@ internal sealed class FindingTally
     private long _states;
     private long _journals;
     private long _events;
+    private long _others;
 
     public void CountState() => Interlocked.Increment(ref _states);
+
+    public void CountOther() => Interlocked.Increment(ref _others);
 
     public void CountJournal(long events)
     {
@@ -33,6 +38,15 @@ internal sealed class FindingTally
         lock (_gate)
         {
             _warnings.Add(warning);
+        }
+    }
+
+    /// <summary>Escapes the grain's key, which may contain line breaks, or codes that a terminal would obey.</summary>
+    public void Add(GrainId grain, IReadOnlyCollection<Observation> observations)
+    {
+        if (observations.Count > 0)
+        {
+            Add($"{grain.Type}", $"{grain.Type}/{GrainStateKey.Escape(grain.Key.AsSpan())}", observations);
         }
     }
 
@@ -78,6 +92,7 @@ internal sealed class FindingTally
             States = _states,
             Journals = _journals,
             Events = _events,
+            Others = _others,
             Findings = [.. findings],
             Warnings = _warnings,
         };

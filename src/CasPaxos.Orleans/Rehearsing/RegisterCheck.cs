@@ -15,7 +15,12 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
     private static readonly Observation Damaged = new(
         FindingKind.Refused, "", "", "The record is damaged, lacks a part, or has the format of a later release.");
 
-    public static bool NeedsParts(string root) => root.StartsWith(Events, StringComparison.Ordinal) || MayBeState(root);
+    private static readonly string[] Logs =
+        [Events, Journals, LogKeys.Prefix + ProviderName.AllQueues, LogKeys.Prefix + ProviderName.AllLetters];
+
+    private readonly ProviderChecks _providers = new(build, tally);
+
+    public static bool NeedsParts(string root) => IsLog(root) || MayBeState(root);
 
     public async ValueTask RunAsync(ExportLine line, PartSpool spool, CancellationToken stop)
     {
@@ -27,17 +32,17 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
                 Skip(key, "The source has no value for this register. It is damaged, or changed while it was read.");
             }
         }
-        else if (key.StartsWith(Events, StringComparison.Ordinal))
+        else if (IsLog(key))
         {
-            await CheckJournalAsync(key, value, spool, stop);
+            await CheckLogAsync(key, value, spool, stop);
         }
-        else if (key.StartsWith(Journals, StringComparison.Ordinal))
+        else if (key.StartsWith(ReservedKeys.Reminders, StringComparison.Ordinal))
         {
-            Skip(key, "Durable collections and jobs are not rehearsed.");
-        }
-        else if (key.StartsWith(LogKeys.Prefix + ProviderName.AllQueues, StringComparison.Ordinal))
-        {
-            Skip(key, "The events in the queues of streams are not rehearsed.");
+            // A move leaves an empty marker for a removed reminder.
+            if (!value.IsEmpty && GrainOwner.Of(key, value) is { } reminder)
+            {
+                _providers.CheckReminder(reminder);
+            }
         }
         else if (MayBeState(key))
         {
@@ -49,9 +54,7 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
         && !ReservedKeys.Prefixes.Any(
             prefix => prefix != ReservedKeys.Grains && key.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>A grain's key may contain line breaks, or codes that a terminal would obey.</summary>
-    private static string Show(GrainId grain) =>
-        $"{grain.Type}/{GrainStateKey.Escape(grain.Key.AsSpan())}";
+    private static bool IsLog(string key) => Array.Exists(Logs, one => key.StartsWith(one, StringComparison.Ordinal));
 
     private async ValueTask CheckStateAsync(
         RegisterKey key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
@@ -79,37 +82,41 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
             return;
         }
 
+        if ($"{name.Grain.Type}" == ProviderChecks.SubscriptionsType)
+        {
+            _providers.CheckSubscriptions(name, record);
+            return;
+        }
+
         var (check, obstacle) = build.FindState(name);
         if (check is not null)
         {
             tally.CountState();
         }
 
-        Add(name.Grain, check is null ? [obstacle] : await check.RunAsync(name, record));
+        var found = check is null ? [obstacle] : await check.RunAsync(name, record);
+        tally.Add(name.Grain, [.. found, .. build.Classes.CheckKey(name.Service, name.Grain)]);
     }
 
-    private async Task CheckJournalAsync(
-        string key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
+    private async Task CheckLogAsync(string key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
     {
         try
         {
             var state = new LogState(LogRootFormat.Decode(value));
-            if (!GrainLogNames.TryParseEvents(state.Name, out var name))
-            {
-                Skip(key, "The name of this journal is a hash, which does not show its grain.");
-                return;
-            }
-
-            var (check, obstacle) = build.FindJournal(name.Service, name.Grain.Type);
-            if (check is null)
-            {
-                Add(name.Grain, [obstacle]);
-                return;
-            }
-
             await using var logs = new LogClient(new RegisterCopy(new RegisterKey(key), value, spool));
-            Add(name.Grain, await check.RunAsync(logs.GetLog(state.Name), state, stop));
-            tally.CountJournal(state.Next - state.First);
+            var log = logs.GetLog(state.Name);
+            if (key.StartsWith(Events, StringComparison.Ordinal))
+            {
+                await CheckEventsAsync(key, log, state, stop);
+            }
+            else if (key.StartsWith(Journals, StringComparison.Ordinal))
+            {
+                await _providers.CheckJournalAsync(log, state, stop);
+            }
+            else if ((QueueName.FromLog(state.Name) ?? LetterName.FromLog(state.Name)?.Queue) is { } queue)
+            {
+                await _providers.CheckEventsAsync(queue.Provider, log, state, stop);
+            }
         }
         catch (Exception failure) when (failure is FormatException or LogDamagedException)
         {
@@ -117,12 +124,24 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
         }
     }
 
-    private void Add(GrainId grain, IReadOnlyCollection<Observation> observations)
+    private async Task CheckEventsAsync(string key, Log log, LogState state, CancellationToken stop)
     {
-        if (observations.Count > 0)
+        if (!GrainLogNames.TryParseEvents(state.Name, out var name))
         {
-            tally.Add($"{grain.Type}", Show(grain), observations);
+            Skip(key, "The name of this journal is a hash, which does not show its grain.");
+            return;
         }
+
+        var (check, obstacle) = build.FindJournal(name.Service, name.Grain.Type);
+        if (check is null)
+        {
+            tally.Add(name.Grain, [obstacle]);
+            return;
+        }
+
+        var found = await check.RunAsync(log, state, stop);
+        tally.Add(name.Grain, [.. found, .. build.Classes.CheckKey(name.Service, name.Grain)]);
+        tally.CountJournal(state.Next - state.First);
     }
 
     private void Skip(string key, string reason) => tally.Add("", key, [Observation.NotChecked(reason)]);

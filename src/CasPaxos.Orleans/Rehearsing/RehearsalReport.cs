@@ -21,6 +21,9 @@ public sealed class RehearsalReport
     /// <summary>The number of their events.</summary>
     public long Events { get; internal init; }
 
+    /// <summary>The number of other records that it has looked for, such as reminders and subscriptions.</summary>
+    public long Others { get; internal init; }
+
     /// <summary>The findings, with the problems first.</summary>
     public IReadOnlyList<RehearsalFinding> Findings { get; internal init; } = [];
 
@@ -28,7 +31,7 @@ public sealed class RehearsalReport
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
 
     /// <summary>True if there was something to check, and no finding is a problem.</summary>
-    public bool Passed => States + Journals > 0 && !Findings.Any(static finding => finding.IsProblem);
+    public bool Passed => States + Journals + Others > 0 && !Findings.Any(static finding => finding.IsProblem);
 
     /// <summary>0 if it has passed, and otherwise 9, as for the checks of the <c>caspaxos</c> command.</summary>
     public int ExitCode => Passed ? 0 : RehearsalCommand.Problems;
@@ -47,7 +50,8 @@ public sealed class RehearsalReport
     [
         string.Create(
             CultureInfo.InvariantCulture,
-            $"Read {Source}. States: {States:N0}. Journals: {Journals:N0}. Events: {Events:N0}."),
+            $"Read {Source}. States: {States:N0}. Journals: {Journals:N0}. Events: {Events:N0}. " +
+            $"Other records: {Others:N0}."),
         .. Findings.Select(static finding => finding.ToString()),
         .. Warnings.Select(static warning => $"Warning: {warning}"),
         Verdict,

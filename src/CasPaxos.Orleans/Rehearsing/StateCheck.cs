@@ -15,6 +15,25 @@ internal interface IStateCheck
 
     /// <summary>Only reads a record of this class's own version, for a later class that upgrades it.</summary>
     List<Observation> Read(GrainStateRecord record);
+
+    /// <summary>Returns the state in a record. Throws what its serializer throws.</summary>
+    object? Load(GrainStateRecord record);
+}
+
+/// <summary>The state object of a rehearsal. Each of its writes is read back, and none is refused for that.</summary>
+internal sealed class RehearsedState<T> : IGrainState<T>
+{
+    public T? State { get; set; }
+
+    public string? ETag { get; set; }
+
+    public bool RecordExists { get; set; } = true;
+
+    /// <summary>What the read after the last write would get wrong; null for nothing.</summary>
+    public MemberLoss? Loss { get; set; }
+
+    /// <summary>True if the last write raises the stored version. A silo refuses it if it has a loss.</summary>
+    public bool Raises { get; set; }
 }
 
 /// <inheritdoc/>
@@ -31,7 +50,7 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
             return [new(FindingKind.Refused, Name, "", refusal)];
         }
 
-        var owner = new GrainState<T> { ETag = VersionedETag.Of<T>("rehearsed", record.Version), RecordExists = true };
+        var owner = new RehearsedState<T> { ETag = VersionedETag.Of<T>("rehearsed", record.Version) };
         var stored = codec.Versions.FindClass(typeof(T), record.Version)!;
         var seen = stored == typeof(T) ? Read(record, owner) : Upgrade(stored, record, owner);
         if (seen.Exists(IsRefusal))
@@ -48,10 +67,22 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
             seen.Add(ExplainWrite(failure));
         }
 
+        // A member that the write drops is also read with another value, which needs no second finding.
+        if (owner.Loss is { } loss && (owner.Raises || loss.Kind == LossKind.Unreadable
+            || !seen.Exists(static one => one.Kind is FindingKind.Dropped or FindingKind.Changed)))
+        {
+            var kind = owner.Raises ? FindingKind.WriteRefused
+                : loss.Kind == LossKind.Unreadable ? FindingKind.Refused
+                : FindingKind.Changed;
+            seen.Add(new(kind, loss.Type, loss.Member, ReadBackCheck.Explain(loss)));
+        }
+
         return seen;
     }
 
-    public List<Observation> Read(GrainStateRecord record) => Read(record, new GrainState<T>());
+    public List<Observation> Read(GrainStateRecord record) => Read(record, new RehearsedState<T>());
+
+    public object? Load(GrainStateRecord record) => codec.Read<T>(record, owner: null);
 
     private static bool IsRefusal(Observation seen) => seen.Kind == FindingKind.Refused;
 
@@ -64,7 +95,7 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
             : new(FindingKind.WriteRefused, Name, "",
                 $"The next write fails with {failure.GetBaseException().GetType().Name}.");
 
-    private List<Observation> Read(GrainStateRecord record, GrainState<T> owner)
+    private List<Observation> Read(GrainStateRecord record, RehearsedState<T> owner)
     {
         try
         {
@@ -80,7 +111,7 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
     }
 
     /// <summary>The former class must keep every member. What the upgrade makes of them is its own business.</summary>
-    private List<Observation> Upgrade(Type stored, GrainStateRecord record, GrainState<T> owner)
+    private List<Observation> Upgrade(Type stored, GrainStateRecord record, RehearsedState<T> owner)
     {
         var seen = _former.GetOrAdd(stored, type => IStateCheck.Create(type, codec, payloads)).Read(record);
         if (seen.Exists(IsRefusal))

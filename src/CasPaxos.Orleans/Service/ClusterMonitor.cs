@@ -38,6 +38,7 @@ internal sealed class ClusterMonitor(
     ContinuousWatch continuous,
     ClockWatch clocks,
     SetupReporter setup,
+    OwnHealth ownHealth,
     Direct.JobRunner jobs,
     IClusterMembershipService membership,
     ILocalSiloDetails self,
@@ -93,10 +94,12 @@ internal sealed class ClusterMonitor(
     {
         var (configuration, counts) = (registers.Configuration, registers.Client.Counter.Read());
         int[] slots = [.. configuration.All];
+        var degradations = ownHealth.ListAsync(SlotTimeout);
         var checks = await Task.WhenAll(slots.Select(slot => CheckAsync(configuration, slot)));
         var queries = jobs.Describe().Where(static job => job.Lag is not null)
             .Select(static job => new QueryView(job.Name, job.Lag!.Value.TotalSeconds, job.FailedKeys, job.IsFailing));
-        return new(checks, counts, setup.Describe(), evictions?.Latest, [.. queries]);
+        var described = setup.Describe() with { Degradations = await degradations };
+        return new(checks, counts, described, evictions?.Latest, [.. queries]);
     }
 
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)

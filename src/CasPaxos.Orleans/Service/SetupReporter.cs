@@ -15,6 +15,7 @@ internal sealed class SetupReporter(
     ContinuousWatch continuous,
     ContinuousSettings settings,
     BackupCoverage coverage,
+    SharedSettings shared,
     IEnumerable<ICertificateSource> certificates,
     IEnumerable<OptionsCheck> checks,
     IEnumerable<SetupPart> parts)
@@ -36,6 +37,7 @@ internal sealed class SetupReporter(
                 .. options.Value.BackupFolder is null ? [] : new[] { ViewOf(scheduled.Health) },
             ],
             BackupProblem = coverage.Gap ?? (settings.IsOn ? FindKeyProblem() : null),
+            Shared = shared.List(),
         },
         static (setup, part) => part(setup));
 

@@ -14,8 +14,6 @@ namespace CasPaxos.Orleans.Storage;
 /// </summary>
 public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorageProviderSerializerOptions
 {
-    private readonly ValueLimit _valueLimit = new();
-
     /// <summary>Creates options with the default values.</summary>
     public CasPaxosGrainStorageOptions() => ConnectionsMax = 4;
 
@@ -106,9 +104,11 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// </summary>
     public int ValueBytesMax
     {
-        get => _valueLimit.Bytes;
-        set => _valueLimit.Bytes = value;
+        get => ValueLimit.Bytes;
+        set => ValueLimit.Bytes = value;
     }
+
+    internal ValueLimit ValueLimit { get; } = new();
 
     /// <summary>
     /// With databases: the most registers whose proposers the silo keeps in memory. The first change of any other
@@ -141,7 +141,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
         {
             Limits = new() { Timeout = Timeout, ProposersMax = ProposersMax, ProposerBytesMax = ProposerBytesMax },
             Catalog = () => new ChangeCatalog(ValueBytesMax),
-            LargeBytesMax = _valueLimit.StateBytes,
+            LargeBytesMax = ValueLimit.StateBytes,
             Compresses = Compress,
             TombstoneAge = TombstoneAge,
             EraseInterval = EraseInterval,

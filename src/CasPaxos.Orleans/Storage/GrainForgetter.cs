@@ -20,7 +20,7 @@ internal sealed class GrainForgetter(CasPaxosAdmin admin) : IGrainForgetter
         try
         {
             var result = await forgetting;
-            return new() { Deleted = result.Deleted, Remains = result.Remains };
+            return new() { Deleted = result.Deleted, Remains = result.Remains, Copies = result.Copies };
         }
         catch (AdminException refusal)
         {

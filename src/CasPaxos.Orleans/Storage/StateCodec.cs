@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using Microsoft.Extensions.DependencyInjection;
@@ -76,6 +77,11 @@ internal sealed partial class StateCodec : IStateChain
         var own = RequireClass<T>();
         if (record.Version != own.Version)
         {
+            if (owner is not null && Versions.ChooseWritten(typeof(T), record.Version) > record.Version)
+            {
+                _readBack.NoteUpgrade(owner, record);
+            }
+
             return Versions.FindRefusal(typeof(T), record.Version) is { } refusal
                 ? throw new InvalidDataException(refusal)
                 : (T?)Versions.UpgradeTo(typeof(T)).Read(this, record, owner);
@@ -145,6 +151,7 @@ internal sealed partial class StateCodec : IStateChain
         try
         {
             record = Write(owner.State, write) with { FullName = fullName };
+            ReadBack(owner, write, record);
         }
         catch (InvalidDataException loss)
         {
@@ -152,7 +159,6 @@ internal sealed partial class StateCodec : IStateChain
                 $"The state '{stateName}' of grain {grain} was not written. {loss.Message}", loss);
         }
 
-        _readBack.RunOnce(this, _options.GrainStorageSerializer, owner.State, record);
         if (record.IsBinary && !_binaryOwners.Contains(owner))
         {
             _binaryOwners.Remember(owner, kept: null);
@@ -211,6 +217,23 @@ internal sealed partial class StateCodec : IStateChain
             static (type, codec) =>
                 codec._byType.GetValueOrDefault(NameOf(type), codec._options.Serializer) == StateSerializer.Binary,
             this);
+
+    /// <summary>A write that raises a version must not replace a sound state by a wrong one (rule V4).</summary>
+    private void ReadBack<T>(IGrainState<T> owner, StateWrite write, GrainStateRecord record)
+    {
+        var raises = owner.RecordExists && write.Version > GrainStateRecord.FirstVersion
+            && write.Version > VersionedETag.StoredVersionOf(owner.ETag);
+        if (owner is RehearsedState<T> rehearsed)
+        {
+            (rehearsed.Loss, rehearsed.Raises) = (_readBack.FindLoss(this, owner.State, write, record), raises);
+        }
+        else if (raises)
+        {
+            _readBack.RequireSame(this, owner.State, write, record);
+        }
+
+        _readBack.RunOnce(this, _options.GrainStorageSerializer, owner.State, record);
+    }
 
     /// <summary>The next read must give what it would give without the downgrade (rule V2).</summary>
     private GrainStateRecord WriteDowngraded<T>(T? state, StateWrite write)

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using CasPaxos.Roots;
 
@@ -71,6 +72,10 @@ internal sealed record ExportHeader(
     /// <summary>Null unless an undo has saved the file.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public UndoScope? Undone { get; init; }
+
+    /// <summary>In a backup: the kinds of keys that the grain classes have had, for a rehearsal.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public JsonObject? GrainKeys { get; init; }
 
     public bool OneMoment => Moment is not null;
 

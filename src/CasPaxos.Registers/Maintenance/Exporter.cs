@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Membership;
@@ -9,6 +10,9 @@ namespace CasPaxos.Registers.Maintenance;
 /// <summary>Reads the registers of a cluster for an export: from a cut, or each by a linearizable read.</summary>
 internal static class Exporter
 {
+    /// <summary>The name of the system record that <see cref="ExportHeader.GrainKeys"/> repeats.</summary>
+    public const string GrainKeysRecord = "grain-keys";
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<ExportHeader> DescribeAsync(
         RegisterClient registers, ExportKind kind, string prefix, CancellationToken cancellationToken)
@@ -21,7 +25,12 @@ internal static class Exporter
             registers.Time.GetUtcNow(),
             prefix,
             record.Configuration.Floors.Version,
-            kind == ExportKind.Backup ? Documents.Read<JsonElement>(ConfigurationCodec.Encode(record)) : null);
+            kind == ExportKind.Backup ? Documents.Read<JsonElement>(ConfigurationCodec.Encode(record)) : null)
+        {
+            GrainKeys = kind == ExportKind.Backup
+                ? (await new SystemRecord<JsonObject>(registers, GrainKeysRecord).ReadAsync(cancellationToken)).Value
+                : null,
+        };
     }
 
     /// <summary>Returns the registers with a prefix after a key, with their parts, page by page.</summary>

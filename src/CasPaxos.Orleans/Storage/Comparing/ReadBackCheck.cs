@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,7 +15,8 @@ namespace CasPaxos.Orleans.Storage;
 /// </summary>
 /// <remarks>
 /// The write goes on. Orleans' own providers store such a state too, an unreadable one can be read after the remedy,
-/// and a lost field may be a cache. <see cref="BinaryStates"/> checks the binary serializer.
+/// and a lost field may be a cache. Only a write that raises a version is refused, because it would replace a sound
+/// state (rule V4). <see cref="BinaryStates"/> checks the binary serializer.
 /// </remarks>
 internal sealed partial class ReadBackCheck(IServiceProvider services)
 {
@@ -22,8 +24,56 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         "Make it a public property with a public setter, or mark it with [JsonProperty], and let the constructor " +
         "add no items. With Orleans' binary serializer, give it an [Id]. If it is a cache, mark it with [JsonIgnore].";
 
+    private const string MakeReadable =
+        "Give each class [GenerateSerializer] and a public constructor without parameters, or allow it with " +
+        "AddAllowedType.";
+
+    private static readonly ConcurrentDictionary<FieldInfo, bool> Ignored = [];
+
     private readonly ConcurrentDictionary<Type, bool> _checked = [];
     private readonly ILogger _logger = services.GetRequiredService<ILogger<ReadBackCheck>>();
+
+    /// <summary>By state object: the record of a former version, until a write has replaced it.</summary>
+    private readonly ConditionalWeakTable<object, StrongBox<GrainStateRecord>> _upgraded = [];
+
+    /// <summary>Notes that a state was read from a record of a former version.</summary>
+    public void NoteUpgrade(object owner, GrainStateRecord record) => _upgraded.AddOrUpdate(owner, new(record));
+
+    /// <summary>Returns a member that the next read of a record would get wrong; null if there is none.</summary>
+    public MemberLoss? FindLoss<T>(IStateChain codec, T? state, StateWrite write, GrainStateRecord record)
+    {
+        var old = _upgraded.TryGetValue(write.Owner, out var box) ? box.Value : default(GrainStateRecord?);
+        try
+        {
+            return state is null ? null : new NextRead<T>(codec, write).FindLoss(state, record, old);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            LogUnchecked(failure, MemberLoss.NameOf(typeof(T)));
+            return null;
+        }
+    }
+
+    /// <summary>Checks a write that raises the stored version.</summary>
+    /// <exception cref="InvalidDataException">The next read would fail, or give other values.</exception>
+    public void RequireSame<T>(IStateChain codec, T? state, StateWrite write, GrainStateRecord record)
+    {
+        if (FindLoss(codec, state, write, record) is { } loss)
+        {
+            throw new InvalidDataException(
+                $"Version {write.Version} would not keep {MemberLoss.Join(loss.Type, loss.Member)}, so the stored " +
+                $"state stays as it is. {Explain(loss)}");
+        }
+
+        _upgraded.Remove(write.Owner);
+    }
+
+    /// <summary>Says what happens to a member that <see cref="FindLoss"/> has found, and what to do.</summary>
+    public static string Explain(MemberLoss loss) => loss.Kind == LossKind.Unreadable
+        ? $"It could not be read again after the write. {MakeReadable}"
+        : $"It would be read with another value than it was written. {KeepIt} If it has an initial value, mark it " +
+            "with [JsonProperty(DefaultValueHandling = DefaultValueHandling.Include, NullValueHandling = " +
+            "NullValueHandling.Include)].";
 
     /// <summary>Checks the record of a state, unless one of its class was checked before. Never fails.</summary>
     public void RunOnce<T>(IStateChain codec, IGrainStorageSerializer serializer, T? state, GrainStateRecord record)
@@ -48,8 +98,8 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
     /// True for a field that the application has excluded from serialization, and for those of Orleans' own records.
     /// The generic ones of these contain the application's state.
     /// </summary>
-    private static bool IsIgnored(FieldInfo field) =>
-        (!field.DeclaringType!.IsGenericType && JsonClassRules.IsOfOrleans(field.DeclaringType)) || IsCache(field);
+    public static bool IsIgnored(FieldInfo field) => Ignored.GetOrAdd(field, static field =>
+        (!field.DeclaringType!.IsGenericType && JsonClassRules.IsOfOrleans(field.DeclaringType)) || IsCache(field));
 
     /// <summary>Returns the classes that a JSON payload names. A member may declare only their base class.</summary>
     private static IEnumerable<Type> ListNamedTypes(ReadOnlyMemory<byte> payload) => NamedType()
@@ -78,17 +128,14 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
             // The message of the exception may quote values of the state, so it stays out of the log.
             LogUnreadable(name, rules?.FindRefusal([type, .. ListNamedTypes(record.Payload)])
                 ?? $"{PayloadComparison.Explain(type, record.Payload, failure)} The serializer throws a " +
-                $"{failure.GetType().Name}. Give each class [GenerateSerializer] and a public constructor without " +
-                "parameters, or allow it with AddAllowedType.");
+                $"{failure.GetType().Name}. {MakeReadable}");
             return;
         }
 
         // Values that this state does not have yet are judged by the classes alone.
         var problems = rules?.FindProblems(type) ?? [];
         problems.ForEach(problem => LogLossy(name, problem));
-        var ignored = new ConcurrentDictionary<FieldInfo, bool>();
-        if (problems is []
-            && StateGraph.FindDifferenceOutside(field => ignored.GetOrAdd(field, IsIgnored), state, copy) is { } loss)
+        if (problems is [] && StateGraph.FindDifferenceOutside(IsIgnored, state, copy) is { } loss)
         {
             LogLossy(name, $"{loss} {KeepIt}");
         }
@@ -104,6 +151,6 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
     private partial void LogLossy(string type, string problem);
 
     [LoggerMessage(4017, LogLevel.Information,
-        "The first state of the class {Type} could not be read back and compared.")]
+        "A state of the class {Type} could not be read back and compared.")]
     private partial void LogUnchecked(Exception failure, string type);
 }
