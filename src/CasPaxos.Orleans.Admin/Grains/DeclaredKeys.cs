@@ -25,7 +25,7 @@ internal enum KeyForm
 /// <param name="Service">The service id.</param>
 /// <param name="Type">The grain type, without type arguments.</param>
 /// <param name="IsInteger">False for strings and Guids.</param>
-/// <param name="IsGuid">A class with Guids has a second entry with this. Release 0.5 ignores it.</param>
+/// <param name="IsGuid">A class with Guids has a second entry with this, because commands treat them as text.</param>
 internal sealed record DeclaredKey(string Service, string Type, bool IsInteger, bool IsGuid = false);
 
 /// <summary>

@@ -1,6 +1,9 @@
+using System.Text.RegularExpressions;
 using CasPaxos.Client.Production;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Overviews;
+using CasPaxos.Orleans.Service;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Backups.Tests;
 
@@ -13,12 +16,15 @@ public sealed class ProductionCheckTests
         HasClusterSecret = true,
         HasAccessRules = true,
         Backups = [new("Recent.", NeedsAttention: false, DateTimeOffset.UnixEpoch)],
+        Shared = [new("CasPaxos:Shards", "1"), new($"{SharedSetting.OfBackup}KeyFile", "no key")],
+        Degradations = [],
     };
 
     private static readonly Func<ClusterFacts, Finding>[] Checks =
     [
         MachineChecks.Replicas, MachineChecks.Zones, MachineChecks.Spare, MachineChecks.Disks, MachineChecks.Clocks,
         SetupChecks.Secrets, SetupChecks.Access, SetupChecks.Tls, SetupChecks.Backup, SetupChecks.Settings,
+        AgreementChecks.Agreement, AgreementChecks.Health,
     ];
 
     [Fact]
@@ -34,6 +40,46 @@ public sealed class ProductionCheckTests
         Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { Verified = null }] })));
         Assert.Equal(
             "Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { NeedsAttention = true }] })));
+    }
+
+    [Fact]
+    public void Silos_must_agree_on_the_settings_that_they_have_and_an_older_one_is_unknown()
+    {
+        Assert.Equal("", Judge(Facts(Good with { Shared = [new("Streaming:news:Queues", "8")] })));
+        Assert.Equal("Agreement Fail", Judge(Facts(Good with { Shared = [Good.Shared![0] with { Value = "2" }] })));
+        Assert.Equal("Backup Fail", Judge(Facts(Good with { Shared = [Good.Shared[1] with { Value = "a key" }] })));
+        Assert.Equal(
+            "Backup Unknown, Agreement Unknown, Health Unknown",
+            Judge(Facts(Good with { Shared = null, Degradations = null })));
+    }
+
+    [Fact]
+    public void A_degraded_silo_fails()
+    {
+        var good = Facts(Good);
+        var silo = good.Silos[0];
+
+        Assert.Equal("Health Fail", Judge(Facts(Good with { Degradations = ["jobs: It fails."] })));
+        Assert.Equal("Health Unknown", Judge(Facts(Good with { Degradations = null })));
+        Assert.All(
+            [silo with { Health = "joining" }, silo with { Ways = [new(0, null, false)] },
+                silo with { Queries = [new("view", 0, FailedKeys: 1, IsFailing: false)] }],
+            one => Assert.Equal(
+                "Health Fail", Judge(good with { Overview = good.Overview! with { Silos = [one, good.Silos[1]] } })));
+    }
+
+    [Fact]
+    public void Each_setting_that_the_manual_wants_alike_is_compared()
+    {
+        string[] elsewhere = ["Slots", "Access", "ClusterSecrets"]; // The start checks the slots; the rest has digests.
+        var compared = SharedSettings.Table.Values.SelectMany(one => one.Settings).Concat(elsewhere);
+
+        var wanted = File.ReadLines(Checkout.PathOf("docs", "configuration.md"))
+            .Where(line => Regex.IsMatch(line, @"^\| `.*same (value )?on every silo"))
+            .Select(line => line.Split('`')[1]);
+
+        Assert.Contains("Shards", wanted);
+        Assert.Empty(wanted.Except(compared));
     }
 
     [Fact]
@@ -64,7 +110,8 @@ public sealed class ProductionCheckTests
     [Fact]
     public void What_cannot_be_seen_is_unknown()
     {
-        const string OfSilos = "Secrets Unknown, Access Unknown, Tls Unknown, Backup Unknown, Settings Unknown";
+        const string OfSilos = "Secrets Unknown, Access Unknown, Tls Unknown, Backup Unknown, Settings Unknown, " +
+            "Agreement Unknown, Health Unknown";
         var good = Facts(Good);
         var hidden = new ClusterFacts(good.Status.WithoutPlaces(), good.Overview!.WithoutPlaces(), UsesTls: true);
 

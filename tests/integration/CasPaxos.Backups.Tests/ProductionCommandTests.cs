@@ -18,7 +18,7 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
     [Trait("Category", "Slow")]
     public async Task A_cluster_passes_when_its_findings_are_mended()
     {
-        _silos.AddRange(Enumerable.Range(0, 3).Select(Start));
+        _silos.AddRange(Enumerable.Range(0, 3).Select(number => Start(number)));
         var init = await RunAsync("init", "--direct", string.Join(',', _nodes[..3].Select(AddressOf)));
         Assert.True(init.Code == 0, init.Text + _silos[0].ReadLog());
         await Task.WhenAll(_silos.Select(silo => silo.WaitUntilReadyAsync()));
@@ -35,7 +35,19 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
         await _silos[3].WaitUntilReadyAsync();
         (_, text) = await Eventually.ReachedAsync(
             () => RunAsync([.. check, "--skip", "Settings, disks", "--json"]), one => one.Code == 0);
-        Assert.Equal(8, JsonNode.Parse(text)!["checks"]!.AsArray().Count(one => $"{one!["result"]}" == "pass"));
+        Assert.Equal(10, JsonNode.Parse(text)!["checks"]!.AsArray().Count(one => $"{one!["result"]}" == "pass"));
+
+        await _silos[3].DisposeAsync();
+        _silos[3] = Start(3, new()
+        {
+            ["CasPaxos:Cluster:ReplaceAfter"] = "01:00:00",
+            ["CasPaxos:Access:0:Rights"] = "Write, Admin",
+        });
+        await _silos[3].WaitUntilReadyAsync();
+        (_, text) = await Eventually.ReachedAsync(() => RunAsync(check), one => one.Text.Contains("ReplaceAfter"));
+        Assert.Matches("agreement +FAIL.*ReplaceAfter differs: 00:10:00 on .*; 01:00:00 on silo-3", text);
+        Assert.Matches("CasPaxos:Access differs: variant 1 on .*; variant 2 on silo-3", text);
+        Assert.DoesNotContain(Token, text);
     }
 
     public async Task InitializeAsync()
@@ -53,7 +65,7 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
 
     private static string AddressOf(Uri node) => node.GetLeftPart(UriPartial.Authority);
 
-    private SiloProcess Start(int number) => SiloProcess.Start(
+    private SiloProcess Start(int number, Dictionary<string, string>? changes = null) => SiloProcess.Start(
         new Dictionary<string, string>(SiloProcessCluster.CommonSettings(number)
             .Concat(TestNodes.SettingsOf(_nodes[..3], node: 0, _folder.PathOf($"node{number}"))))
         {
@@ -69,7 +81,7 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
             ["Silo:Tls:CertificatePath"] = _folder.PathOf("silo"),
             ["Silo:Tls:AuthorityPath"] = _folder.PathOf("ca"),
             ["Silo:Tls:SiloName"] = TestCertificate.SiloName,
-        },
+        }.Where(one => changes?.ContainsKey(one.Key) != true).Concat(changes ?? []).ToDictionary(),
         _folder.PathOf($"silo{number}.log"));
 
     private async Task<(int Code, string Text)> RunAsync(params string[] arguments)

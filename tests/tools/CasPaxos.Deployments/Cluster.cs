@@ -5,15 +5,22 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Deployments;
 
-/// <summary>Three processes of the application, each a silo and a node.</summary>
+/// <summary>Three processes of the application, each a silo and a node, in its own culture and time zone.</summary>
 /// <param name="database">The connection string for the grains that Orleans' ADO.NET provider stores.</param>
 internal sealed class Cluster(string database) : IAsyncDisposable
 {
     public const int Size = 3;
 
+    /// <summary>They differ in the decimal sign, the capital of i, the calendar, and by parts of hours.</summary>
+    private static readonly (string Culture, string Zone)[] Places =
+        [("fr-FR", "Europe/Paris"), ("tr-TR", "America/St_Johns"), ("ar-SA", "Asia/Kathmandu")];
+
     private readonly TemporaryFolder _folder = new("caspaxos-deployments-");
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
+    private readonly string _clientSecret = RandomNumberGenerator.GetHexString(64);
+    private readonly string _token = RandomNumberGenerator.GetHexString(64);
+    private readonly int[] _gateways = [.. Places.Select(static _ => FreePorts.Next())];
     private readonly LoggedProcess?[] _silos = new LoggedProcess?[Size];
 
     private readonly (int Node, int Silo, int Http)[] _ports =
@@ -22,8 +29,17 @@ internal sealed class Cluster(string database) : IAsyncDisposable
     /// <summary>The silo that gets the requests. It is never the one that is being replaced.</summary>
     private volatile int _entrance;
 
+    public string Backup => _folder.PathOf("backup");
+
+    public string Folder => _folder.PathOf();
+
+    public string KeyFileOf(int place) => _folder.PathOf($"backup-{place}.key");
+
     public async Task StartAsync(string program)
     {
+        var key = RandomNumberGenerator.GetHexString(64);
+        await Task.WhenAll(Enumerable.Range(0, Size).Select(place => File.WriteAllTextAsync(KeyFileOf(place), key)));
+        await File.WriteAllTextAsync(_folder.PathOf("client"), _clientSecret);
         for (var place = 1; place < Size; place++)
         {
             _silos[place] = Start(program, place);
@@ -44,12 +60,28 @@ internal sealed class Cluster(string database) : IAsyncDisposable
         await WaitAsync(place);
     }
 
-    public async Task<Finding[]> RehearseAsync(string program)
+    public async Task<Finding[]> RehearseAsync(string program, params string[] arguments)
     {
         var file = _folder.PathOf("findings.json");
-        await RunAsync(program, "rehearse", file);
+        await RunAsync(program, ["rehearse", file, .. arguments]);
         return JsonSerializer.Deserialize<Finding[]>(await File.ReadAllTextAsync(file))!;
     }
+
+    public async Task VisitAsync()
+    {
+        using var answer = await _http.PostAsync(new Uri($"{UrlOf(_entrance)}/visit"), content: null);
+        answer.EnsureSuccessStatusCode();
+    }
+
+    /// <summary>Runs a command through the gateways, and returns its output.</summary>
+    public Task<string> CommandAsync(params string[] arguments) => RunCommandAsync(
+        [.. arguments, "--nodes", NodeOf(0), "--secret-file", _folder.PathOf("client"), "--cluster-id", "default"],
+        new() { ["CASPAXOS_TOKEN"] = _token });
+
+    /// <summary>Runs a command on the nodes, and returns its output.</summary>
+    public Task<string> DirectCommandAsync(params string[] arguments) => RunCommandAsync(
+        [.. arguments, "--direct", NodeOf(0)],
+        new() { ["CASPAXOS_SECRET"] = _secret, ["CASPAXOS_ALLOW_SHARED_SERVER"] = "true" });
 
     /// <summary>Asks a trial's grain for one more write, and gives the trial the answer.</summary>
     public async Task StepAsync(Trial trial, int deployed, bool onlyReads = false)
@@ -91,15 +123,39 @@ internal sealed class Cluster(string database) : IAsyncDisposable
 
     private string UrlOf(int place) => $"http://127.0.0.1:{_ports[place].Http}";
 
+    private string NodeOf(int place) => $"http://127.0.0.1:{_ports[place].Node}";
+
+    private async Task<string> RunCommandAsync(string[] arguments, Dictionary<string, string> settings)
+    {
+        var program = Checkout.PathOf("client/bin/Release/net10.0/caspaxos-cli.dll");
+        (settings["CASPAXOS_CONTEXT"], settings["CASPAXOS_TIMEOUT"]) = (_folder.PathOf("context"), "60");
+        await using var command = new LoggedProcess(
+            _folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", program, .. arguments], settings);
+        command.Start();
+        await command.WaitForExitAsync();
+        return command.ReadLog();
+    }
+
     private LoggedProcess Start(string program, int place, params string[] arguments)
     {
         var settings = new Dictionary<string, string>
         {
-            ["Cluster__Node"] = $"http://127.0.0.1:{_ports[place].Node}",
+            ["Cluster__Node"] = NodeOf(place),
             ["Cluster__DataDirectory"] = _folder.PathOf($"node-{place}"),
             ["Cluster__AllowAnyFileSystem"] = "true",
             ["Cluster__AllowSharedServer"] = "true",
             ["Cluster__ClusterSecrets__0"] = _secret,
+            ["Cluster__ClientSecrets__0"] = _clientSecret,
+            ["CasPaxos__Access__0__Name"] = "ops",
+            ["CasPaxos__Access__0__Token"] = _token,
+            ["CasPaxos__Access__0__Rights"] = "Read, Admin",
+            ["CasPaxos__ContinuousBackup"] = Backup,
+            ["CasPaxos__ContinuousBackupInterval"] = "00:00:10",
+            ["CasPaxos__ContinuousBackupKeyFile"] = KeyFileOf(place),
+            ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = "false",
+            ["LC_ALL"] = $"{Places[place].Culture.Replace('-', '_')}.UTF-8",
+            ["TZ"] = Places[place].Zone,
+            ["GatewayPort"] = $"{_gateways[place]}",
             ["SiloPort"] = $"{_ports[place].Silo}",
             ["HttpUrl"] = UrlOf(place),
             ["Database"] = database,
@@ -107,7 +163,7 @@ internal sealed class Cluster(string database) : IAsyncDisposable
         };
         for (var other = 0; other < Size; other++)
         {
-            settings[$"Cluster__Nodes__{other}"] = $"http://127.0.0.1:{_ports[other].Node}";
+            settings[$"Cluster__Nodes__{other}"] = NodeOf(other);
         }
 
         var log = _folder.PathOf($"{Guid.NewGuid():n}.log");
@@ -134,7 +190,10 @@ internal sealed class Cluster(string database) : IAsyncDisposable
 
         try
         {
-            return await _http.GetStringAsync(new Uri($"{UrlOf(place)}/ready")) == "ready";
+            var found = await _http.GetStringAsync(new Uri($"{UrlOf(place)}/ready"));
+            return found == $"{Places[place].Culture} {Places[place].Zone}"
+                ? true
+                : throw new InvalidOperationException($"Silo {place} runs in '{found}'. Install libicu and tzdata.");
         }
         catch (HttpRequestException)
         {

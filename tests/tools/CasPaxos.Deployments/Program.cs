@@ -22,7 +22,9 @@ for (var build = 1; build <= 3; build++)
 await using var postgres = await PostgresServer.StartAsync();
 await postgres.ExecuteAsync(await File.ReadAllTextAsync(Checkout.PathOf("sql/orleans-storage/postgresql.sql")));
 await using var cluster = new Cluster(postgres.ConnectionString());
-await new Rollouts(cluster, trials, programs).RunAsync();
+var verdicts = new Verdicts(cluster);
+await new Rollouts(cluster, trials, programs, verdicts).RunAsync();
+await verdicts.RunAsync(programs[3]);
 
 foreach (var lost in trials.Where(trial => trial.IsLost && trial.Storage != Storage.AdoNet))
 {
@@ -44,6 +46,7 @@ var table = (await File.ReadAllLinesAsync(Checkout.PathOf(Page)))
     .Select(line => line.Split('|', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)).ToList();
 List<string> problems =
 [
+    .. verdicts.Problems,
     .. trials.SelectMany(trial => trial.Problems.Select(problem => $"{trial.GrainType}: {problem}")),
     .. from trial in trials
        let documented = table.Find(row => row.FirstOrDefault() == trial.Change.Text)?[1 + (int)trial.Storage]

@@ -3,7 +3,8 @@ using CasPaxos.Testing;
 namespace CasPaxos.Deployments;
 
 /// <summary>Deploys the builds in turn, silo by silo and under load. Each is rehearsed first.</summary>
-internal sealed class Rollouts(Cluster cluster, IReadOnlyList<Trial> trials, IReadOnlyDictionary<int, string> programs)
+internal sealed class Rollouts(
+    Cluster cluster, IReadOnlyList<Trial> trials, IReadOnlyDictionary<int, string> programs, Verdicts verdicts)
 {
     /// <summary>Enough for a build to save several snapshots, and to trim all events of the build before it.</summary>
     private const int WritesMin = 10;
@@ -33,12 +34,14 @@ internal sealed class Rollouts(Cluster cluster, IReadOnlyList<Trial> trials, IRe
     public async Task RunAsync()
     {
         await cluster.StartAsync(programs[1]);
+        await cluster.VisitAsync();
         await WriteAsync(build: 1, mustTrim: true);
         foreach (var build in new[] { 2, 1, 3 })
         {
             await Task.WhenAll(trials.Where(trial => trial.IsJournal).Select(LeaveEventAsync));
             var findings = await cluster.RehearseAsync(programs[build]);
             Console.WriteLine($"Deploying build {build}, whose rehearsal has {findings.Length} findings.");
+            verdicts.TakeRehearsal(build, findings);
             foreach (var trial in trials)
             {
                 trial.TakeRehearsal(findings);

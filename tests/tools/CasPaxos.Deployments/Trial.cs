@@ -9,7 +9,7 @@ namespace CasPaxos.Deployments;
 internal sealed record Reading(int Build, int Count, bool IsWhole, int? NewWrites, int Trimmed);
 
 /// <summary>What a rehearsal has reported about a grain type.</summary>
-internal sealed record Finding(string GrainType, string Kind, string Reason);
+internal sealed record Finding(string GrainType, string Kind, string Name, string Reason);
 
 /// <summary>One change in one storage: its grain, what was written to it, and what it has shown.</summary>
 internal sealed class Trial(CodeChange change, Storage storage)

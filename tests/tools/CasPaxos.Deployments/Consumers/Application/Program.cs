@@ -1,7 +1,9 @@
+using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Application;
 using CasPaxos.Orleans.Rehearsing;
+using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Storage;
 
@@ -11,14 +13,20 @@ var settings = builder.Configuration;
 builder.Logging.SetMinimumLevel(LogLevel.Critical).AddFilter("CasPaxos", LogLevel.Warning);
 builder.UseOrleans(silo => silo
     .UseCasPaxosCluster(settings.GetSection("Cluster"))
-    .ConfigureEndpoints(IPAddress.Loopback, settings.GetValue<int>("SiloPort"), gatewayPort: 0)
+    .ConfigureEndpoints(IPAddress.Loopback, settings.GetValue<int>("SiloPort"), settings.GetValue<int>("GatewayPort"))
     .AddAdoNetGrainStorage("AdoNet", ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", settings["Database"]!))
     .AddCasPaxosGrainStorage("JsonState", options => options.Serializer = StateSerializer.Default)
     .AddCasPaxosGrainStorage("BinaryState", options => options.Serializer = StateSerializer.Binary)
     .AddCasPaxosLogConsistencyProvider("JsonJournal", Trim)
     .AddCasPaxosLogConsistencyProvider("BinaryJournal", options => options.Configure(Trim).Configure<Serializer>(
         (journal, binary) => journal.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)))
+    .AddLossyUpgrades()
     .AddUpgrades());
+if (args is ["rehearse", _, "unstartable"])
+{
+    builder.Services.Configure<GrainTypeOptions>(grains => grains.Classes.Add(Unstartable.Class));
+}
+
 var app = builder.Build();
 if (args is ["init"])
 {
@@ -26,15 +34,17 @@ if (args is ["init"])
     return;
 }
 
-if (args is ["rehearse", var file])
+if (args is ["rehearse", var file, ..])
 {
     var report = await app.Services.RehearseCasPaxosAsync(new RehearsalOptions());
     await File.WriteAllTextAsync(file, JsonSerializer.Serialize(
-        report.Findings.Select(one => new { one.GrainType, Kind = $"{one.Kind}", one.Reason })));
+        report.Findings.Select(one => new { one.GrainType, Kind = $"{one.Kind}", one.Name, one.Reason })));
     return;
 }
 
-app.MapGet("/ready", () => "ready");
+app.MapGet("/ready", () => $"{CultureInfo.CurrentCulture.Name} {TimeZoneInfo.Local.Id}");
+app.MapPost("/visit", (IGrainFactory grains) =>
+    grains.GetGrain<IVisitorGrain>(GrainId.Create("visitor", "7")).VisitAsync());
 app.MapPost("/{type}/{count}/{build}", async (string type, int count, int build, IGrainFactory grains) =>
 {
     try

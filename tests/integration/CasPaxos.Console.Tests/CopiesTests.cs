@@ -1,0 +1,82 @@
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Admin;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace CasPaxos.Console.Tests;
+
+/// <summary>The data of a forgotten grain in backups and in the files of undos.</summary>
+public sealed class CopiesTests : IDisposable
+{
+    private const string Secret = "Lovelace Street 12";
+
+    private readonly TemporaryFolder _folder = new("caspaxos-copies-");
+
+    [Fact]
+    public async Task Forgetting_names_all_copies_and_an_undo_warns_and_encrypts_its_file()
+    {
+        var (place, keys) = (_folder.PathOf("place"), _folder.PathOf("keys"));
+        await File.WriteAllTextAsync(keys, $"{Guid.NewGuid():n}{Guid.NewGuid():n}");
+        using var silo = await new HostBuilder().UseOrleans(silo => silo
+            .UseCasPaxosLocalhostCluster(_folder.PathOf("data"))
+            .Configure<CasPaxosOptions>(options =>
+            {
+                (options.ContinuousBackup, options.ContinuousBackupKeyFile) = (place, keys);
+                options.ContinuousBackupInterval = TimeSpan.FromSeconds(1);
+                options.BackupDirectory = Directory.CreateDirectory(_folder.PathOf("scheduled")).FullName;
+            })).StartAsync();
+        var admin = silo.Services.GetRequiredService<CasPaxosAdmin>();
+        var ada = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<ILazyGrain>("ada");
+        var (id, other) = (ada.GetGrainId(), GrainId.Create("lazy", "bob"));
+        await ada.SetAsync("first", writes: true);
+        var backup = await BackUpAsync();
+        await ada.SetAsync(Secret, writes: true);
+
+        var undone = await admin.UndoAsync(backup, new() { Grain = id, SaveTo = _folder.PathOf() });
+        var forgotten = await admin.ForgetAsync(id);
+
+        var saved = undone.Saved!;
+        Assert.Empty(undone.Warnings);
+        Assert.StartsWith("CPcrypt", await File.ReadAllTextAsync(saved.Location), StringComparison.Ordinal);
+        Assert.All(
+            ["The continuous backup holds", "The scheduled backups", saved.Location, "Views, projections and mirrors"],
+            text => Assert.Contains(text, string.Concat(forgotten.Copies), StringComparison.Ordinal));
+        Assert.DoesNotContain(saved.Location, string.Concat((await admin.PreviewForgetAsync(other)).Copies));
+        var ofType = await admin.UndoAsync(backup, new() { GrainType = id.Type, DryRun = true });
+        var ofFile = await admin.UndoAsync(saved, new() { Grain = id, SaveTo = _folder.PathOf() });
+        Assert.All([ofType, ofFile], one => Assert.Contains("lazy/ada was forgotten", Assert.Single(one.Warnings)));
+        Assert.Equal(Secret, await ada.GetAsync());
+
+        var later = await BackUpAsync();
+        await ada.SetAsync("again", writes: true);
+        var afterwards = await admin.UndoAsync(later, new() { Grain = id, DryRun = true });
+        Assert.Equal((1, 0), (afterwards.Restored.Count, afterwards.Warnings.Count));
+        await silo.StopAsync();
+
+        // Returns a moment of the backup at which the grain was as it is now.
+        async Task<BackupSource> BackUpAsync()
+        {
+            var preview = await Eventually.ReachedAsync(
+                () => PreviewAsync(admin, new(place) { At = DateTimeOffset.UtcNow, KeyFile = keys }, id),
+                one => one is { Restored: [], Deleted: [] });
+            return new(place) { At = preview!.Moment, KeyFile = keys };
+        }
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>Waits a while for the backup to pass the time. Null if it has not, or has begun later.</summary>
+    private static async Task<UndoResult?> PreviewAsync(CasPaxosAdmin admin, BackupSource backup, GrainId grain)
+    {
+        UndoResult? preview = null;
+        var began = DateTimeOffset.UtcNow;
+        await Eventually.HoldsAsync(async () =>
+        {
+            var failure = await Record.ExceptionAsync(
+                async () => preview = await admin.UndoAsync(backup, new() { Grain = grain, DryRun = true }));
+            return failure is null || DateTimeOffset.UtcNow - began > TimeSpan.FromSeconds(3);
+        });
+        return preview;
+    }
+}

@@ -1,0 +1,74 @@
+#if NEW
+global using LoseField = Application.FieldV2;
+global using LoseSetter = Application.SetterV2;
+global using LoseFalse = Application.ConsentV2;
+#else
+global using LoseField = Application.Wallet;
+global using LoseSetter = Application.Wallet;
+global using LoseFalse = Application.Wallet;
+#endif
+
+namespace Application;
+
+/// <summary>Second versions that JSON does not give back in build 2. Build 3 has the remedies.</summary>
+public static class LossyUpgrades
+{
+    public static ISiloBuilder AddLossyUpgrades(this ISiloBuilder silo)
+    {
+#if NEW
+        silo.AddCasPaxosStateUpgrade<Wallet, FieldV2>(old => new FieldV2 { Sum = old.Sum }.With(old.Cents))
+            .AddCasPaxosStateUpgrade<Wallet, SetterV2>(old => new SetterV2 { Sum = old.Sum }.With(old.Cents))
+            .AddCasPaxosStateUpgrade<Wallet, ConsentV2>(old => new() { Sum = old.Sum, MayMail = old.Cents == 0 });
+#endif
+        return silo;
+    }
+}
+
+[GenerateSerializer] public sealed class Wallet : InCents;
+
+#if NEW
+[GenerateSerializer, StateVersion(2)]
+public sealed class FieldV2 : Subject
+{
+#if !FAULTY
+    [Newtonsoft.Json.JsonProperty]
+#endif
+    [Id(0)] private decimal _euros;
+
+    public FieldV2 With(long cents)
+    {
+        _euros = cents / 100m;
+        return this;
+    }
+
+    protected override bool IsFilled() => _euros == 12.34m;
+}
+
+[GenerateSerializer, StateVersion(2)]
+public sealed class SetterV2 : Subject
+{
+#if !FAULTY
+    [Newtonsoft.Json.JsonProperty]
+#endif
+    [Id(0)] public decimal Euros { get; private set; }
+
+    public SetterV2 With(long cents)
+    {
+        Euros = cents / 100m;
+        return this;
+    }
+
+    protected override bool IsFilled() => Euros == 12.34m;
+}
+
+[GenerateSerializer, StateVersion(2)]
+public sealed class ConsentV2 : Subject
+{
+#if !FAULTY
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
+#endif
+    [Id(0)] public bool MayMail { get; set; } = true;
+
+    protected override bool IsFilled() => !MayMail;
+}
+#endif
