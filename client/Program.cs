@@ -1,3 +1,10 @@
 using CasPaxos.Client;
+using CasPaxos.Local;
 
-return args is [Keeper.Flag, _, _, _, _, ..] ? Keeper.Run(args) : await CommandLineProgram.RunAsync(args);
+WindowsConsole.Prepare();
+return args switch
+{
+    [Keeper.Flag, _, _, _, _, ..] => Keeper.Run(args),
+    [Watchdog.Flag, var holder, var job] => Watchdog.Run(holder, job),
+    _ => await CommandLineProgram.RunAsync(args),
+};

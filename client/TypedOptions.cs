@@ -60,7 +60,16 @@ internal static class TypedOptions
         : option.Name.EndsWith("-ms", StringComparison.Ordinal) ? TimeSpan.FromMilliseconds(1)
         : null;
 
-    private static string ReadPath(ArgumentResult result) => PathText.Read(TextOf(result));
+    private static string ReadPath(ArgumentResult result)
+    {
+        var path = PathText.Read(TextOf(result));
+        if (PathText.FindMistake(path) is { } mistake)
+        {
+            result.AddError(mistake);
+        }
+
+        return path;
+    }
 
     private static FileInfo? ReadFile(Option option, ArgumentResult result)
     {

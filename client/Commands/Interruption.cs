@@ -15,6 +15,9 @@ internal sealed class Interruption : IDisposable
     [
         PosixSignalRegistration.Create(PosixSignal.SIGINT, Take),
         PosixSignalRegistration.Create(PosixSignal.SIGTERM, Take),
+        .. OperatingSystem.IsWindows() // Ctrl-Break
+            ? [PosixSignalRegistration.Create(PosixSignal.SIGQUIT, Take)]
+            : Array.Empty<PosixSignalRegistration>(),
     ];
 
     public CancellationToken Token => _source.Token;

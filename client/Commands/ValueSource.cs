@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using CasPaxos.Local;
 
 namespace CasPaxos.Client;
 
@@ -53,7 +54,16 @@ internal sealed class ValueSource
                 throw CommandFailedException.Usage("Standard input is closed: there is no value to read.");
             }
 
-            await using var stream = stdin ? Console.OpenStandardInput() : File.OpenRead(file!);
+            if (stdin && OperatingSystem.IsWindows() && !Console.IsInputRedirected)
+            {
+                return await Task.Run(WindowsConsole.ReadTyped, cancellationToken).WaitAsync(cancellationToken)
+                    ?? throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Nothing was changed.");
+            }
+
+            // On Windows, the file could otherwise not be read while a program has it open for writing.
+            await using var stream = stdin
+                ? Console.OpenStandardInput()
+                : File.Open(file!, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             return await ReadAsync(stream, cancellationToken);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)

@@ -85,9 +85,9 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
         string? PathOf(Option<string?> option, string name) =>
             Text(option, name) is { } path ? PathText.Read(path) : null;
 
-        string? Text(Option<string?> option, string variable) => Exact(option, variable)?.Trim();
+        string? Text(Option<string?> option, string variable) => Plain(Exact(option, variable));
         bool Flag(Option<bool> option, string variable) =>
-            parsed.GetValue(option) || environment(variable)?.Trim().ToUpperInvariant() is "1" or "TRUE";
+            parsed.GetValue(option) || Plain(environment(variable))?.ToUpperInvariant() is "1" or "TRUE";
 
         var patience = ConnectPatience.Of(ReadTimeout(parsed, environment));
         var clusterId = Exact(GlobalOptions.ClusterId, "CASPAXOS_CLUSTER_ID");
@@ -198,7 +198,7 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
 
         (string, string[], ConnectionOrigin) Variable(string kind, string name, Func<string, string[]> split) => (
             kind,
-            environment(name) is { } text && !string.IsNullOrWhiteSpace(text) ? split(text) : [],
+            Plain(environment(name)) is [_, ..] text ? split(text) : [],
             new ConnectionOrigin.Given($"the variable {name}"));
     }
 
@@ -240,6 +240,9 @@ internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Ti
             throw CommandFailedException.Usage($"The {what} file '{file}' cannot be read: {failure.Message}");
         }
     }
+
+    /// <summary>cmd keeps the quotes of <c>set NAME="a|b"</c>.</summary>
+    private static string? Plain(string? text) => text is null ? null : Registers.TypedText.Plain(text);
 
     private static TimeSpan? ReadTimeout(ParseResult parsed, Func<string, string?> environment)
     {

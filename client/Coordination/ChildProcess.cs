@@ -1,12 +1,13 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 using CasPaxos.Coordination;
 
 namespace CasPaxos.Client;
 
-/// <summary>Runs a command while a lock is held. On Linux, a <see cref="Keeper"/> starts and ends it.</summary>
+/// <summary>
+/// Runs a command while a lock is held. On Linux, a <see cref="Keeper"/> starts and ends it. Elsewhere, it is a <see
+/// cref="WatchedCommand"/>.
+/// </summary>
 /// <param name="line">The program and its arguments.</param>
 /// <param name="context">Stops handling signals, because this process must not end before its child.</param>
 internal sealed class ChildProcess(string[] line, CommandContext context)
@@ -20,6 +21,11 @@ internal sealed class ChildProcess(string[] line, CommandContext context)
 
     private bool _wasInterrupted;
 
+    /// <summary>The words that start this program again.</summary>
+    public static string[] OwnProgram => Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet"
+        ? [Environment.ProcessPath!, typeof(Keeper).Assembly.Location]
+        : [Environment.ProcessPath!];
+
     /// <param name="handle">The lock.</param>
     /// <param name="duration">The duration of its session.</param>
     /// <returns>The exit code of the command.</returns>
@@ -30,7 +36,7 @@ internal sealed class ChildProcess(string[] line, CommandContext context)
         var token = handle.IsExclusive ? $"{handle.Token}" : null;
         var (end, number) = await (OperatingSystem.IsLinux()
             ? KeepAsync(handle, token, duration, grace)
-            : RunPortablyAsync(handle, token, grace));
+            : RunPortablyAsync(handle, token, duration, grace));
         _wasInterrupted = end == CommandEnd.Interrupted;
         if (end == CommandEnd.LeftOthers)
         {
@@ -40,8 +46,11 @@ internal sealed class ChildProcess(string[] line, CommandContext context)
         return end switch
         {
             CommandEnd.NotStarted => throw new CommandFailedException(
-                number == 2 ? ExitCodes.NotStarted : ExitCodes.NotExecutable, // ENOENT, also on Windows.
-                $"'{line[0]}' cannot be started: {Marshal.GetPInvokeErrorMessage(number)}."),
+                // ENOENT. Windows has a second number for a missing folder.
+                number == 2 || (number == 3 && OperatingSystem.IsWindows())
+                    ? ExitCodes.NotStarted
+                    : ExitCodes.NotExecutable,
+                $"'{line[0]}' cannot be started: {Marshal.GetPInvokeErrorMessage(number).TrimEnd('.')}."),
             CommandEnd.Expired when handle.IsHeld => throw new CommandFailedException(
                 ExitCodes.LockLost, $"'{line[0]}' was ended, because this process was paused, and its lock ran out."),
             CommandEnd.Expired => ExitCodes.LockLost,
@@ -79,68 +88,47 @@ internal sealed class ChildProcess(string[] line, CommandContext context)
         if (await report is not [var end, var number])
         {
             Descendants.End(grace);
-            throw new CommandFailedException(
-                ExitCodes.Failed, $"'{line[0]}' was ended, because the process that watches over it has died.");
+            throw Unwatched();
         }
 
         Linux.Reap(keeper, waits: true);
         return ((CommandEnd)end, (int)number);
 
-        void Confirm()
-        {
-            var deadline = Environment.TickCount64 + (long)(ShareLeft * duration.TotalMilliseconds);
-            Linux.Send(orders.Writer, handle.IsHeld && !handle.Lost.IsCancellationRequested ? deadline : 0);
-        }
+        void Confirm() => Linux.Send(orders.Writer, FindDeadline(handle, duration));
     }
+
+    /// <returns>The tick count until which the command may run; 0 if the lock is lost.</returns>
+    private static long FindDeadline(LockHandle handle, TimeSpan duration)
+    {
+        var deadline = Environment.TickCount64 + (long)(ShareLeft * duration.TotalMilliseconds);
+        return handle.IsHeld && !handle.Lost.IsCancellationRequested ? deadline : 0;
+    }
+
+    private CommandFailedException Unwatched() =>
+        new(ExitCodes.Failed, $"'{line[0]}' was ended, because the process that watches over it has died.");
 
     private int StartKeeper(int orders, int reports, string? token, TimeSpan grace)
     {
-        var (host, name) = (Environment.ProcessPath!, Encoding.UTF8.GetBytes($"{TokenVariable}="));
-        string[] program = Path.GetFileName(host) == "dotnet" ? [host, typeof(Keeper).Assembly.Location] : [host];
+        var name = Encoding.UTF8.GetBytes($"{TokenVariable}=");
         var environment = Linux.ReadEnvironment().FindAll(variable => !variable.AsSpan().StartsWith(name));
         environment.AddRange(token is null ? [] : [Encoding.UTF8.GetBytes($"{TokenVariable}={token}")]);
         Linux.AdoptOrphans(); // In case the keeper is killed.
         Array.ForEach([orders, reports], static end => Linux.SetInherited(end, true));
         var keeper = Linux.Spawn(
-            [.. program, Keeper.Flag, $"{orders}", $"{reports}", $"{(int)grace.TotalMilliseconds}", .. line],
+            [.. OwnProgram, Keeper.Flag, $"{orders}", $"{reports}", $"{(int)grace.TotalMilliseconds}", .. line],
             environment,
             isShielded: true);
         Array.ForEach([orders, reports], static end => _ = Linux.Close(end));
         return keeper;
     }
 
-    /// <summary>Other systems cannot find all descendants, and nothing ends them if this process is killed.</summary>
-    private async Task<(CommandEnd, int)> RunPortablyAsync(LockHandle handle, string? token, TimeSpan grace)
+    private async Task<(CommandEnd, int)> RunPortablyAsync(
+        LockHandle handle, string? token, TimeSpan duration, TimeSpan grace)
     {
-        using var child = new Process { StartInfo = new(line[0], line[1..]) };
-        child.StartInfo.Environment[TokenVariable] = token;
-        var started = new TaskCompletionSource<int>();
-        using var signals = TakeSignals([1, Linux.SigInt, 3, Linux.SigTerm], Pass);
-        try
-        {
-            child.Start();
-            started.SetResult(child.Id);
-        }
-        catch (Win32Exception failure)
-        {
-            return (CommandEnd.NotStarted, failure.NativeErrorCode);
-        }
-
-        await child.WaitForExitAsync(handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (child.HasExited)
-        {
-            return (CommandEnd.Exited, child.ExitCode);
-        }
-
-        Pass(Linux.SigTerm);
-        await Task.Delay(grace);
-        child.Kill(entireProcessTree: true);
-        await child.WaitForExitAsync();
-        return (CommandEnd.Expired, 0);
-
-        // Windows has no signals. Its console tells the command of Ctrl-C. Other systems have the same call as Linux.
-        void Pass(int signal) => _ = started.Task.ContinueWith(
-            id => OperatingSystem.IsWindows() ? 0 : Linux.Kill(id.Result, signal), TaskScheduler.Default);
+        var command = new WatchedCommand(line, token, grace);
+        using var signals = TakeSignals([1, Linux.SigInt, 3, Linux.SigTerm], command.Pass);
+        return await command.RunAsync(() => FindDeadline(handle, duration), duration / 20, handle.Lost)
+            ?? throw Unwatched();
     }
 
     private Signals TakeSignals(int[] numbers, Action<int> pass)

@@ -164,7 +164,7 @@ internal static class ExportCommand
         var path = context.Get(Target);
         using var file = output is null ? new ExportFile(path, header, context.Get(Resume)) : null;
         using var tally = new ExportTally();
-        var writer = file?.Writer ?? new ExportWriter(output!, tally);
+        var writer = file?.Writer ?? new ExportWriter(output!, tally) { IsAscii = OperatingSystem.IsWindows() };
         writer.OnUnreadable =
             line => context.Printer.Note($"Unreadable: {ShellText.Escape(line.Key!)}: {line.Unreadable}");
         try

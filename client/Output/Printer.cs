@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using CasPaxos.Local;
 
 namespace CasPaxos.Client;
 
@@ -21,14 +22,18 @@ internal sealed class Printer : IDisposable
     private Stream? _results;
 
     /// <summary>True if results are printed as JSON.</summary>
-    public bool Json { get; init; }
+    public bool Json
+    {
+        get;
+        init => (field, _output.EscapesJson) = (value, value && WindowsConsole.MayMisreadOutput);
+    }
 
     private Stream Results => _results ?? _output;
 
     /// <summary>Returns standard output for data. All results go to standard error from now on.</summary>
     public Stream TakeOutput()
     {
-        _results ??= Console.OpenStandardError();
+        _results ??= WindowsConsole.OpenError();
         return _output;
     }
 

@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using CasPaxos.Local;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 
@@ -11,8 +13,11 @@ internal sealed class StandardOutput : Stream
     private const short BrokenPipe = 8 | 16; // POLLERR, POLLHUP.
     private const int PieceBytes = 64 * 1024; // The capacity of a pipe.
 
-    private readonly Stream _stream = Console.OpenStandardOutput();
+    private readonly Stream _stream = WindowsConsole.OpenOutput();
     private readonly bool _isOpen = Descriptors.IsInherited(1);
+
+    /// <summary>True to write only ASCII. All output must then be JSON.</summary>
+    public bool EscapesJson { get; set; }
 
     public override bool CanRead => false;
 
@@ -35,7 +40,9 @@ internal sealed class StandardOutput : Stream
             throw new OutputFailedException(new IOException("It is closed."));
         }
 
-        while (!buffer.IsEmpty)
+        var isOwnWrite = OperatingSystem.IsWindows() && Console.IsOutputRedirected;
+        var rest = EscapesJson ? AsciiJson.Of(buffer) : buffer;
+        while (!rest.IsEmpty)
         {
             // Check before each piece, not after it: a reader that goes after it has received everything is not a
             // failure.
@@ -44,17 +51,24 @@ internal sealed class StandardOutput : Stream
                 throw new OutputFailedException(failure: null);
             }
 
-            var piece = Math.Min(buffer.Length, PieceBytes);
+            var piece = Math.Min(rest.Length, PieceBytes);
             try
             {
-                _stream.Write(buffer[..piece]);
+                if (!isOwnWrite)
+                {
+                    _stream.Write(rest[..piece]);
+                }
+                else if (!WindowsConsole.TryWrite(rest[..piece]))
+                {
+                    throw new OutputFailedException(failure: null);
+                }
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
                 throw new OutputFailedException(failure);
             }
 
-            buffer = buffer[piece..];
+            rest = rest[piece..];
         }
     }
 

@@ -6,8 +6,13 @@ namespace CasPaxos.Orleans.Admin;
 /// <summary>Quotes and escapes text for shells and tables.</summary>
 internal static class ShellText
 {
-    /// <summary>Quotes a text as one word for a POSIX shell.</summary>
+    /// <summary>Quotes a text as one word for the user's shell. Git Bash sets MSYSTEM.</summary>
     public static string Quote(string word) =>
+        OperatingSystem.IsWindows() && Environment.GetEnvironmentVariable("MSYSTEM") is null
+            ? WindowsWords.Quote(word, WindowsWords.IsInPowerShell)
+            : QuoteForPosix(word);
+
+    private static string QuoteForPosix(string word) =>
         word.Length > 0 && word.All(letter => char.IsAsciiLetterOrDigit(letter) || "-_./:=,@%+".Contains(letter))
             ? word
             : "'" + word.Replace("'", "'\\''", StringComparison.Ordinal) + "'";

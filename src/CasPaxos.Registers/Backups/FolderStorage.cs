@@ -29,7 +29,9 @@ internal sealed class FolderStorage(string root) : IBackupStorage
     public Task ReadAsync(string name, Stream target, CancellationToken cancellationToken) => RunAsync(
         () =>
         {
-            using var file = File.OpenRead(Path.Combine(root, name));
+            // On Windows, a reader would otherwise keep the writer from syncing or deleting the file.
+            using var file = File.Open(
+                Path.Combine(root, name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             file.CopyTo(target);
         },
         cancellationToken);

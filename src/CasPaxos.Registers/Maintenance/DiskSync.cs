@@ -66,14 +66,18 @@ internal static class DiskSync
                 }
             },
             () => File.Delete(file.Name));
-        File.Move(file.Name, path);
+        BusyFiles.Retry(() => File.Move(file.Name, path));
         SyncOrRemove(
             () =>
             {
                 if (OperatingSystem.IsWindows())
                 {
-                    using var named = File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite);
-                    SyncFile(named, path); // Only this makes the new name durable there.
+                    BusyFiles.Retry(() =>
+                    {
+                        using var named = File.OpenHandle(
+                            path, access: FileAccess.Write, share: FileShare.ReadWrite | FileShare.Delete);
+                        SyncFile(named, path); // Only this makes the new name durable there.
+                    });
                 }
 
                 SyncFolder(Path.GetDirectoryName(file.Name)!);

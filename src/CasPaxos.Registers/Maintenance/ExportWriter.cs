@@ -19,6 +19,9 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
     /// <summary>True to leave compressed states as they are, in a file that only the product reads.</summary>
     public bool KeepsPacked { get; init; }
 
+    /// <summary>True for a stream that a shell may convert. See <see cref="AsciiJson"/>.</summary>
+    public bool IsAscii { get; init; }
+
     /// <summary>Gets each line of a register that could not be read.</summary>
     public Action<ExportLine>? OnUnreadable { get; set; }
 
@@ -27,7 +30,7 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
     {
         if (tally.Bytes == 0)
         {
-            var bytes = Documents.Write(header);
+            var bytes = IsAscii ? AsciiJson.Of(Documents.Write(header)).ToArray() : Documents.Write(header);
             tally.Add(bytes, line: null);
             await _stream.WriteAsync(bytes, cancellationToken);
         }
@@ -59,7 +62,7 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
             foreach (var line in page)
             {
                 var start = buffer.WrittenCount;
-                Documents.Write(KeepsPacked ? line : line.Unpacked(), buffer);
+                Write(KeepsPacked ? line : line.Unpacked(), buffer);
                 tally.Add(buffer.WrittenSpan[start..], line);
                 (line.Unreadable is null ? null : OnUnreadable)?.Invoke(line);
                 if (buffer.WrittenCount >= BufferBytes) // Unpacking can make a page a thousand times as large.
@@ -76,5 +79,17 @@ internal sealed class ExportWriter(Stream stream, ExportTally tally, Func<Stream
 
         var end = new ExportLine { End = tally.Trailer with { OneMoment = isOneMoment } };
         await _stream.WriteAsync(Documents.Write(end), cancellationToken);
+    }
+
+    private void Write(ExportLine line, ArrayBufferWriter<byte> buffer)
+    {
+        if (IsAscii)
+        {
+            buffer.Write(AsciiJson.Of(Documents.Write(line)));
+        }
+        else
+        {
+            Documents.Write(line, buffer);
+        }
     }
 }

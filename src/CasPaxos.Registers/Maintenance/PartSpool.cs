@@ -41,7 +41,9 @@ internal sealed class PartSpool(int buckets = PartSpool.BucketsOfBackup) : IDisp
             catch (IOException failure)
             {
                 throw new IOException(
-                    $"{failure.Message} Set TMPDIR to a folder with room for the events and large states.", failure);
+                    $"{failure.Message} Set {ScratchFile.Variable} to a folder with room for the events and large " +
+                    "states.",
+                    failure);
             }
 
             _last[bucket] = Bytes + HeadBytes;

@@ -36,6 +36,10 @@ internal static partial class PathText
         bool MayHoldData(string path) => Path.Exists(path) && !(exists && IsEmptyFolder(path));
     }
 
+    /// <summary>Says why a result of <see cref="Read"/> is no path on this system; null if it is one.</summary>
+    public static string? FindMistake(string? path) =>
+        OperatingSystem.IsWindows() && path is not null && !Path.Exists(path) ? WindowsPath.FindMistake(path) : null;
+
     /// <summary>Returns a warning if a result of <see cref="Read"/> is probably not what was meant.</summary>
     /// <param name="name">The setting or option.</param>
     /// <param name="path">The result.</param>
@@ -43,6 +47,7 @@ internal static partial class PathText
     {
         var taken = $"{name} is taken exactly as it is written, '{path.ReplaceLineEndings(@"\n")}'";
         return path.Contains("://", StringComparison.Ordinal) ? null
+            : FindMistake(path) is { } mistake ? $"{name}: {mistake}"
             : Expand(path) is [_, ..] meant && meant != path
                 ? $"{taken}, because data may be there. " + (Path.Exists(meant) && !IsEmptyFolder(meant)
                     ? $"'{meant}' has data too, and is not used. Write the full path of the right one."
@@ -56,7 +61,7 @@ internal static partial class PathText
 
     private static string Expand(string text)
     {
-        var path = TypedText.Plain(text);
+        var path = OperatingSystem.IsWindows() ? WindowsPath.Repair(TypedText.Plain(text)) : TypedText.Plain(text);
         var start = Start().Match(path);
         var folder = !start.Success ? null
             : start.Groups["user"] is { Success: true, Value: var user }

@@ -5,6 +5,9 @@ namespace CasPaxos.Registers.Maintenance;
 /// </summary>
 internal static class ScratchFile
 {
+    /// <summary>The environment variable that names the temporary folder.</summary>
+    public static string Variable => OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
+
     /// <exception cref="IOException">The folder cannot be used.</exception>
     public static FileStream Create()
     {
@@ -20,7 +23,7 @@ internal static class ScratchFile
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"No file can be made in {Path.GetTempPath()}: {failure.Message} Set TMPDIR to another folder.",
+                $"No file can be made in {Path.GetTempPath()}: {failure.Message} Set {Variable} to another folder.",
                 failure);
         }
     }
