@@ -1,5 +1,8 @@
 using System.CommandLine;
+using CasPaxos.Local;
 using CasPaxos.Silo;
+
+WindowsConsole.Prepare();
 
 var root = new RootCommand(
     "One silo of a CASPaxos register service. Settings come from appsettings.json, from the environment " +

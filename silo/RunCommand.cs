@@ -10,6 +10,7 @@ internal static class RunCommand
         {
             SpareThreads.Start();
             await using var application = SiloApplication.Build(arguments, configure);
+            LocalSilo.FollowParent(application.Lifetime);
             if (await StartAsync(application, cancellationToken))
             {
                 await application.WaitForShutdownAsync(CancellationToken.None);

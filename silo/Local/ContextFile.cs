@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using CasPaxos.Registers.Maintenance;
@@ -66,20 +65,22 @@ internal static class ContextFile
 
     /// <summary>Writes the file in one step, and replaces an existing one.</summary>
     /// <exception cref="ContextException">The file cannot be written.</exception>
-    [UnsupportedOSPlatform("windows")]
     public static void Write(string path, LocalContext context)
     {
         const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var unfinished = $"{path}.{Guid.NewGuid():n}";
         try
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!, Owner);
+            var folder = Path.GetDirectoryName(path)!;
+            _ = OperatingSystem.IsWindows()
+                ? Directory.CreateDirectory(folder)
+                : Directory.CreateDirectory(folder, Owner);
             using (var file = PrivateFile.OpenNew(unfinished))
             {
                 JsonSerializer.Serialize(file, context, Format);
             }
 
-            File.Move(unfinished, path, overwrite: true);
+            BusyFiles.Retry(() => File.Move(unfinished, path, overwrite: true));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

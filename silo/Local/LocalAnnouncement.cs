@@ -1,5 +1,5 @@
-using System.Runtime.Versioning;
 using CasPaxos.Local;
+using CasPaxos.Orleans.Admin;
 
 namespace CasPaxos.Silo;
 
@@ -22,11 +22,11 @@ internal sealed class LocalAnnouncement
     /// <param name="path">The path of the file; null if there is no place for it.</param>
     /// <param name="context">The cluster.</param>
     /// <param name="tokenFile">The file with the cluster's token, for clients that cannot use the context file.</param>
-    [UnsupportedOSPlatform("windows")]
     public static LocalAnnouncement Make(string? path, LocalContext context, string tokenFile)
     {
         var options = $"--cluster-id {context.ClusterId} --service-id {context.ServiceId} " +
-            string.Join(' ', context.Gateways.Select(gateway => $"--gateway {gateway}")) + $" --token-file {tokenFile}";
+            string.Join(' ', context.Gateways.Select(gateway => $"--gateway {gateway}")) +
+            $" --token-file {ShellText.Quote(tokenFile)}";
         LocalAnnouncement Nowhere(string why) => new(null, context, $"{why} Use caspaxos with the options {options}");
 
         if (path is null)

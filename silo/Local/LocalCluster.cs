@@ -1,12 +1,12 @@
-using System.Runtime.Versioning;
 using CasPaxos.Grpc.Development;
 using CasPaxos.Local;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Admin;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
 /// <summary>A cluster of three slots and three silos. It survives the loss of any one of them.</summary>
-[UnsupportedOSPlatform("windows")]
 internal sealed class LocalCluster : IAsyncDisposable
 {
     public const int Slots = 3;
@@ -39,6 +39,9 @@ internal sealed class LocalCluster : IAsyncDisposable
     }
 
     private string TokenFile => Path.Combine(_folder, "token");
+
+    /// <summary>In PowerShell 5, curl is another command.</summary>
+    private static string Curl => OperatingSystem.IsWindows() ? "curl.exe" : "curl";
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -91,10 +94,13 @@ internal sealed class LocalCluster : IAsyncDisposable
             $"Orleans cluster id and service id: {ClusterId}. Data and logs: {_folder}" +
                 (_isKept ? ", kept." : ", removed at the end."),
             _announcement?.Text ?? "",
-            $"The silos require a token, which is in {TokenFile}. Try:",
-            $"  export AUTH=\"Authorization: Bearer $(cat {TokenFile})\"",
-            $"  curl -H \"$AUTH\" -X PUT --data hello {_silos[0].HttpUrl}registers/greeting",
-            $"  curl -H \"$AUTH\" -i {_silos[1].HttpUrl}registers/greeting",
+            $"The silos require a token, which is in {TokenFile}. " +
+                (OperatingSystem.IsWindows() ? "Try in PowerShell:" : "Try:"),
+            OperatingSystem.IsWindows()
+                ? $"  $AUTH = 'Authorization: Bearer ' + (Get-Content {WindowsWords.Quote(TokenFile, true)})"
+                : $"  export AUTH=\"Authorization: Bearer $(cat {ShellText.Quote(TokenFile)})\"",
+            $"  {Curl} -H \"$AUTH\" -X PUT --data hello {_silos[0].HttpUrl}registers/greeting",
+            $"  {Curl} -H \"$AUTH\" -i {_silos[1].HttpUrl}registers/greeting",
             $"Console: {_silos[0].HttpUrl}console  (sign in with the token)",
         ]);
 
@@ -116,7 +122,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         _place?.Dispose();
         if (!_isKept && Directory.Exists(_folder))
         {
-            Directory.Delete(_folder, recursive: true);
+            BusyFiles.Retry(() => Directory.Delete(_folder, recursive: true));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using CasPaxos.Grpc.Development;
 using CasPaxos.Orleans;
 using CasPaxos.Postgres;
@@ -10,24 +11,20 @@ internal static class LocalCommand
 {
     public static async Task<int> RunAsync(string? folder, bool inPostgres)
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return ConsoleText.Complain("local needs Linux or macOS.", ExitCodes.NotStarted);
-        }
-
         var programs = inPostgres ? LocalPostgres.FindPrograms() : null;
         if (inPostgres && programs is null)
         {
             return ConsoleText.Complain(
                 "local --store postgres needs PostgreSQL 14 or newer, but initdb and pg_ctl are neither on PATH nor " +
-                "under /usr/lib/postgresql/*/bin. On Debian and Ubuntu: apt-get install postgresql.",
+                $"under {Path.Combine(LocalPostgres.Versions, "*", "bin")}. " +
+                (OperatingSystem.IsWindows() ? "Install it." : "On Debian and Ubuntu: apt-get install postgresql."),
                 ExitCodes.NotStarted);
         }
 
         folder = PathText.Read(folder);
-        if (folder is "")
+        if ((folder is "" ? "--data is empty, but must name a folder." : PathText.FindMistake(folder)) is { } mistake)
         {
-            return ConsoleText.Complain("--data is empty, but must name a folder.", ExitCodes.NotStarted);
+            return ConsoleText.Complain(mistake, ExitCodes.NotStarted);
         }
 
         if (PathText.FindDoubt("--data", folder ?? "") is { } doubt)
@@ -59,7 +56,7 @@ internal static class LocalCommand
             // Stopped by the user, so this is the normal end.
         }
         catch (Exception failure) when (failure is LocalException or PostgresClusterException or RegisterGrainException
-            or DevelopmentFolderException or IOException or UnauthorizedAccessException)
+            or DevelopmentFolderException or IOException or UnauthorizedAccessException or Win32Exception)
         {
             return ConsoleText.Complain(failure.Message, ExitCodes.NotStarted);
         }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Serialization;
@@ -68,9 +69,9 @@ internal sealed record LocalContext(
                 using var process = Process.GetProcessById(id);
                 return process.StartTime.ToUniversalTime().Ticks.ToString(CultureInfo.InvariantCulture);
             }
-            catch (Exception gone) when (gone is ArgumentException or InvalidOperationException)
+            catch (Exception gone) when (gone is ArgumentException or InvalidOperationException or Win32Exception)
             {
-                return null;
+                return null; // If access is denied, a process of another user has got the id.
             }
         }
 

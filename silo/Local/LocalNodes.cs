@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using CasPaxos.Grpc.Development;
 
 namespace CasPaxos.Silo;
@@ -6,7 +5,6 @@ namespace CasPaxos.Silo;
 /// <summary>Slots in files of the silos themselves. No other process runs.</summary>
 /// <param name="folder">The folder for the files.</param>
 /// <param name="ports">Provides the ports of the nodes.</param>
-[UnsupportedOSPlatform("windows")]
 internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
 {
     private const int FirstPort = 7070;

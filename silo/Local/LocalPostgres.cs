@@ -1,12 +1,10 @@
 using System.Globalization;
-using System.Runtime.Versioning;
 using CasPaxos.Registers.Maintenance;
 using Npgsql;
 
 namespace CasPaxos.Silo;
 
 /// <summary>One PostgreSQL server of a development cluster, on the loopback interface.</summary>
-[UnsupportedOSPlatform("windows")]
 internal sealed class LocalPostgres
 {
     private readonly string _programs;
@@ -23,6 +21,11 @@ internal sealed class LocalPostgres
 
     public int Port { get; }
 
+    /// <summary>The folder in which the usual installation has a folder for each version.</summary>
+    public static string Versions => OperatingSystem.IsWindows()
+        ? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.ProgramFiles), "PostgreSQL")
+        : "/usr/lib/postgresql";
+
     private string Data => Path.Combine(_folder, "data");
 
     private string Log => Path.Combine(_folder, "log");
@@ -31,17 +34,17 @@ internal sealed class LocalPostgres
     public static string? FindPrograms()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).ToList();
-        const string Debian = "/usr/lib/postgresql";
-        if (Directory.Exists(Debian))
+        if (Directory.Exists(Versions))
         {
-            folders.AddRange(Directory.GetDirectories(Debian)
+            folders.AddRange(Directory.GetDirectories(Versions)
                 .OrderByDescending(folder =>
                     int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var version) ? version : 0)
                 .Select(folder => Path.Combine(folder, "bin")));
         }
 
-        return folders.Find(folder =>
-            File.Exists(Path.Combine(folder, "initdb")) && File.Exists(Path.Combine(folder, "pg_ctl")));
+        var ending = OperatingSystem.IsWindows() ? ".exe" : "";
+        return folders.Find(folder => File.Exists(Path.Combine(folder, $"initdb{ending}"))
+            && File.Exists(Path.Combine(folder, $"pg_ctl{ending}")));
     }
 
     public string ConnectionString(string database) => new NpgsqlConnectionStringBuilder
@@ -66,7 +69,7 @@ internal sealed class LocalPostgres
             "pg_ctl",
             [
                 "start", "-w", "-t", "60", "-D", Data, "-l", Path.Combine(Data, "server.log"),
-                "-o", $"-p {Port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''",
+                "-o", $"-p {Port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=",
             ],
             cancellationToken);
     }

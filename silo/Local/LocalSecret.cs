@@ -1,11 +1,9 @@
-using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
 /// <summary>The secrets of a development cluster, in files that only their owner can read.</summary>
-[UnsupportedOSPlatform("windows")]
 internal static class LocalSecret
 {
     /// <summary>Reads the secret in a file. If there is no file, creates it with a random secret.</summary>

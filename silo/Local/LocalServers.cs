@@ -1,4 +1,3 @@
-using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
@@ -12,7 +11,6 @@ namespace CasPaxos.Silo;
 /// <param name="programs">The folder with PostgreSQL's programs.</param>
 /// <param name="folder">The folder for the databases.</param>
 /// <param name="ports">Provides the ports of the servers.</param>
-[UnsupportedOSPlatform("windows")]
 internal sealed class LocalServers(string programs, string folder, PortFinder ports) : ILocalStores
 {
     private const int FirstPort = 15_432;

@@ -5,13 +5,20 @@ namespace CasPaxos.Silo;
 /// <summary>One silo of a development cluster: this program in another process.</summary>
 internal sealed class LocalSilo : IDisposable
 {
+    /// <summary>
+    /// Makes a silo stop in order at the end of its input. Windows has no SIGTERM, and a killed parent sends none.
+    /// </summary>
+    private const string FollowsInput = "CASPAXOS_STOPS_WITH_INPUT";
+
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(3); // Long enough for a busy machine.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Process _process;
+    private readonly Task _written;
     private readonly string _log;
 
-    private LocalSilo(Process process, string log, Uri httpUrl) => (_process, _log, HttpUrl) = (process, log, httpUrl);
+    private LocalSilo((Process, Task) started, string log, Uri httpUrl) =>
+        ((_process, _written), _log, HttpUrl) = (started, log, httpUrl);
 
     public Uri HttpUrl { get; }
 
@@ -29,7 +36,21 @@ internal sealed class LocalSilo : IDisposable
         var environment = settings.ToDictionary(
             setting => setting.Key.Replace(":", "__", StringComparison.Ordinal), setting => setting.Value);
         environment["DOTNET_TieredPGO"] = "0"; // The start needs a fifth less work. The code then runs a little slower.
+        environment[FollowsInput] = "true";
         return new LocalSilo(Programs.Start(log, line, environment), log, httpUrl);
+    }
+
+    /// <summary>In the process of such a silo: stops it when its parent says so, or has ended.</summary>
+    public static void FollowParent(IHostApplicationLifetime lifetime)
+    {
+        if (Environment.GetEnvironmentVariable(FollowsInput) is not null)
+        {
+            new Thread(() =>
+            {
+                Console.OpenStandardInput().CopyTo(Stream.Null);
+                lifetime.StopApplication();
+            }) { IsBackground = true }.Start();
+        }
     }
 
     /// <summary>Waits until the silo reaches a quorum of the slots.</summary>
@@ -42,6 +63,7 @@ internal sealed class LocalSilo : IDisposable
         {
             if (_process.HasExited || Stopwatch.GetElapsedTime(began) > ReadyTimeout)
             {
+                await Task.WhenAny(_written, Task.Delay(Programs.LogPatience, cancellationToken));
                 throw new LocalException($"The silo at {HttpUrl} did not become ready: {Programs.Tail(_log)}");
             }
 
@@ -59,12 +81,7 @@ internal sealed class LocalSilo : IDisposable
     /// <summary>Stops the silo in order, and kills it after a timeout.</summary>
     public async Task StopAsync()
     {
-        if (_process.HasExited)
-        {
-            return;
-        }
-
-        Programs.Terminate(_process);
+        _process.StandardInput.Close();
         try
         {
             await _process.WaitForExitAsync().WaitAsync(StopTimeout);
@@ -74,6 +91,8 @@ internal sealed class LocalSilo : IDisposable
             _process.Kill();
             await _process.WaitForExitAsync();
         }
+
+        await Task.WhenAny(_written, Task.Delay(Programs.LogPatience));
     }
 
     public void Dispose() => _process.Dispose();
