@@ -8,6 +8,8 @@
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers
 #   ./demo.sh --machines                        as root: an application from the packages, on three machines and a spare
 #   ./demo.sh --grow                            as root: it grows from 3 to 9 machines and back, with load and kills
+#
+# Without Bash: dotnet run -c Release --project demo -- [OPTION...]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -18,15 +20,6 @@ fi
 if [[ " $* " == *[\ =:]postgres\ * ]]; then
     scripts/postgres-available.sh
 fi
-if [[ " $* " =~ \ (--machines|--grow)\  && $(id -u) -ne 0 ]]; then
-    echo "${BASH_REMATCH[1]} needs root, because its machines are network, mount and UTS namespaces. Run it with sudo."
-    exit 1
-fi
-
-# Many short-lived processes share the cores. They must not spend them on profiling, spinning and compiling twice.
-export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=400
-# Silos under load would add threads that the cores cannot serve, and leave little time to a silo that starts.
-export DOTNET_HillClimbing_Disable=1
 
 # The demo needs no analyzers. The next build that has them compiles these projects again.
 echo "Building ..."

@@ -29,5 +29,4 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
-      - run: scripts/portable-tests.sh
-        shell: bash
+      - run: dotnet run scripts/portable-tests.cs

@@ -20,7 +20,7 @@ public sealed class SiloProcess : LoggedProcess
         : base(
             log,
             [
-                .. launcher, "dotnet", "exec", program,
+                .. launcher, .. WordsOf(program),
                 .. command.Split(' ', StringSplitOptions.RemoveEmptyEntries),
             ],
             settings.ToDictionary(setting => VariableOf(setting.Key), setting => setting.Value)) =>
@@ -112,6 +112,10 @@ public sealed class SiloProcess : LoggedProcess
 
     /// <summary>The program of the silo. The build copies it to each project that refers to the silo.</summary>
     private static string Program { get; } = Path.Combine(AppContext.BaseDirectory, "caspaxos-silo.dll");
+
+    /// <summary>On Windows, the build makes an .exe for each program, which needs no dotnet on the PATH.</summary>
+    private static string[] WordsOf(string program) =>
+        OperatingSystem.IsWindows() ? [Path.ChangeExtension(program, "exe")] : ["dotnet", "exec", program];
 
     private static string VariableOf(string setting) => setting.Replace(":", "__", StringComparison.Ordinal);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Local;
 
 namespace CasPaxos.Testing;
 
@@ -8,7 +9,8 @@ namespace CasPaxos.Testing;
 /// </summary>
 public class LoggedProcess : IAsyncDisposable, ILeftover
 {
-    private readonly Func<ProcessStartInfo> _start;
+    private readonly Func<(Process, Task)> _start;
+    private Task _written = Task.CompletedTask;
     private Process? _process;
 
     /// <param name="log">The file for the output. Later starts append to it.</param>
@@ -20,16 +22,13 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
         ArgumentNullException.ThrowIfNull(line);
         Log = log;
         Environment = new Dictionary<string, string>(environment ?? new Dictionary<string, string>());
-        _start = () =>
+        _start = () => ProcessLog.Start(log, line, start =>
         {
-            var start = Processes.Into(log, line);
             foreach (var (name, value) in Environment)
             {
                 start.Environment[name] = value;
             }
-
-            return start;
-        };
+        });
         LeftoverCollector.Add(this);
     }
 
@@ -51,7 +50,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
         }
 
         _process?.Dispose();
-        _process = Process.Start(_start())!;
+        (_process, _written) = _start();
     }
 
     /// <summary>Waits until the process has ended.</summary>
@@ -59,6 +58,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
     public async Task<int> WaitForExitAsync(TimeSpan? timeout = null)
     {
         await _process!.WaitForExitAsync().WaitAsync(timeout ?? TimeSpan.FromSeconds(180));
+        await _written;
         return _process.ExitCode;
     }
 
@@ -69,6 +69,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
         {
             _process!.Kill();
             await _process.WaitForExitAsync();
+            await _written;
         }
     }
 
@@ -90,7 +91,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
     }
 
     /// <summary>Returns the output of all starts.</summary>
-    public string ReadLog() => File.Exists(Log) ? File.ReadAllText(Log) : "";
+    public string ReadLog() => ProcessLog.Read(Log);
 
     /// <summary>Kills the process. A second call has no effect.</summary>
     public virtual async ValueTask DisposeAsync()
@@ -105,9 +106,9 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
     public virtual void Remove()
     {
         LeftoverCollector.Forget(this);
-        if (Id is { } id)
+        if (Id is not null)
         {
-            Processes.Signal(id, Processes.SigKill);
+            _process?.Kill();
         }
     }
 }
