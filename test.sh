@@ -20,6 +20,8 @@ Usage: ./test.sh [--all | --slow | --timing] [--quick | --no-build] [--resume] [
   JOBS         how many suites run at the same time (default: the cores, and one more without an option)
   TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 10800; 0: no limit)
 
+  CASPAXOS_CULTURE  the culture and time zone of all suites, such as "sv-SE Europe/Stockholm" or "invariant UTC"
+
 The last line is: N passed, N failed, N skipped. The logs, results and times stay in artifacts/tests.
 END
 }
@@ -159,11 +161,20 @@ install_programs() {
     fi
     scripts/postgres-available.sh || missing=true
     scripts/install.sh /usr/bin/gcc=gcc /usr/include/dlfcn.h=libc6-dev || missing=true
+    if scripts/install.sh '/usr/lib/*/libicuuc.so.*=libicu-dev' /usr/share/zoneinfo/Asia/Kathmandu=tzdata; then
+        unset DOTNET_SYSTEM_GLOBALIZATION_INVARIANT # The suites run in the cultures of tests/cultures.txt.
+    else
+        missing=true
+    fi
     if [[ $mode == all || $mode == slow ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/mariadbd=mariadb-server /usr/sbin/nginx=nginx \
-            /usr/sbin/iptables=iptables \
+            /usr/sbin/iptables=iptables /usr/sbin/nft=nftables /usr/bin/vde_switch=vde-switch \
+            /usr/bin/wirefilter=vde-wirefilter \
             promtool=prometheus "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
         scripts/object-stores.sh || echo "The tests that need these servers will be skipped."
+        scripts/kubernetes.sh || echo "The tests of Kubernetes will be skipped."
+        { scripts/install.sh /usr/lib/wine/wine64=wine,wine64 /usr/bin/script=bsdutils && scripts/wine.sh; } ||
+            missing=true
     fi
     if [ "$mode" != default ]; then
         scripts/install.sh ip=iproute2 /sbin/mkfs.ext4=e2fsprogs || missing=true

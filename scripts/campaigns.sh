@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds and runs one of the campaigns that CONTRIBUTING.md describes. The exit status is 1 if it finds a problem.
 #
-#   scripts/campaigns.sh NAME
+#   scripts/campaigns.sh NAME [--defaults]
 #   scripts/campaigns.sh --list
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -27,6 +27,8 @@ declare -A campaigns=(
     [locks]="$chaos locks"
     [events]="$chaos events"
     [events-teams]="$chaos events --teams 2"
+    [weather]="$chaos weather"
+    [weather-patient]="$chaos weather --pause-limit 60 --seed 2"
     [expiry]="$chaos events --workloads baskets --clock-hours 8760 --pairs kill+undo clock+kill undo+clock"
     [soak]="$chaos soak"
     [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
@@ -35,12 +37,20 @@ declare -A campaigns=(
     [machines-grow]="tests/fault/CasPaxos.Orleans.Fault.Tests --filter Category=Campaign"
     [deployments]="tests/tools/CasPaxos.Deployments"
     [queries]="tests/tools/CasPaxos.Shop queries"
-    [transactions]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
+    [transactions]="tests/tools/CasPaxos.Orleans.Transactions transfers"
+    [transactions-unguarded]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant Unguarded"
+    [transactions-upgrade]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant Upgrade --count 20000"
+    [recoveries]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
     [backups]="tests/tools/CasPaxos.Orleans.Transactions backups --backups 50"
     [store-kills]="tests/integration/CasPaxos.Sqlite.Tests kills 1000"
     [store-flips]="tests/integration/CasPaxos.Sqlite.Tests flips 10000"
 )
 names=$(printf '%s\n' "${!campaigns[@]}" | sort)
+
+if [ "${2:-}" = --defaults ]; then
+    export CAMPAIGN_DEFAULTS=1
+    set -- "$1" "${@:3}"
+fi
 
 if [ "${1:-}" = --list ]; then
     echo "$names"
@@ -53,7 +63,8 @@ fi
 read -r -a words <<<"${campaigns[$1]}"
 if [ "${words[0]}" != $simulator ]; then
     scripts/postgres-available.sh
-    scripts/install.sh ip=iproute2 '/usr/lib/*/faketime/libfaketimeMT.so.1=libfaketime'
+    scripts/install.sh ip=iproute2 '/usr/lib/*/faketime/libfaketimeMT.so.1=libfaketime' /usr/sbin/nft=nftables \
+        /usr/bin/vde_switch=vde-switch /usr/bin/wirefilter=vde-wirefilter
 fi
 
 if [ "${words[1]:-}" = --filter ]; then

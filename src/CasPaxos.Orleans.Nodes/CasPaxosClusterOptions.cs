@@ -129,8 +129,9 @@ public sealed class CasPaxosClusterOptions
     public GrainDirectoryKind? GrainDirectory { get; set; }
 
     /// <summary>
-    /// For how long a silo may be silent before it is evicted, and its grains move. A crashed silo is evicted at once.
-    /// Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to 1 min.
+    /// For how long a silo may be silent before it is evicted, and its grains move. Up to the default, a crashed silo
+    /// is evicted at once. Probe settings in Orleans' <c>ClusterMembershipOptions</c> override it. Default 15 s; 9 s to
+    /// 1 min, or 1 day for development.
     /// </summary>
     public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 

@@ -12,6 +12,9 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     /// <summary>Begins the message for a damaged file.</summary>
     public string Refusal { get; init; } = AdminException.Refused;
 
+    /// <summary>Reads the same moment once more. It works only inside the function that gets the lines.</summary>
+    public FileReading? Again { get; private set; }
+
     /// <summary>Gets the warnings. By default, they are notes.</summary>
     public Action<string> Warn { get; init; } = warning => note($"Warning: {warning}");
 
@@ -58,6 +61,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             }
 
             await using var file = await OpenFileAsync(stop);
+            Again = FileSettlement.ReadingOf(file);
             using var reader = new ExportReader(file);
             return await use(reader.Header.RequireWhole(), reader.ReadAll());
         });
@@ -107,7 +111,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             throw new IOException(
                 $"Nothing was changed. The {(input.CanSeek ? "file" : "pipe")} cannot be copied to " +
                 $"{Path.GetTempPath()}: {(failure.InnerException ?? failure).Message} " +
-                "Set TMPDIR to a folder with room for it.",
+                $"Set {ScratchFile.Variable} to a folder with room for it.",
                 failure);
         }
         finally
@@ -147,6 +151,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             Warn(warning);
         }
 
+        Again = FileSettlement.ReadingOf(store, choice.Chain, stop);
         return await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);
     }
 

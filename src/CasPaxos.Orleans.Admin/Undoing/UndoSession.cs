@@ -19,6 +19,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     private Stream? _past;
     private Undo? _steps;
     private Importer? _importer;
+    private BackupKeys? _keys;
 
     /// <summary>True to accept the backup of a cluster from which this one was not restored.</summary>
     public bool AcceptsOtherCluster { get; init; }
@@ -46,6 +47,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         var request = backup.IsContinuous ? Request : null;
         backup.Repetition = request is null ? null : await Repetition.ReadAsync(registers, request, false, stop);
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
+        _keys = backup.Keys; // What the backup protects must not lie open beside it.
         var survey = backup.Survey(_past, wants: null, stop);
         _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop))
         {
@@ -126,17 +128,18 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
 
     public void Dispose() => _past?.Dispose();
 
-    private static ExportFile Create(string? path, ExportHeader header)
+    private ExportFile Create(string? path, ExportHeader header)
     {
-        var name = $"caspaxos-undo-{header.Began.UtcDateTime:yyyyMMdd'T'HHmmss'Z'}-{Random.Shared.Next():x8}.jsonl";
+        var name = FormattableString.Invariant(
+            $"caspaxos-undo-{header.Began.UtcDateTime:yyyyMMdd'T'HHmmss'Z'}-{Random.Shared.Next():x8}.jsonl");
         try
         {
-            return new(Directory.Exists(path) ? Path.Combine(path, name) : path ?? name, header, resume: false);
+            return new(Directory.Exists(path) ? Path.Combine(path, name) : path ?? name, header, resume: false, _keys);
         }
         catch (AdminException) when (path is null)
         {
             // In a container, the current folder is often read-only.
-            return new(Path.Combine(Path.GetTempPath(), name), header, resume: false);
+            return new(Path.Combine(Path.GetTempPath(), name), header, resume: false, _keys);
         }
     }
 

@@ -40,8 +40,7 @@ internal static class FailoverHosting
         services.AddParticipant<Lifelines>().AddParticipant<Pulses>().AddParticipant<RollCallAnswers>();
         services.AddParticipant<CrashWatch>().AddParticipant<SilenceWatch>().AddParticipant<Departure>();
         services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<ProbeSettings>().AddTo);
-        services.AddSingleton(provider =>
-            ActivatorUtilities.CreateInstance<StartWarnings>(provider, services.Any(StartWarnings.AddsTransactions)));
+        services.AddSingleton<StartWarnings>();
         services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<StartWarnings>().AddTo);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<StartWarnings>());

@@ -6,15 +6,10 @@ using Microsoft.Extensions.Options;
 namespace CasPaxos.Orleans.Failover;
 
 /// <summary>Warns of settings with which a failover does not go as their author expects.</summary>
-internal sealed partial class StartWarnings(
-    bool hasTransactions, IServiceProvider services, ILogger<StartWarnings> logger)
+internal sealed partial class StartWarnings(IServiceProvider services, ILogger<StartWarnings> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private string[] _found = [];
-
-    /// <summary>By name, because we do not depend on the package of transactions.</summary>
-    public static bool AddsTransactions(ServiceDescriptor service) =>
-        service.ServiceType.FullName == "Orleans.Transactions.Abstractions.ITransactionalStateFactory";
 
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(StartWarnings), ServiceLifecycleStage.ApplicationServices, WarnAsync);
@@ -25,7 +20,7 @@ internal sealed partial class StartWarnings(
     private Task WarnAsync(CancellationToken cancellationToken)
     {
         var limit = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PauseLimit;
-        if (limit != ProbeSettings.PauseLimitDefault
+        if (limit != ProbeSettings.PauseLimitDefault && limit != ProbeSettings.PauseLimitOfDevelopment
             && services.GetRequiredService<ProbeSettings>() is { IsExplicit: true } or { Applies: false })
         {
             LogOverridden(limit.TotalSeconds);

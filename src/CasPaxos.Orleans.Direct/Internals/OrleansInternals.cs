@@ -28,6 +28,8 @@ namespace CasPaxos.Orleans;
 /// <item>A silo whose vote evicts another one lists itself twice among the suspectors.</item>
 /// <item>A transactional state asks its storage for a write in the turn in which it decides to commit.</item>
 /// <item>It releases a transaction's lock if <c>PrepareAndCommit</c> or <c>Prepare</c> has the wrong counts.</item>
+/// <item>An activation ends only when no call runs, and until then runs the local messages first in its queue.</item>
+/// <item>A silo changes its status only after the stage <c>Active</c> has stopped.</item>
 /// </list>
 /// </remarks>
 internal static class OrleansInternals

@@ -21,7 +21,9 @@ public sealed class PageExampleTests
         var parts = Manual.Today.Texts["docs/README.md"].Split("\n## ")
             .Where(text => text.Split('\n')[0] is "Build" or "Advanced");
         var pages = Regex.Matches(string.Concat(parts), @"\]\(([\w-]+\.md)\)").Select(link => $"docs/{link.Groups[1]}")
-            .Where(page => page is not ("docs/databases.md" or "docs/weights.md")).ToList();
+            .Where(page => page is not ("docs/databases.md" or "docs/weights.md"))
+            .Except(["docs/outbox.md", "docs/transactional-states.md"]) // They continue the sample and another page.
+            .ToList();
 
         Assert.NotEmpty(pages);
         Assert.Equal(

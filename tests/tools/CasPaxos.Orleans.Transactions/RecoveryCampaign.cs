@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -126,7 +127,8 @@ public static class RecoveryCampaign
             builder.UseOrleansClient(client =>
             {
                 client.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = SiloHost.ClusterId);
-                client.Configure<ClientMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
+                client.Services.Hurry<ClientMessagingOptions>(
+                    options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
                 client.UseStaticClustering([.. silos.Select(silo => silo.Gateway)]);
                 client.UseTransactions();
             });

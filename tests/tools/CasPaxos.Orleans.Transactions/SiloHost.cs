@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -23,7 +24,7 @@ internal static class SiloHost
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = ClusterId);
             silo.ConfigureEndpoints(gateway.Address, builder.Configuration.GetValue<int>("SiloPort"), gateway.Port);
 
-            silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
+            silo.Services.Hurry<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
             AddStores(silo, builder.Configuration);
             AddTransactions(silo);
             if (builder.Configuration["CasPaxos:ContinuousBackup"] is not null)
@@ -42,7 +43,7 @@ internal static class SiloHost
         silo.UseTransactions();
 
         // After these times, the locks of a dead silo are released. The defaults would take half a minute.
-        silo.Configure<TransactionalStateOptions>(options =>
+        silo.Services.Hurry<TransactionalStateOptions>(options =>
         {
             options.LockTimeout = TimeSpan.FromSeconds(2);
             options.LockAcquireTimeout = TimeSpan.FromSeconds(3);
@@ -56,7 +57,7 @@ internal static class SiloHost
         if (settings.GetSection("Databases").Get<List<string>>() is { } databases)
         {
             // The other silos must soon notice that a silo was killed. Only then do they complete its transactions.
-            silo.Configure<ClusterMembershipOptions>(options =>
+            silo.Services.Hurry<ClusterMembershipOptions>(options =>
             {
                 options.ProbeTimeout = TimeSpan.FromMilliseconds(500);
                 options.NumMissedProbesLimit = 2;
