@@ -2,7 +2,6 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Restarts;
 using Microsoft.Extensions.DependencyInjection;
 

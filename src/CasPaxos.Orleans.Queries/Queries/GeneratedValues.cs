@@ -69,7 +69,7 @@ internal sealed class GeneratedValues(DbContext context, SqlSession sql)
         }
 
 #pragma warning disable EF1001
-        IUpdateEntry update = entry.GetInfrastructure();
+        var update = (IUpdateEntry)entry.GetInfrastructure();
 #pragma warning restore EF1001
         update.SetStoreGeneratedValue(property, property.Sentinel, setModified: false);
         (ValuesFromDatabase ?? throw new KeyFailedException(

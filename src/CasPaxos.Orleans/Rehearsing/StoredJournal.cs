@@ -18,7 +18,8 @@ internal sealed class StoredJournal
     public IEnumerable<string> Collections => _numbers.Where(one => _filled.Contains(one.Value)).Select(one => one.Key);
 
     /// <summary>The grains that have jobs left.</summary>
-    public IEnumerable<GrainId> JobTargets => _jobs.Values.Distinct().Select(static text => GrainId.Parse(text));
+    public IEnumerable<GrainId> JobTargets =>
+        _jobs.Values.Distinct().Select(static text => GrainId.Parse(text, provider: null));
 
     /// <returns>Null if the journal has another format.</returns>
     public static async Task<StoredJournal?> ReadAsync(Log log, LogState state, bool hasJobs, CancellationToken stop)

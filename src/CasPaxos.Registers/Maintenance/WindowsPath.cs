@@ -1,8 +1,12 @@
+using System.Buffers;
+
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>The mistakes in paths that only Windows has.</summary>
 internal static class WindowsPath
 {
+    private static readonly SearchValues<char> Forbidden = SearchValues.Create("<>:|?*");
+
     /// <summary>
     /// A program gets <c>"C:\my data\"</c> as <c>C:\my data"</c>, because the backslash escapes the quote. PowerShell
     /// 5 writes this itself for a folder that Tab has completed.
@@ -19,7 +23,7 @@ internal static class WindowsPath
             : path.Contains('"', StringComparison.Ordinal)
                 ? $"The path '{path}' has a quote in it. On Windows, a backslash before a closing quote takes the " +
                     "rest of the line into the path. Leave that backslash out."
-            : names.AsSpan().IndexOfAny("<>:|?*") is >= 0 and var at
+            : names.AsSpan().IndexOfAny(Forbidden) is >= 0 and var at
                 ? $"The path '{path}' has a '{names[at]}', which Windows does not allow in a name. Choose a name " +
                     "without < > : | ? and *."
             : null;

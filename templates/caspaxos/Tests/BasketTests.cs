@@ -1,5 +1,4 @@
 using CasPaxos.Orleans;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;
 

@@ -4,7 +4,6 @@ using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Streaming;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Logs;

@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Simulation;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
 using Xunit.Sdk;
 
@@ -93,7 +92,9 @@ public sealed class RaisedVersionTests
     }
 }
 
+#pragma warning disable ORLEANS0004 // The members without an id are the mistakes that a write must find.
 [GenerateSerializer]
+#pragma warning restore ORLEANS0004
 [StateVersion(2)]
 internal sealed class Carton
 {

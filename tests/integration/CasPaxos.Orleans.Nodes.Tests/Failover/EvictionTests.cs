@@ -8,7 +8,9 @@ namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 
 /// <summary>Processes with default settings are killed, paused and put behind firewalls.</summary>
 [Trait("Category", "Slow")]
+#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
+#pragma warning restore CA1001
 {
     private const string Evicted = "is evicted.";
     private const string Reset = "-j REJECT --reject-with tcp-reset";
