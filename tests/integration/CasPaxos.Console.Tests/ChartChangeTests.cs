@@ -68,7 +68,7 @@ public sealed class ChartChangeTests
         await plane.RunAsync("wait", "--for=jsonpath={.status.observedGeneration}=2", "sts/caspaxos", "--timeout=120s");
         var selectors = await plane.RunAsync("get", "services", "caspaxos", "caspaxos-nodes", "-ojson");
         await plane.HelmAsync(
-            "install", "caspaxos", ControlPlane.Chart, "--take-ownership",
+            "install", "caspaxos", ControlPlane.Chart, "--take-ownership", "--force-conflicts",
             "-f", Checkout.PathOf("deploy", "helm", "manifests.values.yaml"));
 
         Assert.Equal(pods, await ListAsync());
