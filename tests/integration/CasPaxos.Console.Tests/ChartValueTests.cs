@@ -75,6 +75,17 @@ public sealed class ChartValueTests
                 File.ReadAllText(folder.PathOf(name)), File.ReadAllText(Checkout.PathOf("deploy", name))));
     }
 
+    [SkippableFact]
+    public async Task The_values_of_the_template_are_accepted()
+    {
+        var (succeeded, output) =
+            await RenderAsync(await File.ReadAllTextAsync(Checkout.PathOf("templates", "caspaxos", "values.yaml")));
+
+        Assert.True(succeeded, output);
+        var nodes = KubernetesYaml.LoadAllFromString(output, strict: true).OfType<V1StatefulSet>().Single();
+        Assert.Equal("registry.example/shop:1.0", nodes.Spec.Template.Spec.Containers[0].Image);
+    }
+
     private static async Task<(bool Succeeded, string Output)> RenderAsync(string values)
     {
         ControlPlane.SkipIfMissing();
