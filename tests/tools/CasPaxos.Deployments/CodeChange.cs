@@ -16,6 +16,8 @@ internal enum Storage
 /// <param name="Storages">Each gets a grain class of its own.</param>
 internal sealed record CodeChange(string Class, string Text, Storage[] Storages)
 {
+    private const string ToRecord = "Turn a nested class into a positional record";
+
     private static readonly Storage[] Everywhere = Enum.GetValues<Storage>();
     private static readonly Storage[] Journals = [Storage.JsonJournal, Storage.BinaryJournal];
     private static readonly Storage[] States = [Storage.JsonState, Storage.BinaryState];
@@ -37,7 +39,8 @@ internal sealed record CodeChange(string Class, string Text, Storage[] Storages)
         new("NumberToText", "Change an `int` to a `string`", Everywhere),
         new("ListToSet", "Change a `List` to a `HashSet`", Everywhere),
         new("SwapIds", "Exchange the `[Id]` of two members", Everywhere),
-        new("ClassToRecord", "Turn a nested class into a positional record", Everywhere),
+        new("ClassToRecord", ToRecord, [.. Everywhere.Where(static one => one != Storage.BinaryState)]),
+        new("KeepRecord", ToRecord, [Storage.BinaryState]),
         new("RenameClass", "Rename a nested class", Everywhere),
         new("AddSubclass", "Store a new subclass in a member", Everywhere),
         new("AddEnumValue", "Add a value at the end of an enum", Everywhere),

@@ -201,6 +201,20 @@ public sealed class ClassToRecord : Subject
 #endif
 }
 
+/// <summary>A binary state takes this change, but has no way back. So the final build keeps the record.</summary>
+[GenerateSerializer]
+public sealed class KeepRecord : Subject
+{
+    [Id(0)] public Line? Item { get; set; }
+    protected override bool IsFilled() => Item?.Price == 7;
+#if NEW
+    [GenerateSerializer] public sealed record Line(int Price);
+#else
+    [GenerateSerializer] public sealed class Line { [Id(0)] public int Price { get; set; } }
+    protected override void Fill() => Item = new() { Price = 7 };
+#endif
+}
+
 [GenerateSerializer]
 public sealed class RenameClass : Subject
 {
