@@ -85,7 +85,7 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
     [Trait("Category", "Slow")]
     public async Task A_coordinator_goes_back_only_together_with_the_grains_that_still_need_its_decision()
     {
-        var (a, b) = (silo.NewPurse(typeof(SystemPurseGrain)), silo.NewPurse(typeof(SystemPurseGrain)));
+        var (a, b) = (silo.NewPurse(typeof(OwnPurseGrain)), silo.NewPurse(typeof(OwnPurseGrain)));
         var backup = await BackUpUnconfirmedAsync(a, b, note: "");
         using var confirm = silo.Hold("Confirm", b);
         await silo.TransferAsync(11, [a, b]);

@@ -17,8 +17,15 @@ internal sealed class TransactionalUpgrade<TOldRecord>(
     public override object? Read(IStateChain chain, GrainStateRecord record, object? owner) =>
         chain.Read<TOldRecord>(record, owner) is { } stored ? Upgrade(stored) : null;
 
-    public override GrainStateRecord Write(IStateChain chain, object? state, StateWrite write) =>
-        chain.Write(state is null ? default : (TOldRecord)Downgrade(state), write);
+    public override GrainStateRecord Write(IStateChain chain, object? state, StateWrite write)
+    {
+        // A downgrade writes for the former build, so it needs no evidence that this one uses the stored name.
+        var record = chain.Write(state is null ? default : (TOldRecord)Downgrade(state), write);
+        return StateClass.Of(old.State) is { Renaming: { } renaming } former && former.Version == record.Version
+            && !record.IsBinary
+            ? record with { Payload = renaming.ToStored(record.Payload) }
+            : record;
+    }
 
     /// <summary>An application's functions expect stored states, and never see one of a new grain elsewhere.</summary>
     private static object Convert(

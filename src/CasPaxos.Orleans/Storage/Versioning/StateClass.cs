@@ -11,7 +11,8 @@ internal sealed class StateClass
 
     private StateClass(Type type)
     {
-        type = TransactionalClass.StateOf(type) ?? type; // Orleans' record has the version of the states in it.
+        var inner = TransactionalClass.StateOf(type);
+        type = inner ?? type; // Orleans' record has the version of the states in it.
         var declared = type.GetCustomAttribute<StateVersionAttribute>();
         Version = declared?.Version ?? GrainStateRecord.FirstVersion;
         IsDeclared = declared is not null;
@@ -19,7 +20,12 @@ internal sealed class StateClass
         Problem = FindProblem(type, declared);
         if (declared?.StoredName is { } name)
         {
-            Renaming = new((type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName!, name.Trim());
+            Renaming = new((type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName!, name.Trim())
+            {
+                // Release 0.5 ignores the name in such a record, so its silos need the present one. It refuses higher
+                // versions, and cannot have worked with records that have the stored name.
+                NeedsEvidence = inner is not null && IsFirst,
+            };
         }
     }
 

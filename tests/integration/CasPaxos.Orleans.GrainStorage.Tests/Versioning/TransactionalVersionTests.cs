@@ -1,3 +1,4 @@
+using System.Text;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Orleans.Transactions;
@@ -86,6 +87,29 @@ public sealed class TransactionalVersionTests
         Assert.Equal(1, (await RewriteAsync<Parcel>(Build.Plain)).CommittedState.Weight);
     }
 
+    [Fact]
+    public async Task A_class_whose_records_never_had_its_stored_name_stays_readable_for_release_0_5()
+    {
+        await WriteAsync(Build.Plain, RecordOf(new LaterParcel()));
+        await RewriteAsync<LaterParcel>(Build.Plain);
+
+        var stored = await StateVersionTests.ReadStoredAsync(_registers, _grain);
+
+        var json = Encoding.UTF8.GetString(GrainStateRecord.Parse(new("k"), stored).Payload.Span);
+        Assert.DoesNotContain("Former.Parcel", json, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_downgrade_writes_the_stored_name_from_the_start()
+    {
+        var build = new Build(static services => services.AddCasPaxosStateUpgrade<FormerParcel, ParcelV2>(
+            static old => new() { Weight = old.Weight }, static next => new() { Weight = next.Weight }));
+
+        await WriteAsync(build, RecordOf(new ParcelV2 { Weight = 3 }));
+
+        Assert.Equal(3, (await RewriteAsync<Parcel>(Build.Plain)).CommittedState.Weight);
+    }
+
     private static TransactionalStateRecord<T> RecordOf<T>(T committed, params T[] prepared)
         where T : class, new()
     {
@@ -126,6 +150,18 @@ internal sealed class LabelledParcel
 [GenerateSerializer]
 [Immutable]
 internal sealed class ParcelLabel
+{
+    [Id(0)]
+    public long Weight { get; set; }
+}
+
+[GenerateSerializer]
+[StateVersion(1, StoredName = "Former.Parcel")]
+internal sealed class LaterParcel;
+
+[GenerateSerializer]
+[StateVersion(1, StoredName = "CasPaxos.Orleans.GrainStorage.Tests.Versioning.Parcel")]
+internal sealed class FormerParcel
 {
     [Id(0)]
     public long Weight { get; set; }
