@@ -61,11 +61,11 @@ internal sealed class FileSettlement(TransactionReader reader)
             {
                 _open.Add((state, outline));
             }
-            else if (outline is null && state.Record?.Length > TransactionReader.AskedBytesMax
-                && await reader.NeedsSiloAsync(state, stop) && !await stays(state))
+            else if (outline is null && await reader.NeedsSiloAsync(state, stop) && !await stays(state))
             {
                 _doubts.Add($"'{ShellText.Escape(state.Key)}' is a transactional state that only the application's " +
-                    $"serializer can read, and has over {TransactionReader.AskedBytesMax:N0} bytes.");
+                    $"serializer can read. That has failed, or it has over {TransactionReader.AskedBytesMax:N0} " +
+                    "bytes.");
             }
         }
     }

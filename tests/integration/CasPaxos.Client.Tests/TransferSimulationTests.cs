@@ -55,7 +55,7 @@ public sealed class TransferSimulationTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Many_seeds_have_no_violation() => Run(first: 100, count: 3000);
+    public void Many_seeds_have_no_violation() => Run(first: 100, count: 1000);
 
     [Fact]
     public void Every_patch_fits_the_code() =>

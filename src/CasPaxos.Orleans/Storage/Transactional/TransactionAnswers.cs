@@ -83,7 +83,7 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
             ? read.Current
             : throw registers.ToException(key, outcome);
 
-    /// <returns>Null if the state is not one of this storage and this silo.</returns>
+    /// <returns>Null if this silo cannot answer, or not now.</returns>
     private async Task<TransactionQuestion?> AnswerAsync(TransactionQuestion question, CancellationToken stop)
     {
         if (!GrainStateKey.TryParse(question.Name, out var name)
@@ -103,6 +103,11 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
             // The record keeps its version, so no upgrade runs.
             var record = GrainStateRecord.Parse(key, value);
             var codec = TransactionalCodec.Of(storage.Codec.Versions.FindClass(type, record.Version), storage.Codec);
+            if (!record.Cleared && codec is null)
+            {
+                return null; // Another build may know this version.
+            }
+
             if (record.Cleared || codec?.Read(record) is not { } read)
             {
                 return answer;
@@ -115,6 +120,11 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
 
             codec.Kind.Settle(read, number);
             return answer with { Settled = codec.Write(read).Payload.ToArray() };
+        }
+        catch (Exception failure)
+            when (failure is IOException or TimeoutException or HttpRequestException or OperationCanceledException)
+        {
+            return null; // A serializer may need a service, for example for its keys. The next run tries again.
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
