@@ -47,7 +47,7 @@ internal sealed class Bank
             silo.UseLocalhostClustering(
                 port, gateway, new IPEndPoint(IPAddress.Loopback, _primaries[cluster].Silo), nameof(Bank), cluster);
             silo.Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Never);
-            silo.Configure<GrainCollectionOptions>(static options => options.DeactivationTimeout = Never);
+            silo.Configure<GrainCollectionOptions>(static options => options.DeactivationTimeout = Never / 3);
             silo.Configure<OrleansJsonSerializerOptions>(static json => json.AllowAllTypes = true); // For committers.
             silo.Configure<TransactionalStateOptions>(static options =>
             {

@@ -73,7 +73,7 @@ internal sealed class BankCluster(TemporaryFolder folder, Variant variant, bool 
     public async ValueTask DisposeAsync()
     {
         _supervision.Dispose();
-        await Task.WhenAll(All.Select(static silo => silo.HoldAsync()));
+        await Task.WhenAll(All.Select(static silo => silo.DisposeAsync().AsTask()));
         await (Database?.DisposeAsync() ?? ValueTask.CompletedTask);
         _clients.ForEach(static client => client.Dispose());
     }

@@ -5,6 +5,7 @@ namespace CasPaxos.Orleans.Transactions;
 
 /// <summary>The place of one silo. Like a supervisor, it starts a process that has ended, unless it is held.</summary>
 internal sealed class BankSilo(TemporaryFolder folder, string name, IReadOnlyDictionary<string, string> settings)
+    : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly int _port = FreePorts.Next();
@@ -83,6 +84,12 @@ internal sealed class BankSilo(TemporaryFolder folder, string name, IReadOnlyDic
         {
             File.Copy(PathOf("log"), Path.Combine(logs, $"{name}.log"), overwrite: true);
         }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await HoldAsync();
+        await (_process?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private string PathOf(string extension) => folder.PathOf($"{name}.{extension}");
