@@ -1,6 +1,6 @@
 using Orleans.Transactions;
 
-namespace CasPaxos.Orleans;
+namespace CasPaxos.Orleans.Direct.Transactions;
 
 /// <summary>Repeats one of Orleans' transactions if a passing cause has aborted it.</summary>
 /// <remarks>
