@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using CasPaxos.Orleans.Failover;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -106,9 +107,15 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
         CasPaxosMembershipTable table, GrainDirectoryKind? asked, CancellationToken cancellationToken)
     {
         var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        var settings = services.GetRequiredService<ProbeSettings>();
+        var limit = settings.PauseLimit ?? TimeSpan.Zero;
+        var waitMax = (3 * KilledCluster.Silence)
+            + (limit < ProbeSettings.PauseLimitMax ? limit : ProbeSettings.PauseLimitMax);
         var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, _logger)
         {
             Counts = static status => status != SiloStatus.Dead,
+            PauseLimit = limit,
+            HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
         };
         for (var waited = TimeSpan.Zero; ; await Task.Delay(LookAgain, cancellationToken))
         {
@@ -128,7 +135,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
 
                 // If the table has changed, a restarted silo with the new directory may be the one that listens.
                 var isSame = record.Version == (await table.ReadRecordAsync(cancellationToken))?.Version;
-                if ((isSame && listen.Contains(true)) || (waited += LookAgain) > 3 * KilledCluster.Silence)
+                if ((isSame && listen.Contains(true)) || (waited += LookAgain) > waitMax)
                 {
                     throw new OrleansConfigurationException(
                         $"This silo asks for the grain directory {asked}, but the cluster uses {recorded}, and these " +

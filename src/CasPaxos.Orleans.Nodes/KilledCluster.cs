@@ -45,6 +45,10 @@ internal sealed partial class KilledCluster(
     public Func<SiloAddress, CancellationToken, Task<bool>> HasEndedAsync { get; init; } =
         static (_, _) => Task.FromResult(false);
 
+    /// <summary>True if the port of a silo refuses, and the settings take that for its end.</summary>
+    public static async Task<bool> RefusesAsync(ProbeSettings settings, SiloAddress silo, CancellationToken stop) =>
+        settings.EvictsOnRefusal && await Ports.RefusesAsync(silo.Endpoint, stop);
+
     /// <summary>True if a process accepts connections at the address of a silo. A paused one does.</summary>
     public static async Task<bool> ListensAsync(SiloAddress silo, CancellationToken cancellationToken)
     {
@@ -92,8 +96,14 @@ internal sealed partial class KilledCluster(
             {
                 // The answer is taken at a later look, because a long wait would count as a lack of a quorum.
                 _ended ??= Task.WhenAll(unsure.Select(silo => HasEndedAsync(silo, cancellationToken)));
-                if (!_ended.IsCompleted || (await _ended).Contains(false))
+                if (!_ended.IsCompleted)
                 {
+                    return;
+                }
+
+                if ((await _ended).Contains(false))
+                {
+                    _ended = null; // They may end later.
                     return;
                 }
             }

@@ -39,8 +39,7 @@ internal sealed partial class SiloHeartbeat(
         field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger)
         {
             PauseLimit = settings.PauseLimit ?? TimeSpan.Zero,
-            HasEndedAsync = async (silo, stop) =>
-                settings.EvictsOnRefusal && await Ports.RefusesAsync(silo.Endpoint, stop),
+            HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
         };
 
     private HeartbeatDemand? Demand =>

@@ -19,9 +19,9 @@ internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion
         return new(entry, etag, read.Next(), cause);
     }
 
-    /// <summary>Orleans lists the silo that declares a death. If that has just voted, it is listed twice.</summary>
+    /// <summary>Orleans lists the silo that declares a death. A vote that has led to it has the same time.</summary>
     public static EvictionCause CauseOf(MembershipEntry entry) =>
-        entry.SuspectTimes is [.., var last] all && all.Count(last.Equals) > 1
+        entry.SuspectTimes is [.., var last] all && all.Count(one => one.Item2 == last.Item2) > 1
             ? EvictionCause.Votes
             : EvictionCause.Request;
 }

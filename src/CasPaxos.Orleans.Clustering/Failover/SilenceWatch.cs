@@ -105,7 +105,10 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         if (Suspicion.NeedsSweep(silent) && !Settings.IsExplicit && !(Witnesses.Now - _sweptAt < RepeatAfter))
         {
             _sweptAt = Witnesses.Now;
-            Witnesses.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown).ToList().ForEach(Suspects.Add);
+
+            // A silo without a guard can answer no question, so it is left to Orleans' votes (rule F8).
+            Witnesses.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown)
+                .Where(silo => Witnesses.HasGuard(silo) != false).ToList().ForEach(Suspects.Add);
         }
     }
 

@@ -57,6 +57,24 @@ public sealed class KilledClusterTests
     }
 
     [Fact]
+    public async Task Silos_that_end_during_the_pause_limit_go_at_once()
+    {
+        var (self, haveEnded) = (_table.Add(port: 4, SiloStatus.Joining).SiloAddress, false);
+        _killed = new KilledCluster(_table, self, static (_, _) => Task.FromResult(false), _time, NullLogger.Instance)
+        {
+            PauseLimit = TimeSpan.FromDays(1),
+            HasEndedAsync = (_, _) => Task.FromResult(haveEnded),
+        };
+        await LookAsync(seconds: 20);
+        Assert.Equal(0, Dead);
+
+        haveEnded = true;
+        await LookAsync(seconds: 1);
+
+        Assert.Equal(2, Dead);
+    }
+
+    [Fact]
     public async Task One_silo_that_writes_heartbeats_leaves_the_decision_to_Orleans_however_wrong_its_clock_is()
     {
         _table.Reading = () => _old[0].IAmAliveTime = DateTime.UnixEpoch.AddSeconds(-_table.Reads / 3);

@@ -78,6 +78,18 @@ public sealed class EvictionRulesTests
         Assert.Null(EvictionRules.FindObstacle(facts with { HasClosed = true }));
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void The_vote_of_an_intermediary_alone_is_no_request(int secondsBefore, bool isVote)
+    {
+        var entry = new MembershipEntry();
+        entry.AddSuspector(SiloAddress.FromParsableString("127.0.0.1:1@1"), Now.AddSeconds(-secondsBefore));
+        entry.AddSuspector(SiloAddress.FromParsableString("127.0.0.1:2@1"), Now);
+
+        Assert.Equal(isVote ? EvictionCause.Votes : EvictionCause.Request, Eviction.CauseOf(entry));
+    }
+
     [Fact]
     public void Twenty_evictions_protect_a_cluster_of_any_size()
     {
