@@ -31,9 +31,9 @@ public sealed class TemplateTests
             file => Assert.DoesNotContain("shop", File.ReadAllText(file), StringComparison.OrdinalIgnoreCase));
     }
 
-    [Fact]
+    [SkippableFact]
     [Trait("Category", "Slow")]
-    public async Task The_application_keeps_its_data_passes_its_test_and_runs_with_its_production_settings()
+    public async Task The_application_keeps_its_data_passes_its_test_and_runs_on_Windows_and_in_production()
     {
         await using var shell = await NewUser.OpenShellAsync();
         var port = FreePorts.NextTen();
@@ -55,6 +55,26 @@ public sealed class TemplateTests
 
         Assert.Matches("Failed: +0, Passed: +1,", await RunAsync(shell, $"DOTNET_CLI_UI_LANGUAGE=en {blocks[2]}"));
         await DeployAsync(shell);
+        await RunOnWindowsAsync(Path.Combine(shell.Folder.FullName, Name, "bin", "Debug", "net10.0", $"{Name}.dll"));
+    }
+
+    private static async Task RunOnWindowsAsync(string assembly)
+    {
+        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        using var windows = new WindowsMachine();
+        await windows.InstallAsync("app", assembly);
+        var port = FreePorts.NextTen();
+        foreach (var start in (int[])[1, 2])
+        {
+            await using var app = windows.Start(
+                $"exec app --environment=Development --urls=http://127.0.0.1:{port} " +
+                $"--Orleans:Endpoints:SiloPort={port + 1} --Orleans:Endpoints:GatewayPort={port + 2}");
+            await Eventually.HoldsAsync(() => Task.FromResult(app.Id is null || app.ReadLog().Contains("listening")));
+            Assert.True(app.Id is not null, app.ReadLog());
+
+            Assert.Equal($$"""{"plums":{{start}}}""", await windows.RunAsync(
+                $"curl -fsS -X POST 127.0.0.1:{port}/baskets/ada/plums && curl -fsS 127.0.0.1:{port}/items"));
+        }
     }
 
     /// <summary>Only addresses and paths differ from the production settings, and the nodes share a machine.</summary>
