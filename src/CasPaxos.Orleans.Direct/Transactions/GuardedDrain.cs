@@ -61,15 +61,13 @@ internal sealed class GuardedDrain(IGrainContext grain) : IDrain
                 : DrainAsync(held, queues));
             _overdue.TrySetResult();
 
-            // A running call may begin a transaction on this very grain. Its messages now fail at once.
-            while (held.RunsCalls)
+            // A running call or a timer may begin a transaction on this very grain. Its messages now fail at once.
+            while (held.RunsCalls || !_stay.IsCompleted)
             {
                 queues.ForEach(static queue => queue.AbortWaiters());
                 held.Admit(IsOfProtocol);
                 await Task.Delay(LookAgainLate);
             }
-
-            await _stay;
         }
         finally
         {
