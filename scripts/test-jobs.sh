@@ -102,7 +102,8 @@ count_suite() {
         scripts/failed-tests.sh "$file" NotExecuted >>"$scratch/skipped"
     fi
     [[ $bad -gt 0 || ($(cat "$results/$1.status") == 0 && -n $counters) ]] || fail_whole "$1"
-    [ "$(cat "$results/$1.status")" = 0 ] || echo "$1 ran with CASPAXOS_CULTURE='$(culture_of "$1")'." >>"$scratch/failures"
+    [ "$(cat "$results/$1.status")" = 0 ] ||
+        echo "$1 ran with CASPAXOS_CULTURE='$(culture_of "$1")'." >>"$scratch/failures"
 }
 
 culture_of() {

@@ -68,9 +68,9 @@ internal sealed class GeneratedValues(DbContext context, SqlSession sql)
             entry.CurrentValues[property] = property.Sentinel;
         }
 
-#pragma warning disable EF1001
+#pragma warning disable EF1001, CA1859 // The interface is public, and its class is not.
         IUpdateEntry update = entry.GetInfrastructure();
-#pragma warning restore EF1001
+#pragma warning restore EF1001, CA1859
         update.SetStoreGeneratedValue(property, property.Sentinel, setModified: false);
         (ValuesFromDatabase ?? throw new KeyFailedException(
             $"This version of Entity Framework would replace the value of {property.Name}. Configure it with " +

@@ -112,7 +112,6 @@ internal sealed class DotNetFunction
             null or double.NaN or float.NaN => null,
             _ when _result is not null => _result.ConvertToProvider(result),
             string text when text.Contains('\0', StringComparison.Ordinal) => Encoding.UTF8.GetBytes(text),
-            '\0' => new byte[1],
             _ => result,
         };
     }

@@ -155,8 +155,7 @@ internal sealed class DotNetTranslator(
         ];
         var isNullable = node.Type != typeof(bool);
         var result = Sql.Function(DotNetFunction.Name, all, isNullable, all.Select(static _ => false), type, mapping);
-        var isText = type == typeof(string) || type == typeof(char);
-        return isText && mapping.Converter is null ? Sql.Convert(result, type, mapping) : result;
+        return type == typeof(string) && mapping.Converter is null ? Sql.Convert(result, type, mapping) : result;
     }
 
     internal sealed class Factory(RelationalSqlTranslatingExpressionVisitorDependencies dependencies)

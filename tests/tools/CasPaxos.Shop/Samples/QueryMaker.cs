@@ -33,7 +33,7 @@ internal sealed class QueryMaker(Random random, Sample[] samples)
     private static SampleQuery Where(Expression condition) => new($"Where({condition})", rows =>
         rows.Where(Expression.Lambda<Func<Sample, bool>>(condition, Row)).OrderBy(row => row.Id).Select(row => row.Id));
 
-    private static Expression AsParameter<T>(T value) =>
+    private static MemberExpression AsParameter<T>(T value) =>
         Expression.Field(Expression.Constant(new StrongBox<T>(value)), nameof(StrongBox<T>.Value));
 
     private T Pick<T>(IReadOnlyList<T> values) => values[random.Next(values.Count)];

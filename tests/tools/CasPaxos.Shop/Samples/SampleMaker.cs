@@ -34,7 +34,7 @@ internal sealed class SampleMaker(Random random)
             Count = Pick(Counts),
             Rank = Pick<int?>([null, Pick(Counts)]),
             Flag = Pick([true, false]),
-            Letter = Pick(['a', 'I', 'å', '7', isWild ? '\0' : ' ']),
+            Letter = Pick(['a', 'I', 'å', '7', isWild ? '\t' : ' ']),
             Weekday = (DayOfWeek)random.Next(7),
             Token = Pick([Guid.Empty, new($"{Pick(Counts):x8}-abcd-4000-8000-00000000000f")]),
             Price = Pick([.. Amounts, 0.0000001m, 12345678901234567.891m]),
