@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Serialization;
 using Orleans.Transactions.Abstractions;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
@@ -92,6 +93,8 @@ internal sealed class TransactionGuard(IServiceCollection services)
         services.AddSingleton<IConfigureGrainContextProvider, GuardInstaller>();
         services.AddSingleton<IActivationWorkingSetObserver>(
             static provider => provider.GetRequiredService<GuardedGrains>());
+        services.PostConfigure<SystemTextJsonGrainStorageSerializerOptions>(
+            static options => options.JsonSerializerOptions.Converters.Add(new ParticipantIdConverter()));
 
         // It comes first, so that the application's own values win wherever it sets them.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<TransactionalStateOptions>>(provider =>

@@ -1,0 +1,24 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Orleans.Transactions;
+
+namespace CasPaxos.Orleans.Direct.Transactions;
+
+/// <summary>
+/// System.Text.Json writes a <see cref="ParticipantId"/> whole, but reads it as empty, because it has no setters. A
+/// grain would then lose the coordinator of its prepare record, and a coordinator its participants.
+/// </summary>
+internal sealed class ParticipantIdConverter : JsonConverter<ParticipantId>
+{
+    public override ParticipantId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+    {
+        var stored = JsonSerializer.Deserialize<Stored>(ref reader, options);
+        return new(stored.Name, stored.Reference, stored.SupportedRoles);
+    }
+
+    public override void Write(Utf8JsonWriter writer, ParticipantId value, JsonSerializerOptions options) =>
+        JsonSerializer.Serialize(writer, new Stored(value.Name, value.Reference, value.SupportedRoles), options);
+
+    /// <summary>It has the same JSON, so earlier releases read and write the same records.</summary>
+    private readonly record struct Stored(string Name, GrainReference Reference, ParticipantId.Role SupportedRoles);
+}
