@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Simulation;
-using Orleans.Storage;
 using Xunit.Sdk;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests.Versioning;
