@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Npgsql;
 
@@ -112,7 +113,19 @@ internal static partial class Connections
                 _ => throw new NotSupportedException("Acceptors open their connections asynchronously."), verify);
         }
 
-        return builder.Build();
+        // Npgsql parses the settings again in the current culture, and some cultures refuse its minus sign.
+        var culture = CultureInfo.CurrentCulture;
+        CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+        try
+        {
+            // Close at once: a server that hangs does not answer a cancellation either.
+            builder.ConnectionStringBuilder.CancellationTimeout = -1;
+            return builder.Build();
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = culture;
+        }
     }
 
     /// <summary>Adds the settings that an acceptor relies on to those of an application's connection string.</summary>
@@ -165,7 +178,6 @@ internal static partial class Connections
         // An acceptor's connections are the verified ones. It has timeouts of its own and never cancels: see
         // PostgresAcceptor.
         settings.CommandTimeout = verified ? 0 : WholeSeconds(options.StatementTimeout + options.AnswerGrace);
-        settings.CancellationTimeout = -1; // Close at once: a server that hangs does not answer a cancellation either.
         settings.IncludeErrorDetail = false; // The detail may quote data.
         settings.PersistSecurityInfo = false;
         settings.SearchPath = null; // It would override the one in the session's options.

@@ -18,7 +18,7 @@ public sealed class TypedOptionsTests
 
         Assert.Empty(parsed.Errors);
         var result = parsed.CommandResult.Children.OfType<OptionResult>().Single(one => one.Option.Name == option);
-        Assert.Equal(expected, $"{result.GetValueOrDefault<object>()}");
+        Assert.Equal(expected, FormattableString.Invariant($"{result.GetValueOrDefault<object>()}"));
     }
 
     [Theory]

@@ -27,7 +27,7 @@ public sealed class CommandBlockTests
     public void Every_line_that_looks_like_a_command_is_in_a_block()
     {
         var overlooked =
-            from page in CommandBlock.Pages
+            from page in CommandBlock.Pages.Except(["docs/windows.md"]) // Its commands are for PowerShell.
             let blocks = CommandBlock.OfPage(page)
             from line in File.ReadLines(Checkout.PathOf(page)).Select((text, index) => (Text: text, Number: index + 1))
             where Regex.IsMatch(
