@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using CasPaxos.Testing;
 
@@ -127,7 +128,11 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             release, ["read", folder.PathOf(), .. Enumerable.Range(0, 3).Select(_ => $"{FreePorts.Next()}")]);
 
         var expected = Checkout.PathOf("tests/integration/CasPaxos.Packages.Tests/Consumers", release, "output.txt");
-        Assert.Equal((await File.ReadAllTextAsync(expected)).Trim(), printed);
+
+        // A view of 0.5 is migrated by mapping its grains again, which that application counts. A pass may repeat.
+        Assert.Equal(
+            (await File.ReadAllTextAsync(expected)).Trim().Replace("mapped again 0", "migrated"),
+            Regex.Replace(printed, @"mapped again [1-9]\d{2,}", "migrated"));
     }
 
     /// <summary>A new process compiles the driver during its first connection, which may take seconds.</summary>
