@@ -172,7 +172,7 @@ public sealed class ReferenceTests
     private static IEnumerable<string> References(string project) =>
         from element in XDocument.Load(project).Descendants()
         where element.Name.LocalName is "ProjectReference" or "PackageReference"
-        where element.Attribute("PrivateAssets")?.Value != "all"
+        where element.Attribute("PrivateAssets")?.Value != "all" && element.Attribute("Remove") is null
         let include = element.Attribute("Include")!.Value
         select element.Name.LocalName == "ProjectReference" ? Path.GetFileNameWithoutExtension(include) : include;
 }
