@@ -33,7 +33,7 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
 
     private readonly IServiceProvider _services;
     private readonly ILogger _logger;
-    private readonly Lazy<CollectionSchedule?> _schedule;
+    private readonly Lazy<CollectionSchedule> _schedule;
     private volatile ImmutableDictionary<SiloAddress, TimeSpan> _offsets =
         ImmutableDictionary<SiloAddress, TimeSpan>.Empty;
     private (DateTimeOffset Time, long Timestamp)? _last;
@@ -99,7 +99,7 @@ internal sealed partial class ClockWatch : ILifecycleParticipant<ISiloLifecycle>
         }
 
         _last = (now, timestamp);
-        if (_schedule.Value?.Rewind() is { } lead)
+        if (_schedule.Value.Rewind() is { } lead)
         {
             LogRewound(ClockHealth.Text(lead));
         }

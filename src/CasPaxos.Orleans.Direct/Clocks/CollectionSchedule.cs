@@ -16,14 +16,9 @@ namespace CasPaxos.Orleans.Direct.Clocks;
 /// </remarks>
 internal sealed class CollectionSchedule(object collector, FieldInfo position, TimeProvider time, long quantum)
 {
-    /// <summary>Returns null if Orleans lacks the private names. <see cref="OrleansCheck"/> then warns.</summary>
-    public static CollectionSchedule? Of(IServiceProvider services)
+    /// <summary><see cref="OrleansCheck"/> has found the private names before.</summary>
+    public static CollectionSchedule Of(IServiceProvider services)
     {
-        if (!OrleansHooks.Fits(services.GetService<LoadedOrleans>() ?? new(), OrleansInternals.Collector.TypeName))
-        {
-            return null;
-        }
-
         var type = typeof(ISiloLifecycle).Assembly.GetType(OrleansInternals.Collector.TypeName, throwOnError: true)!;
         return new(
             services.GetRequiredService(type),

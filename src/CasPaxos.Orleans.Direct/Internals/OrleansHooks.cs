@@ -11,8 +11,7 @@ internal static class OrleansHooks
     private const BindingFlags Hidden = BindingFlags.NonPublic | BindingFlags.Instance;
 
     /// <summary>Whoever uses one of these types asks <see cref="Fits"/> first, or copes with its absence.</summary>
-    private static readonly string[] OptionalTypes =
-        [Calls.Directory, Calls.Locator, Calls.Client, Collector.TypeName, JobManager];
+    private static readonly string[] OptionalTypes = [Calls.Directory, Calls.Locator, Calls.Client, JobManager];
 
     private const string JobManager = "Orleans.DurableJobs.LocalDurableJobManager";
 
