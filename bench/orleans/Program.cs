@@ -82,6 +82,7 @@ AddReport(peers, (parsed, report) => PeersBench.RunAsync(
 
 root.Add(JournalsBench.Create(json));
 root.Add(GrainsCommand.Create(json));
+root.Add(CloudDiskBench.CreateCommand());
 
 AddReport(
     new Command("contention", "Measures 256 concurrent increments of one register, on three silos.")

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Disks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Npgsql;
@@ -12,6 +13,7 @@ namespace CasPaxos.Bench;
 internal sealed class Application(GrainSystem system) : IAsyncDisposable
 {
     private const int Silos = 3;
+    private const int FillChunk = 200;
 
     /// <summary>PostgreSQL's own defaults, in place of the smaller ones for tests.</summary>
     private static readonly Dictionary<string, string> PostgresDefaults = new()
@@ -28,6 +30,12 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     private LoggedProcess? _redis;
     private IHost? _client;
     private string _server = "";
+    private string[] _nodes = [];
+
+    /// <summary>True to give each node, or the one PostgreSQL server, a modelled disk.</summary>
+    public bool HasCloudDisks { get; init; }
+
+    public List<CloudDisk> Disks { get; } = [];
 
     public GrainSystem System => system;
 
@@ -84,7 +92,12 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     public async Task StartAsync()
     {
         var (ports, gateways) = (NewPorts(), NewPorts());
-        string[] nodes = [.. NewPorts().Select(port => $"http://127.0.0.1:{port}")];
+        var nodes = _nodes = [.. NewPorts().Select(port => $"http://127.0.0.1:{port}")];
+        while (HasCloudDisks && Disks.Count < (HasNodes ? Silos : 1))
+        {
+            Disks.Add(await CloudDisk.CreateAsync());
+        }
+
         _server = await StartServerAsync();
         for (var i = 0; i < Silos; i++)
         {
@@ -94,7 +107,8 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
                 [
                     "dotnet", "exec", typeof(Application).Assembly.Location, ApplicationSilo.Command, $"{system}",
                     $"{ports[i]}", $"{gateways[i]}", $"{ports[0]}", .. place,
-                ]));
+                ],
+                HasNodes && HasCloudDisks ? Disks[i].EnvironmentFor(place[0]) : null));
             _silos[i].Start();
         }
 
@@ -108,6 +122,17 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
             "default", [.. gateways.Select(port => new IPEndPoint(IPAddress.Loopback, port))]);
         Grains = _client.Services.GetRequiredService<IGrainFactory>();
     }
+
+    /// <summary>Stores the first states of the grains with these numbers, about in this order.</summary>
+    public Task FillAsync(IEnumerable<int> numbers) => Parallel.ForEachAsync(
+        numbers.Select(static number => Workload.StoredKey(number)).Chunk(FillChunk),
+        new ParallelOptions { MaxDegreeOfParallelism = 6 },
+        async (keys, _) => await Grains.GetGrain<IPlainGrain>(keys[0]).FillAsync(keys, Workload.StoredBytes));
+
+    /// <summary>Makes a backup of the nodes or of the one PostgreSQL server, at full speed.</summary>
+    public Task BackUpAsync() => HasNodes
+        ? BackupBench.BackUpAsync(_nodes, "--rate", "10000000")
+        : _postgres!.DumpAsync(new NpgsqlConnectionStringBuilder(_server).Database!);
 
     public void CopyLogs(DirectoryInfo folder)
     {
@@ -129,6 +154,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
         await (_postgres?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_replicated?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();
+        Disks.ForEach(static disk => disk.Dispose());
     }
 
     private static int[] NewPorts() => [.. Enumerable.Range(0, Silos).Select(_ => FreePorts.Next())];
@@ -144,7 +170,12 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
         switch (system)
         {
             case GrainSystem.AdoNet:
-                _postgres = await PostgresServer.StartAsync(new PostgresServerOptions { Settings = PostgresDefaults });
+                _postgres = await PostgresServer.StartAsync(new PostgresServerOptions
+                {
+                    // Larger buffers than a node's would hold all the data that the model keeps out of the cache.
+                    Settings = HasCloudDisks ? new(PostgresDefaults) { ["shared_buffers"] = "16MB" } : PostgresDefaults,
+                    Disk = Disks.SingleOrDefault(),
+                });
                 return await GrainSilo.CreateTablesAsync(_postgres.ConnectionString());
             case GrainSystem.AdoNet3:
                 _replicated = await ReplicatedServer.StartAsync(PostgresDefaults);

@@ -14,7 +14,6 @@ internal sealed class GrainsBench(JsonLines json)
 
     private const int Customers = 4000;
     private const int Turns = 4;
-    private const int FillChunk = 200;
 
     /// <summary>Lets a system finish its background work before the turn of the next one.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(200);
@@ -132,12 +131,8 @@ internal sealed class GrainsBench(JsonLines json)
         return await application.MeasureStoredBytesAsync() / 1e6;
     }
 
-    private Task FillAsync(Application application) => Parallel.ForEachAsync(
-        Enumerable.Range(0, Workloads is [Burst or Size or LargeNeighbour.Name] ? 0 : Stored)
-            .Select(i => Workload.StoredKey(i)).Chunk(FillChunk),
-        new ParallelOptions { MaxDegreeOfParallelism = 6 },
-        async (keys, _) =>
-            await application.Grains.GetGrain<IPlainGrain>(keys[0]).FillAsync(keys, Workload.StoredBytes));
+    private Task FillAsync(Application application) =>
+        application.FillAsync(Enumerable.Range(0, Workloads is [Burst or Size or LargeNeighbour.Name] ? 0 : Stored));
 
     private async Task MeasureAsync(Workload workload)
     {

@@ -53,7 +53,7 @@ internal sealed record Workload(
             .WriteAsync(bytes, leaves: false),
         ActiveGrains);
 
-    private static async Task WakeAsync(Application application, string key)
+    public static async Task WakeAsync(Application application, string key)
     {
         var bytes = await application.Grains.GetGrain<IDocumentGrain>(key).ReadAndLeaveAsync();
         if (bytes != StoredBytes && application.System is not (GrainSystem.None or GrainSystem.Json))

@@ -110,8 +110,13 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
             await StopAsync();
         }
 
-        _postmaster = Process.Start(Processes.AsPostgresInto(
-            _folder.Log, "postgres", "-D", _folder.Data, "-p", $"{Port}"))!;
+        var start = Processes.AsPostgresInto(_folder.Log, "postgres", "-D", _folder.Data, "-p", $"{Port}");
+        foreach (var (name, value) in _options.Disk?.EnvironmentFor(_folder.Data) ?? [])
+        {
+            start.Environment[name] = value;
+        }
+
+        _postmaster = Process.Start(start)!;
         await WaitUntilReadyAsync();
     }
 
@@ -149,6 +154,15 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
         start.Environment["PGPASSWORD"] = Password;
         await Processes.RunAsync(start);
         return folder;
+    }
+
+    /// <summary>Runs pg_dump. Its file is removed together with the server.</summary>
+    public Task DumpAsync(string database)
+    {
+        var start = Processes.AsPostgres(
+            "pg_dump", "-h", "127.0.0.1", "-p", $"{Port}", "-U", "postgres", "-f", $"{_folder.Path}/dump", database);
+        start.Environment["PGPASSWORD"] = Password;
+        return Processes.RunAsync(start);
     }
 
     /// <summary>Replaces the data of the server, which must be stopped.</summary>

@@ -18,6 +18,9 @@ public sealed record PostgresServerOptions
     /// </summary>
     public bool InMemory { get; init; }
 
+    /// <summary>The modelled disk that holds the data; null for the machine's own.</summary>
+    public Disks.CloudDisk? Disk { get; init; }
+
     /// <summary>A stopped server whose data the new server copies; null for an empty server.</summary>
     public PostgresServer? CopyOf { get; init; }
 

@@ -35,7 +35,9 @@ public static class DiskShim
 {
     private const string Compiler = "/usr/bin/gcc";
 
-    private static readonly Lazy<Task<string>> Library = new(CompileAsync);
+    /// <summary>Its folder is removed when the tests end.</summary>
+    private static readonly Lazy<Task<string>> Library =
+        new(static () => CompileAsync("shim.c", new TemporaryFolder("caspaxos-shim-").PathOf("shim.so")));
 
     /// <summary>Why tests with the shim must be skipped; null if they can run.</summary>
     public static string? SkipReason =>
@@ -67,12 +69,12 @@ public static class DiskShim
         return calls;
     }
 
-    private static async Task<string> CompileAsync()
+    /// <summary>Compiles a file of this folder into a library, and returns the library's path.</summary>
+    internal static async Task<string> CompileAsync(string name, string library)
     {
-        var library = new TemporaryFolder("caspaxos-shim-").PathOf("shim.so"); // It is removed when the tests end.
-        var source = Checkout.PathOf("tests", "tools", "CasPaxos.Testing", "Disks", "shim.c");
+        var source = Checkout.PathOf("tests", "tools", "CasPaxos.Testing", "Disks", name);
         await Processes.RunAsync(Processes.Command(
-            Compiler, "-U_FORTIFY_SOURCE", "-shared", "-fPIC", "-o", library, source, "-ldl", "-lpthread"));
+            Compiler, "-O2", "-U_FORTIFY_SOURCE", "-shared", "-fPIC", "-o", library, source, "-ldl", "-lpthread"));
         return library;
     }
 }

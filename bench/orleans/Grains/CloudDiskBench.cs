@@ -1,0 +1,134 @@
+using System.CommandLine;
+using System.Diagnostics;
+
+namespace CasPaxos.Bench;
+
+/// <summary>
+/// Compares nodes with ADO.NET where each node, and PostgreSQL, has a modelled network disk. The systems take turns.
+/// </summary>
+internal sealed class CloudDiskBench(Application[] applications, int stored, TimeSpan turn, int slowness)
+{
+    private const int Turns = 3;
+    private const int Callers = 64;
+    private const int ActiveGrains = 1000;
+    private const int WakesBeside = 300;
+
+    private int _failed;
+
+    public static Command CreateCommand()
+    {
+        var stored = NumberOption.Create("--stored", "Grains with a state of 1 KiB.", standard: 100_000, least: 1000);
+        var seconds = NumberOption.Create("--seconds", $"Length of each of the {Turns} turns.", standard: 8);
+        var slowness = NumberOption.Create(
+            "--slowness", "Makes all disks so many times slower, if the cores would limit the run.", standard: 1);
+        var command = new Command("cloud-disk", "Compares nodes with ADO.NET on a model of a network disk. Needs gcc.")
+        {
+            stored, seconds, slowness,
+        };
+        command.SetAction(async parsed =>
+        {
+            if (!FullCompilation.IsOn)
+            {
+                return await FullCompilation.RunAgainAsync();
+            }
+
+            await using var nodes = new Application(GrainSystem.Nodes) { HasCloudDisks = true };
+            await using var adoNet = new Application(GrainSystem.AdoNet) { HasCloudDisks = true };
+            var turn = TimeSpan.FromSeconds(parsed.GetValue(seconds));
+            return await new CloudDiskBench([nodes, adoNet], parsed.GetValue(stored), turn, parsed.GetValue(slowness))
+                .RunAsync();
+        });
+        return command;
+    }
+
+    private static Task WriteActiveAsync(Application application, int number) =>
+        application.Grains.GetGrain<IDocumentGrain>($"w/{number}").WriteAsync(128, leaves: false);
+
+    /// <summary>The operations and bytes of one disk so far.</summary>
+    private static (double Operations, double Bytes) WorkOf(Application application) => (
+        application.Disks.Average(static disk => disk.Work.Operations),
+        application.Disks.Average(static disk => disk.Work.Bytes));
+
+    private static double Median(IEnumerable<double> figures) => figures.Order().ElementAt(Turns / 2);
+
+    private async Task<int> RunAsync()
+    {
+        int[] numbers = [.. Enumerable.Range(0, stored)];
+        Random.Shared.Shuffle(numbers);
+        foreach (var application in applications)
+        {
+            await application.StartAsync();
+            await application.FillAsync(numbers);
+            await Parallel.ForAsync(0, ActiveGrains, async (number, _) => await WriteActiveAsync(application, number));
+            application.Disks.ForEach(disk => disk.TurnOn(cacheBytes: null, slowness));
+        }
+
+        Console.WriteLine("| nodes; ADO.NET | calls a second | ratio | p99, ms | ratio | disk operations | disk kB |");
+        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
+        await MeasureAsync("update, cached", Callers, UpdateAsync);
+        foreach (var application in applications)
+        {
+            var tenth = (long)await application.MeasureStoredBytesAsync() / 10;
+            application.Disks.ForEach(disk => disk.TurnOn(tenth, slowness));
+        }
+
+        await MeasureAsync("update, cold", Callers, UpdateAsync);
+        await MeasureAsync("wake, cold", Callers, WakeAsync);
+        await MeasureAsync(
+            "active grains beside wakes",
+            callers: 4,
+            static application => WriteActiveAsync(application, Random.Shared.Next(ActiveGrains)),
+            WakesBeside / slowness);
+        foreach (var application in applications)
+        {
+            var (clock, before) = (Stopwatch.StartNew(), WorkOf(application));
+            await application.BackUpAsync();
+            Console.WriteLine(
+                $"{application.Name}: a cold backup takes {clock.Elapsed.TotalSeconds:N1} s and " +
+                $"{WorkOf(application).Operations - before.Operations:N0} operations of each disk. A silo has " +
+                $"{application.WorkingSetBytes / 1e6:N0} MB.");
+        }
+
+        Console.WriteLine($"{_failed} calls have failed.");
+        return _failed == 0 ? 0 : 1;
+    }
+
+    private string AnyKey() => Workload.StoredKey(Random.Shared.Next(stored));
+
+    private Task WakeAsync(Application application) => Workload.WakeAsync(application, AnyKey());
+
+    private Task UpdateAsync(Application application) =>
+        application.Grains.GetGrain<IDocumentGrain>(AnyKey()).WriteAsync(Workload.StoredBytes, leaves: true);
+
+    /// <summary>Rates and latencies are medians of the turns. The disks' work includes what follows a turn.</summary>
+    private async Task MeasureAsync(string title, int callers, Func<Application, Task> call, int wakes = 0)
+    {
+        var (before, calls) = (Array.ConvertAll(applications, WorkOf), new long[applications.Length]);
+        List<Measurement>[] turns = [[], []];
+        for (var round = 0; round < Turns * applications.Length; round++)
+        {
+            var i = round % applications.Length;
+            var (measured, beside) = (new Measurement(applications[i].Processes), new Measurement());
+            await Task.WhenAll(
+                beside.RunAtRateAsync(wakes, 1.2 * turn, () => WakeAsync(applications[i])),
+                measured.RunAsync(callers, turn, (_, _) =>
+                {
+                    Interlocked.Increment(ref calls[i]);
+                    return call(applications[i]);
+                }));
+            turns[i].Add(measured);
+            _failed += measured.Errors + measured.Unknown + beside.Errors + beside.Unknown;
+        }
+
+        var rates = Array.ConvertAll(turns, static all => Median(all.Select(static one => one.OpsPerSecond)));
+        var p99 = Array.ConvertAll(turns, static all => Median(all.Select(static one => one.Latency(99) ?? 0)));
+        var operations = applications.Select((one, i) => (WorkOf(one).Operations - before[i].Operations) / calls[i]);
+        var kilobytes = applications.Select((one, i) => (WorkOf(one).Bytes - before[i].Bytes) / 1e3 / calls[i]);
+        Console.WriteLine(
+            $"| {title} | {Both(rates)} | {rates[0] / rates[1]:N2} | {Both(p99)} | {p99[0] / p99[1]:N2} | " +
+            $"{Both(operations)} | {Both(kilobytes)} |");
+
+        static string Both(IEnumerable<double> figures) =>
+            string.Join("; ", figures.Select(static figure => figure < 10 ? $"{figure:N1}" : $"{figure:N0}"));
+    }
+}

@@ -1,0 +1,68 @@
+using System.Runtime.InteropServices;
+
+namespace CasPaxos.Testing.Disks;
+
+/// <summary>The requests that a <see cref="CloudDisk"/> has served. The layout is that of the model.</summary>
+public readonly record struct DiskWork(long Reads, long ReadBytes, long Writes, long WrittenBytes)
+{
+    public long Operations => Reads + Writes;
+
+    public long Bytes => ReadBytes + WrittenBytes;
+}
+
+/// <summary>
+/// One modelled network disk, with 3,000 operations and 125 MB a second, for the processes that a test starts.
+/// <c>cloud-disk.c</c> describes the model. It has no effect until it is turned on.
+/// </summary>
+public sealed class CloudDisk : IDisposable
+{
+    private const int PageBytes = 4096;
+    private const int SettingsBytes = 2 * sizeof(long);
+
+    private readonly TemporaryFolder _folder = new("caspaxos-cloud-disk-");
+
+    private CloudDisk()
+    {
+    }
+
+    public DiskWork Work
+    {
+        get
+        {
+            Span<DiskWork> work = [default];
+            using var state = File.OpenHandle(State, share: FileShare.ReadWrite);
+            RandomAccess.Read(state, MemoryMarshal.AsBytes(work), SettingsBytes);
+            return work[0];
+        }
+    }
+
+    private string State => _folder.PathOf("state");
+
+    private string Library => _folder.PathOf("cloud-disk.so");
+
+    public static async Task<CloudDisk> CreateAsync()
+    {
+        var disk = new CloudDisk();
+        await DiskShim.CompileAsync("cloud-disk.c", disk.Library);
+        await File.WriteAllBytesAsync(disk.State, []);
+
+        // PostgreSQL runs as another user.
+        await Processes.RunAsync(Processes.Command("chmod", "-R", "a+rX", disk._folder.PathOf()));
+        await Processes.RunAsync(Processes.Command("chmod", "a+w", disk.State));
+        return disk;
+    }
+
+    /// <summary>Returns the environment variables of a process that has a folder on this disk.</summary>
+    public Dictionary<string, string> EnvironmentFor(string folder) =>
+        new() { ["LD_PRELOAD"] = Library, ["CLOUD_DISK"] = State, ["CLOUD_DISK_ROOT"] = folder };
+
+    /// <param name="cacheBytes">The size of the page cache, which begins empty; null if all data is cached.</param>
+    /// <param name="slowness">Multiplies all times, so that the disk limits a run on a small machine.</param>
+    public void TurnOn(long? cacheBytes, int slowness = 1)
+    {
+        using var state = File.OpenHandle(State, access: FileAccess.Write, share: FileShare.ReadWrite);
+        RandomAccess.Write(state, MemoryMarshal.AsBytes([slowness, cacheBytes / PageBytes ?? -1]), fileOffset: 0);
+    }
+
+    public void Dispose() => _folder.Dispose();
+}
