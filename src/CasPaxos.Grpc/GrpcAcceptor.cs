@@ -75,6 +75,7 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
             return new ScanPage(WireRows.Join(parts), parts[^1].Rows?.Complete ?? false)
             {
                 Floors = new Floors(parts[0].Rows?.Floor.ToBallot() ?? default, parts[0].Rows?.VersionFloor ?? 0),
+                IsSparse = parts[^1].Rows?.Sparse ?? false,
             };
         }
         catch (MalformedException wrong)

@@ -19,6 +19,7 @@ internal sealed class FoundPage
     {
         (Configuration, Answered, Asked) = (configuration, answered, configuration.All);
         HasErased = pages.Values.Any(static page => !page.Floors.Ballot.IsZero);
+        Sparse = SlotSet.Of(pages.Where(static page => page.Value.IsSparse).Select(static page => page.Key));
 
         // If a page is not the last one, its slot has not reported what it holds after the end of the page.
         foreach (var (_, page) in pages)
@@ -51,6 +52,9 @@ internal sealed class FoundPage
 
     /// <summary>The slots that answered.</summary>
     public SlotSet Answered { get; }
+
+    /// <summary>Those of them whose pages may leave rows out.</summary>
+    public SlotSet Sparse { get; }
 
     /// <summary>True if one of them has ever removed a row. Another slot may still have that row.</summary>
     public bool HasErased { get; }

@@ -36,6 +36,9 @@ public sealed record ListQuery(string Prefix)
     /// <summary>True to list the parts of roots, and no other registers.</summary>
     internal bool OfParts { get; init; }
 
+    /// <inheritdoc cref="Acceptors.ScanRequest.MayBeSparse"/>
+    internal bool MayBeSparse { get; init; }
+
     /// <summary>Only the registers of this team; null for all.</summary>
     internal int? Team { get; init; }
 

@@ -31,6 +31,7 @@ internal sealed class ScanScope
     {
         Through = _query.Through,
         WithValues = _query.WithValues,
+        MayBeSparse = _query.MayBeSparse,
     };
 
     public bool AreEnough(SlotSet answered) => _views.All(view => view.IsReadQuorum(answered));

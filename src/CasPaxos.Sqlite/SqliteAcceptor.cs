@@ -107,7 +107,9 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
         ArgumentOutOfRangeException.ThrowIfLessThan(request.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(request.Limit, 10_000);
         return RunAsync(
-            store => store.Serves ? store.ScanAsync(request) : throw new StoreException("it is no member yet."),
+            store => store.Serves
+                ? store.ScanAsync(request, cancellationToken)
+                : throw new StoreException("it is no member yet."),
             cancellationToken);
     }
 
@@ -237,6 +239,11 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
     /// <summary>Answers a batch of reads. Each answer was true at some moment during the call.</summary>
     private static async Task<IReadOnlyList<AcceptorReply>> ReadAsync(Store store, IReadOnlyList<AcceptorCall> batch)
     {
+        if (store.Prefetcher.IsNeeded)
+        {
+            await store.Prefetcher.FetchAsync(store.Recent.FindOthers(batch.Select(static call => call.Key)));
+        }
+
         while (true)
         {
             store.Health.Check();

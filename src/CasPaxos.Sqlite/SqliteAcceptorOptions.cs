@@ -81,6 +81,9 @@ public sealed record SqliteAcceptorOptions
     /// <summary>True to write all promises into rows, like those far ahead of the clock. Only for tests.</summary>
     internal bool WritesPromises { get; init; }
 
+    /// <summary>Whether reads count as slow; null to measure it. Other values are only for tests.</summary>
+    internal bool? IsCold { get; init; }
+
     /// <summary>A layer between the store and the operating system. Only for tests.</summary>
     internal FileLayer? Files { get; init; }
 

@@ -72,7 +72,7 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
 
     private static Reply ToReply(ScanPage page, Rows part, bool hasMore = false)
     {
-        part.Complete = page.Complete;
+        (part.Complete, part.Sparse) = (page.Complete, page.IsSparse);
         (part.Floor, part.VersionFloor) = (page.Floors.Ballot.ToWire(), page.Floors.Version);
         return new Reply { Rows = part, More = hasMore };
     }

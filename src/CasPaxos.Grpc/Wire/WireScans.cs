@@ -16,6 +16,7 @@ internal static class WireScans
             Prefix = ByteString.CopyFromUtf8(request.Prefix),
             Limit = request.Limit,
             WithValues = request.WithValues,
+            MayBeSparse = request.MayBeSparse,
             InPieces = true,
         };
         scan.After = request.After?.ToWire() ?? scan.After;
@@ -38,6 +39,7 @@ internal static class WireScans
         {
             Through = scan.Through.IsEmpty ? null : scan.Through.ToKey(),
             WithValues = scan.WithValues,
+            MayBeSparse = scan.MayBeSparse,
         };
     }
 

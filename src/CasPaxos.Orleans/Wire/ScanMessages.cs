@@ -12,7 +12,8 @@ internal sealed record ScanRequestMessage(
     [property: Id(3)] string? After,
     [property: Id(4)] int Limit,
     [property: Id(5)] string? Through,
-    [property: Id(6)] bool WithValues)
+    [property: Id(6)] bool WithValues,
+    [property: Id(7)] bool MayBeSparse = false)
 {
     public static ScanRequestMessage From(Guid incarnation, ScanRequest request) => new(
         incarnation,
@@ -21,12 +22,14 @@ internal sealed record ScanRequestMessage(
         request.After?.Text,
         request.Limit,
         request.Through?.Text,
-        request.WithValues);
+        request.WithValues,
+        request.MayBeSparse);
 
     public ScanRequest ToRequest() => new(Epoch, Prefix, After is null ? null : new RegisterKey(After), Limit)
     {
         Through = Through is null ? null : new RegisterKey(Through),
         WithValues = WithValues,
+        MayBeSparse = MayBeSparse,
     };
 }
 
@@ -37,7 +40,8 @@ internal sealed record ScanPageMessage(
     [property: Id(1)] bool Complete,
     [property: Id(2)] string? Problem,
     [property: Id(3)] BallotMessage Floor = default,
-    [property: Id(4)] long VersionFloor = 0)
+    [property: Id(4)] long VersionFloor = 0,
+    [property: Id(5)] bool IsSparse = false)
 {
     public static ScanPageMessage From(ScanPage page) => new(
         [.. page.Rows.Select(row => new ScannedRowMessage(
@@ -48,7 +52,8 @@ internal sealed record ScanPageMessage(
         page.Complete,
         Problem: null,
         BallotMessage.From(page.Floors.Ballot),
-        page.Floors.Version);
+        page.Floors.Version,
+        page.IsSparse);
 
     public ScanPage ToPage() => new(
         [.. Rows.Select(row => new ScannedRow(
@@ -56,6 +61,7 @@ internal sealed record ScanPageMessage(
         Complete)
     {
         Floors = new Floors(Floor.ToBallot(), VersionFloor),
+        IsSparse = IsSparse,
     };
 }
 

@@ -15,4 +15,7 @@ public sealed record ScanRequest(long Epoch, string Prefix, RegisterKey? After, 
 
     /// <summary>True to get whole values.</summary>
     public bool WithValues { get; init; }
+
+    /// <summary>True if the sender looks only for tombstones and bare promises, so others may be left out.</summary>
+    internal bool MayBeSparse { get; init; }
 }

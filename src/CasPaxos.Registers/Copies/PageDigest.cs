@@ -31,12 +31,13 @@ internal sealed record PageDigest
 
     public RowTally Tally { get; init; }
 
-    /// <summary>Reads and checks the rows. Where they end depends only on their contents.</summary>
+    /// <summary>Reads and checks the rows. Where they end depends only on their contents, unless it is late.</summary>
     /// <param name="request">The rows.</param>
     /// <param name="scan">Reads a page of the store.</param>
     /// <param name="counterLimit">See <see cref="Ballot.CounterLimit"/>.</param>
+    /// <param name="isLate">Ends the digest early. It then differs from the others, and the rows are compared.</param>
     public static async Task<PageDigest> OfAsync(
-        ScanRequest request, Func<ScanRequest, Task<ScanPage>> scan, long counterLimit)
+        ScanRequest request, Func<ScanRequest, Task<ScanPage>> scan, long counterLimit, Func<bool> isLate)
     {
         var hashed = new ArrayBufferWriter<byte>();
         var (count, bytes, isPlain, tally, last) = (0, 0L, true, default(RowTally), request.After);
@@ -59,7 +60,7 @@ internal sealed record PageDigest
 
             count += taken;
             var isLast = page.Complete && taken == page.Rows.Count;
-            if (isLast || count == request.Limit || bytes >= BytesMax)
+            if (isLast || count == request.Limit || bytes >= BytesMax || isLate())
             {
                 var hash = Convert.ToHexString(SHA256.HashData(hashed.WrittenSpan));
                 var next = isLast ? null : last;

@@ -65,7 +65,8 @@ internal sealed class Sweeper(RegisterClient client)
         {
             try
             {
-                counts = await SweepAsync(team, prefix, tombstoneAge, users, counts, cancellationToken);
+                counts = await SweepAsync(
+                    team, prefix, tombstoneAge, users, yieldFor > TimeSpan.Zero, counts, cancellationToken);
             }
             catch (AcceptorUnavailableException outage)
             {
@@ -91,8 +92,8 @@ internal sealed class Sweeper(RegisterClient client)
     }
 
     private async Task<ErasureCounts> SweepAsync(
-        Configuration team, string prefix, TimeSpan tombstoneAge, UsersFirst users, ErasureCounts counts,
-        CancellationToken cancellationToken)
+        Configuration team, string prefix, TimeSpan tombstoneAge, UsersFirst users, bool isRegular,
+        ErasureCounts counts, CancellationToken cancellationToken)
     {
         var last = _last.GetValueOrDefault(team.Holder.Team);
         var sweep = new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow()));
@@ -100,7 +101,7 @@ internal sealed class Sweeper(RegisterClient client)
         var tombstones = BeginTombstones(last, tombstoneAge);
         var awaited = client.Configuration.All;
         var erasing = new ErasingPace(HealthOf(team), maySweep: last?.WasDenied != true);
-        var query = new ListQuery(prefix) { Team = team.Holder.Team };
+        var query = new ListQuery(prefix) { Team = team.Holder.Team, MayBeSparse = isRegular };
         do
         {
             var page = await ScanAsync(query, awaited, users, cancellationToken);
@@ -118,8 +119,7 @@ internal sealed class Sweeper(RegisterClient client)
                 }
                 else if (latest.AcceptedBallot.IsZero || Tombstone(latest) is not { } tombstone)
                 {
-                    laggards.Add(
-                        group.Key, intact, page.Answered.Intersect(page.Configuration.For(group.Key).All).Count);
+                    laggards.Add(group.Key, intact, CountAnswers(page, group));
                 }
                 else if (!PartKeys.Contains(group.Key.Text) && !tombstones.IsOld(group.Key, tombstone))
                 {
@@ -147,6 +147,11 @@ internal sealed class Sweeper(RegisterClient client)
             sweep, laggards, tombstones.End(), tombstones.Backlog, client.Time.GetTimestamp(), counts.Denied != null);
         return counts;
     }
+
+    /// <summary>A sparse page answers only for the rows that it has (rule D4).</summary>
+    private static int CountAnswers(FoundPage page, IGrouping<RegisterKey, FoundRow> rows) =>
+        page.Answered.Except(page.Sparse).Intersect(page.Configuration.For(rows.Key).All).Count
+        + rows.Count(found => page.Sparse.Contains(found.Slot));
 
     /// <summary>A sweep lists all rows, which costs more than its erasures where little is deleted.</summary>
     private Task<FoundPage> ScanAsync(ListQuery query, SlotSet awaited, UsersFirst users, CancellationToken stop)

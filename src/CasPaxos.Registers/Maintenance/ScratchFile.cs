@@ -13,12 +13,7 @@ internal static class ScratchFile
     {
         try
         {
-            var path = Path.GetTempFileName(); // Only its owner can read it.
-
-            // Without a buffer, a full disk does not fail again when the file is closed.
-            var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0);
-            File.Delete(path);
-            return file;
+            return OpenAndDelete(Path.GetTempFileName()); // Only its owner can read it.
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -26,6 +21,14 @@ internal static class ScratchFile
                 $"No file can be made in {Path.GetTempPath()}: {failure.Message} Set {Variable} to another folder.",
                 failure);
         }
+    }
+
+    /// <summary>Makes the file on the disk of another file instead.</summary>
+    public static FileStream CreateBeside(string other)
+    {
+        var path = $"{other}.scratch-{Guid.NewGuid():N}";
+        PrivateFile.Create(path);
+        return OpenAndDelete(path);
     }
 
     /// <summary>Returns a filled file, at its beginning.</summary>
@@ -43,5 +46,13 @@ internal static class ScratchFile
             await file.DisposeAsync();
             throw;
         }
+    }
+
+    private static FileStream OpenAndDelete(string path)
+    {
+        // Without a buffer, a full disk does not fail again when the file is closed.
+        var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0);
+        File.Delete(path);
+        return file;
     }
 }

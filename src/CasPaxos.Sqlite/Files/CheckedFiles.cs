@@ -44,6 +44,10 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     public string? FailedSync =>
         _failedSync ?? (Failure is { } thrown ? $"an operation on its files failed with {thrown}" : null);
 
+    public ReadLatency Latency { get; } = new();
+
+    public CheckpointPace Pace { get; } = new();
+
     /// <summary>The size of the log that is in use, in bytes.</summary>
     public long LogBytes => Volatile.Read(ref _logEnd);
 
@@ -90,10 +94,19 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         }
     }
 
+    /// <summary>Syncs what the background checkpoint has written. A failure ends the use of the store.</summary>
+    /// <returns>SQLite's result code.</returns>
+    public int SyncPaced(FileBelow file) => Pace.HasUnsynced ? Sync(file, FullSync) : Ok;
+
     /// <inheritdoc/>
     protected override int Read(FileBelow file, Span<byte> buffer, long offset)
     {
+        var began = Stopwatch.GetTimestamp();
         var code = file.Read(buffer, offset);
+        if (file.Kind == FileKind.Main)
+        {
+            Latency.Add(offset, Stopwatch.GetElapsedTime(began));
+        }
 
         // If the file ends within a page, SQLite fills the rest with zeros and goes on. So this page is checked too.
         var isCut = code == ShortRead && file.Kind == FileKind.Main;
@@ -137,7 +150,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             Logged(bytes, offset);
         }
 
-        return code;
+        return code == Ok && file.Id == Pace.File && Pace.Add() ? SyncPaced(file) : code;
     }
 
     /// <inheritdoc/>
@@ -186,6 +199,11 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             Volatile.Write(ref _syncedAt, Stopwatch.GetTimestamp());
             StoreTelemetry.Synced(took);
             return Note();
+        }
+
+        if (file.Id == Pace.File)
+        {
+            Pace.Synced(took);
         }
 
         return Ok;

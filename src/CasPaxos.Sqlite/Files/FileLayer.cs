@@ -27,6 +27,9 @@ internal abstract unsafe class FileLayer : IDisposable
     public const int Ok = 0;
     public const int IoError = 10;
 
+    /// <summary>The flag SQLITE_SYNC_FULL.</summary>
+    public const int FullSync = 3;
+
     private const int OpenMain = 0x100;
     private const int OpenLog = 0x80000;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Acceptors;
 using CasPaxos.Copies;
 using CasPaxos.Records;
@@ -31,6 +32,11 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
     public static async Task<IReadOnlyList<CopiedRow>> ReadRowsAsync(
         Store store, long? epoch, IReadOnlyList<RegisterKey> keys, bool withValues)
     {
+        if (store.Prefetcher.IsNeeded)
+        {
+            await store.Prefetcher.FetchForScanAsync(store.Recent.FindOthers(keys), store.Scanner.PageTime / 2);
+        }
+
         while (true)
         {
             var read = new AcceptorRequest.Read(epoch ?? store.Recent.State.Epoch);
@@ -38,10 +44,11 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
             CheckEpoch(recent.State, epoch ?? recent.State.Epoch);
             if (keys.All(recent.Rows.ContainsKey))
             {
-                return Read(recent, table: null, keys, withValues);
+                return Read(recent, table: null, keys, withValues, static () => false);
             }
 
-            var rows = await store.ScanAsync(session => Read(recent, session.Registers, keys, withValues));
+            var rows = await store.ScanAsync(
+                session => Read(recent, session.Registers, keys, withValues, store.Scanner.LimitDiskWait()));
             if (store.Recent.IsCurrent(recent))
             {
                 return rows;
@@ -50,10 +57,20 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
     }
 
     public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
-        RunAsync(store => store.ScanAsync(request), cancellationToken);
+        RunAsync(store => store.ScanAsync(request, cancellationToken), cancellationToken);
 
     public Task<PageDigest> DigestAsync(ScanRequest request, CancellationToken cancellationToken) => RunAsync(
-        store => PageDigest.OfAsync(request, store.ScanAsync, Ballot.CounterLimit(TimeProvider.System.GetUtcNow())),
+        store =>
+        {
+            var began = Stopwatch.GetTimestamp();
+            return PageDigest.OfAsync(
+                request,
+                page => store.Scanner.ScanAsync(page, Left(), cancellationToken),
+                Ballot.CounterLimit(TimeProvider.System.GetUtcNow()),
+                isLate: () => store.Prefetcher.IsNeeded && Left() <= TimeSpan.Zero);
+
+            TimeSpan Left() => store.Scanner.PageTime - Stopwatch.GetElapsedTime(began);
+        },
         cancellationToken);
 
     public Task<RowCount> CountAsync(ScanRequest request, CancellationToken cancellationToken) =>
@@ -112,10 +129,10 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
 
     /// <summary>Counts whole values even if it returns heads, because SQLite reads all of each.</summary>
     private static List<CopiedRow> Read(
-        RecentView recent, RegisterTable? table, IReadOnlyList<RegisterKey> keys, bool withValues)
+        RecentView recent, RegisterTable? table, IReadOnlyList<RegisterKey> keys, bool withValues, Func<bool> mustEnd)
     {
         var (rows, bytes) = (new List<CopiedRow>(keys.Count), 0L);
-        while (rows.Count < keys.Count && bytes < ScanRequest.ValueBytesMax)
+        while (rows.Count < keys.Count && bytes < ScanRequest.ValueBytesMax && !mustEnd())
         {
             var key = keys[rows.Count];
             var row = recent.Rows.TryGetValue(key, out var found) ? found : table!.Read(key);
@@ -144,7 +161,10 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
         {
             Bytes = rows.Sum(static row => (long)row.Value.Length);
             _install = transaction => rows.Count(row => transaction.Install(epoch, ticket, row));
+            Keys = rows.Select(static row => row.Key);
         }
+
+        public override IEnumerable<RegisterKey> Keys { get; }
 
         protected override int Work(StoreTransaction transaction) => _install(transaction);
     }

@@ -11,8 +11,6 @@ namespace CasPaxos.Sqlite.Purging;
 /// </summary>
 internal sealed class RestingFiles
 {
-    private const int FullSync = 3; // SQLITE_SYNC_FULL
-
     /// <summary>SQLite's own layer takes less than 128 KiB in one write.</summary>
     private const int FramesAtOnce = 31;
 
@@ -64,7 +62,7 @@ internal sealed class RestingFiles
                 Check(_files.Overwrite(_main, bytes, LogFormat.OffsetOfPage(number)));
             }
 
-            Check(_main.Sync(FullSync));
+            Check(_main.Sync(FileLayer.FullSync));
         }
         catch (StoreException failure)
         {
@@ -150,7 +148,7 @@ internal sealed class RestingFiles
 
     private void SyncLog()
     {
-        if (_log.Sync(FullSync) is not raw.SQLITE_OK and var code)
+        if (_log.Sync(FileLayer.FullSync) is not raw.SQLITE_OK and var code)
         {
             _store.Health.End("a sync of its log to the disk failed");
             Check(code);

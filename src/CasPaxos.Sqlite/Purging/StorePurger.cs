@@ -93,6 +93,7 @@ internal sealed class StorePurger(Store store, CheckedFiles files, StoreLog log,
     {
         var saved = SavedRows.ListFiles(store.Path);
         await MoveRecentAsync();
+        await store.Spooler.DropAsync(); // A later one reads a table that no longer has the deleted rows.
         var salts = await ScrubPagesAsync();
         _progress = "overwrites its log";
         for (long? next = 0; next is { } from;)

@@ -70,6 +70,18 @@ internal sealed class PageRow
         int ShortAt(int offset) => BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(offset));
     }
 
+    /// <summary>Adds the ids of the rows in a page, if it is a leaf of a table. Any other bytes add any ids.</summary>
+    public static void FindIds(ReadOnlySpan<byte> page, List<long> ids)
+    {
+        var count = page[0] == TableLeaf ? BinaryPrimitives.ReadUInt16BigEndian(page[3..]) : 0;
+        for (var at = 8; at < Math.Min(8 + (2 * count), Usable); at += 2)
+        {
+            var cell = page[Math.Min(Usable, (int)BinaryPrimitives.ReadUInt16BigEndian(page[at..]))..];
+            _ = TakeNumber(ref cell); // The size of the row.
+            ids.Add(TakeNumber(ref cell));
+        }
+    }
+
     /// <summary>Reads a column with bytes.</summary>
     public ReadOnlyMemory<byte> Bytes(int column)
     {

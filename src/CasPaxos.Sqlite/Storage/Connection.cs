@@ -56,6 +56,9 @@ internal sealed class Connection : IDisposable
     /// <summary>How many frames the log had at the last <see cref="Checkpoint"/>.</summary>
     public int LogFrames { get; private set; }
 
+    /// <summary>How many of them it could not move, because a reader needed the database without them.</summary>
+    public int UnmovedFrames { get; private set; }
+
     /// <summary>Opens an existing file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="files">The layer that checks the pages that SQLite reads.</param>
@@ -105,7 +108,7 @@ internal sealed class Connection : IDisposable
     public bool Checkpoint(Checkpoint kind)
     {
         Check(raw.sqlite3_wal_checkpoint_v2(_handle, "main", (int)kind, out var frames, out var moved));
-        LogFrames = frames;
+        (LogFrames, UnmovedFrames) = (frames, frames - moved);
         return moved == frames;
     }
 

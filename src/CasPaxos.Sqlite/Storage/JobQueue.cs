@@ -11,26 +11,43 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
     /// <summary>Groups with more requests than this show that many callers are at work.</summary>
     private const int BusyRequests = 2;
 
-    private readonly Queue<StoreJob> _waiting = new(); // Also the lock for this queue, _bytes and _ended.
+    private readonly List<StoreJob> _waiting = []; // Also the lock for this list, _bytes, _hasNews and _ended.
     private readonly HashSet<RegisterKey> _passed = [];
     private long _bytes;
+    private bool _hasNews; // True if a job may be ready.
     private bool _ended;
     private double _requests; // In the latest groups, on average.
 
     /// <summary>Adds a job, or lets it fail.</summary>
-    public void Add(StoreJob job)
+    /// <returns>False if it has failed.</returns>
+    public bool Add(StoreJob job)
     {
         lock (_waiting)
         {
             if (FindRefusal(job) is { } refusal)
             {
                 job.Fail(new StoreException(refusal));
-                return;
+                return false;
             }
 
-            _waiting.Enqueue(job);
+            _waiting.Add(job);
             _bytes += job.Bytes;
-            Monitor.Pulse(_waiting);
+            if (!job.IsHeld)
+            {
+                Wake();
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Lets the writer take a job that was held.</summary>
+    public void Release(StoreJob job)
+    {
+        lock (_waiting)
+        {
+            job.IsHeld = false;
+            Wake();
         }
     }
 
@@ -48,11 +65,34 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
     /// <returns>False after the last job.</returns>
     public bool Take(List<StoreJob> group)
     {
+        while (group.Count == 0)
+        {
+            if (!WaitForNews())
+            {
+                return false;
+            }
+
+            TakeReady(group);
+        }
+
+        _requests += (group.Sum(static job => job.Batch.Count) - _requests) / 10;
+        PutPromisesFirst(group);
+        return true;
+    }
+
+    private void Wake()
+    {
+        _hasNews = true;
+        Monitor.Pulse(_waiting);
+    }
+
+    private bool WaitForNews()
+    {
         lock (_waiting)
         {
-            while (_waiting.Count == 0)
+            while (!_hasNews)
             {
-                if (_ended)
+                if (_ended && _waiting.Count == 0)
                 {
                     return false;
                 }
@@ -69,21 +109,35 @@ internal sealed class JobQueue(int waitingMax, StoreMemory memory)
             Thread.Yield();
         }
 
+        return true;
+    }
+
+    /// <summary>A job passes those that are held, unless they have a key in common (rule D1).</summary>
+    private void TakeReady(List<StoreJob> group)
+    {
         lock (_waiting)
         {
-            var bytes = 0L;
-            while (group.Count < GroupMax && bytes < memory.Group && _waiting.TryDequeue(out var job))
+            var (bytes, seen, kept) = (0L, 0, 0);
+            while (group.Count < GroupMax && bytes < memory.Group && seen < _waiting.Count)
             {
-                group.Add(job);
-                bytes += job.Bytes;
+                var job = _waiting[seen++];
+                if (job.IsHeld || (kept > 0 && _passed.Overlaps(job.Keys)))
+                {
+                    _passed.UnionWith(job.Keys);
+                    _waiting[kept++] = job;
+                }
+                else
+                {
+                    group.Add(job);
+                    bytes += job.Bytes;
+                }
             }
 
-            _bytes -= bytes;
+            (_hasNews, _bytes) = (seen < _waiting.Count, _bytes - bytes);
+            _waiting.RemoveRange(kept, seen - kept);
         }
 
-        _requests += (group.Sum(static job => job.Batch.Count) - _requests) / 10;
-        PutPromisesFirst(group);
-        return true;
+        _passed.Clear();
     }
 
     private string? FindRefusal(StoreJob job) =>

@@ -52,6 +52,61 @@ internal sealed class LargeTable(Connection connection)
 
     private long? _scanned;
 
+    private Statement Ids => field ??= connection.Prepare(
+        "SELECT (SELECT min(id) FROM large), (SELECT max(id) FROM large)");
+
+    /// <summary>SQLite knows the length of a value without reading it.</summary>
+    private Statement Lengths => field ??= connection.Prepare(
+        "SELECT key, length(value) FROM large WHERE id >= ?1 ORDER BY id");
+
+    private Statement Short => field ??= connection.Prepare(
+        $"SELECT {RegisterTable.Columns} FROM large WHERE id = ?1 AND length(value) <= ?2");
+
+    /// <summary>Returns the least and the greatest id; 0 for both if the table is empty.</summary>
+    public (long First, long Last) FindIds()
+    {
+        try
+        {
+            return Ids.Step() ? (Ids.Number(0), Ids.Number(1)) : default;
+        }
+        finally
+        {
+            Ids.Reset();
+        }
+    }
+
+    /// <summary>Returns the key and the size of the first row from an id on, unchecked; null for none.</summary>
+    public (RegisterKey Key, int Bytes)? Peek(long id)
+    {
+        try
+        {
+            return Lengths.Bind(1, id).Step() && RegisterKey.TryFromUtf8(Lengths.Bytes(0), out var key)
+                ? (key, Lengths.Bytes(0).Length + (int)Lengths.Number(1))
+                : null;
+        }
+        finally
+        {
+            Lengths.Reset();
+        }
+    }
+
+    /// <summary>Reads a row with its key; null if it is missing, is damaged, or has a longer value.</summary>
+    public (RegisterKey Key, AcceptorRow Row)? TryRead(long id, int valueBytesMax)
+    {
+        try
+        {
+            return Short.Bind(1, id).Bind(2, valueBytesMax).Step()
+                && Short.Bytes(RegisterTable.KeyColumn) is var utf8 && RegisterKey.TryFromUtf8(utf8, out var key)
+                && RegisterTable.IsIntact(Short, utf8, out var promised, out var accepted, out var value)
+                    ? (key, new AcceptorRow(promised, accepted, value.ToArray()))
+                    : null;
+        }
+        finally
+        {
+            Short.Reset();
+        }
+    }
+
     /// <summary>
     /// Returns a statement that stands at a row; null if the row is missing. Rows that were loaded or copied lie in the
     /// order of their keys, and then need no search. Call <see cref="EndScan"/> after the last one.

@@ -24,6 +24,7 @@ internal static class LargeTablePacker
     /// <summary>Estimates the share of rows that follow a gap, from a few places of the table.</summary>
     public static double EstimateGapShare(Connection connection) =>
         FindLastId(connection) is > 0 and var last && Number(connection.Ask("SELECT min(id) FROM large")) is var first
+        && first <= last // The table may change between two statements.
             ? Enumerable.Range(0, Windows)
                 .Average(_ => GapShareOf(ReadWindow(connection, Random.Shared.NextInt64(first - 1, last), last)))
             : 0;

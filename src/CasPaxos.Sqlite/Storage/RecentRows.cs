@@ -89,6 +89,9 @@ internal sealed class RecentRows(StoredIdentity identity, AcceptorState state)
         }
     }
 
+    /// <summary>Returns the keys whose current rows are in the table.</summary>
+    public List<RegisterKey> FindOthers(IEnumerable<RegisterKey> keys) => [.. keys.Where(key => !TryFind(key, out _))];
+
     /// <summary>Adds what a transaction has written, after its commit.</summary>
     public void Add(
         Dictionary<RegisterKey, AcceptorRow?> rows, StoredIdentity identity, AcceptorState state, long ceiling)

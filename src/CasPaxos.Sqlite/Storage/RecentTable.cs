@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Globalization;
 using System.IO.Hashing;
 using CasPaxos.Acceptors;
 using CasPaxos.Copies;
@@ -119,6 +120,11 @@ internal sealed class RecentTable(Connection connection)
 
         return (rows, last);
     }
+
+    /// <summary>Reads all pages of an entry, and returns its size.</summary>
+    public static int Touch(Connection connection, long id) => int.Parse(
+        connection.Ask($"SELECT length(substr(rows, 1)) FROM recent WHERE id = {id}") ?? "0",
+        CultureInfo.InvariantCulture);
 
     /// <summary>Returns true if an entry passes its checksum.</summary>
     public static bool IsIntact(long id, ReadOnlySpan<byte> entry) => entry.Length >= ChecksumBytes

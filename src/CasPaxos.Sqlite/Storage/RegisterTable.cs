@@ -4,6 +4,7 @@ using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Sqlite.Reading;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -33,8 +34,14 @@ internal sealed class RegisterTable(Connection connection)
     public const string Columns =
         "promised_counter, promised_proposer, accepted_counter, accepted_proposer, value, checksum, key";
 
-    private const int ValueColumn = 4;
-    private const int KeyColumn = 6;
+    public const int ValueColumn = 4;
+    public const int KeyColumn = 6;
+
+    /// <summary>
+    /// The key of a large row needs no checksum, and has 1 there if the row is a tombstone. That is only a hint for
+    /// sweeps (rule D4), so earlier releases may ignore it.
+    /// </summary>
+    public const int FlagColumn = 5;
 
     /// <summary>The greatest value in the tree of the keys. Up to this size, a second lookup would cost more.</summary>
     private const int SmallBytesMax = 512;
@@ -52,12 +59,20 @@ internal sealed class RegisterTable(Connection connection)
         """);
 
     private readonly Statement _readId = connection.Prepare(
-        "SELECT value FROM register WHERE key = ?1 AND typeof(value) = 'integer'");
+        "SELECT value, checksum FROM register WHERE key = ?1 AND typeof(value) = 'integer'");
 
     private readonly Statement _writeId = connection.Prepare(
-        $"REPLACE INTO register ({Columns}) VALUES (0, x'', 0, x'', ?1, 0, ?2)");
+        $"REPLACE INTO register ({Columns}) VALUES (0, x'', 0, x'', ?1, ?3, ?2)");
 
     private readonly Statement _delete = connection.Prepare("DELETE FROM register WHERE key = ?1");
+
+    public LargeTable Large => _large;
+
+    /// <summary>Gets each key before its row is written or deleted. Any thread may set it.</summary>
+    public Action<RegisterKey>? Writing { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    private Statement SetFlag => field ??= connection.Prepare(
+        "UPDATE register SET checksum = 1 WHERE key = ?1 AND typeof(value) = 'integer'");
 
     /// <summary>Reads a row.</summary>
     /// <param name="key">The register.</param>
@@ -85,6 +100,7 @@ internal sealed class RegisterTable(Connection connection)
     {
         Span<byte> buffer = stackalloc byte[RegisterKey.BytesMax];
         var utf8 = buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
+        Writing?.Invoke(key);
         if (row is null)
         {
             Delete(utf8);
@@ -92,10 +108,10 @@ internal sealed class RegisterTable(Connection connection)
         else if (row.Value.Length > SmallBytesMax)
         {
             var known = FindId(utf8);
-            var id = _large.Write(known, utf8, row);
-            if (id != known)
+            var (id, flag) = (_large.Write(known?.Id, utf8, row), RecordCodec.IsTombstone(row.Value.Span) ? 1L : 0);
+            if ((id, flag) != known)
             {
-                _writeId.Bind(1, id).Bind(2, utf8).Run();
+                _writeId.Bind(1, id).Bind(2, utf8).Bind(3, flag).Run();
             }
         }
         else
@@ -109,62 +125,37 @@ internal sealed class RegisterTable(Connection connection)
         }
     }
 
-    /// <summary>Reads a page of rows.</summary>
-    /// <exception cref="StoreException">A key is damaged.</exception>
-    public ScanPage Scan(ScanRequest request)
+    /// <summary>Reads the pages of a row, and returns the size of its value.</summary>
+    public int Touch(RegisterKey key)
     {
-        var prefix = Encoding.UTF8.GetBytes(request.Prefix);
-        var through = request.Through?.ToUtf8();
-
-        // The smallest key after another key is that key followed by a zero byte.
-        byte[] from = request.After is { } after ? [.. after.ToUtf8(), 0] : [];
-        _scan.Bind(1, from.AsSpan().SequenceCompareTo(prefix) > 0 ? from : prefix);
-        var rows = new List<ScannedRow>();
-        var bytes = 0L;
         try
         {
-            while (_scan.Step())
-            {
-                var key = _scan.Bytes(KeyColumn);
-                if (!key.StartsWith(prefix) || (through is not null && key.SequenceCompareTo(through) > 0))
-                {
-                    break;
-                }
-
-                // The next page begins after the last key. A key in the wrong place would hide the rows before it.
-                if (!RegisterKey.TryFromUtf8(key, out var register) || (rows.Count > 0 && register <= rows[^1].Key))
-                {
-                    throw new StoreException(
-                        $"the key {Convert.ToHexString(key)} or the one before it is damaged. Replace the slot.");
-                }
-
-                if (rows.Count == request.Limit || bytes >= ScanRequest.ValueBytesMax)
-                {
-                    return new ScanPage(rows, Complete: false);
-                }
-
-                var found = _scan.IsNumber(ValueColumn) ? _large.Seek(_scan.Number(ValueColumn)) : _scan;
-                if (found is null || !IsIntact(found, key, out var promised, out var accepted, out var value))
-                {
-                    rows.Add(ToScanned(register, AcceptorRow.Lost, request));
-                    continue;
-                }
-
-                // Count the whole value even if only its head is returned, because SQLite reads all of it. The limit
-                // keeps the transaction short.
-                bytes += value.Length;
-                value = request.WithValues ? value : value[..Math.Min(value.Length, RecordHead.BytesMax)];
-                rows.Add(new ScannedRow(register, accepted, value.ToArray(), promised));
-            }
+            var found = !_read.Bind(1, key.ToUtf8().AsSpan()).Step() ? null
+                : _read.IsNumber(ValueColumn) ? _large.Seek(_read.Number(ValueColumn))
+                : _read;
+            return found?.Bytes(ValueColumn).Length ?? 0;
         }
         finally
         {
-            _scan.Reset();
             _large.EndScan();
+            _read.Reset();
         }
-
-        return new ScanPage(rows, Complete: true);
     }
+
+    /// <summary>Flags the key of a large row as that of a tombstone. Returns false if it has no such row.</summary>
+    public bool FlagTombstone(RegisterKey key)
+    {
+        SetFlag.Bind(1, key.ToUtf8().AsSpan()).Run();
+        return connection.Changes == 1;
+    }
+
+    /// <inheritdoc cref="TableScan.Read"/>
+    public ScanPage Scan(ScanRequest request, ScanHints? hints = null) =>
+        new TableScan(_scan, _large, request).Read(hints ?? ScanHints.None);
+
+    /// <inheritdoc cref="TableScan.ListLarge"/>
+    public (List<RegisterKey> Keys, int Examined) ListLarge(ScanRequest request, Func<bool> mustEnd) =>
+        new TableScan(_scan, _large, request).ListLarge(mustEnd);
 
     /// <summary>Returns a row as the result of a scan.</summary>
     public static ScannedRow ToScanned(RegisterKey key, AcceptorRow row, ScanRequest request) => new(
@@ -215,7 +206,8 @@ internal sealed class RegisterTable(Connection connection)
         BinaryPrimitives.ReadInt64LittleEndian(bytes),
         new ProposerId(new Guid(bytes[sizeof(long)..BallotBytes], bigEndian: true)));
 
-    private static bool IsIntact(
+    /// <summary>Reads the <see cref="Columns"/> without a copy of the value, and checks them.</summary>
+    public static bool IsIntact(
         Statement row, ReadOnlySpan<byte> key, out Ballot promised, out Ballot accepted, out ReadOnlySpan<byte> value)
     {
         promised = new Ballot(row.Number(0), new ProposerId(row.Id(1)));
@@ -229,12 +221,12 @@ internal sealed class RegisterTable(Connection connection)
             ? _large.Read(statement.Number(ValueColumn), key, valueOnlyOf)
             : ReadRow(statement, key, valueOnlyOf);
 
-    private long? FindId(ReadOnlySpan<byte> key)
+    private (long Id, long Flag)? FindId(ReadOnlySpan<byte> key)
     {
         _readId.Bind(1, key);
         try
         {
-            return _readId.Step() ? _readId.Number(0) : null;
+            return _readId.Step() ? (_readId.Number(0), _readId.Number(1)) : null;
         }
         finally
         {
@@ -244,7 +236,7 @@ internal sealed class RegisterTable(Connection connection)
 
     private void Delete(ReadOnlySpan<byte> key)
     {
-        if (FindId(key) is { } id)
+        if (FindId(key) is var (id, _))
         {
             _large.Delete(id);
         }

@@ -7,6 +7,7 @@ using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Journal;
 using CasPaxos.Sqlite.Purging;
+using CasPaxos.Sqlite.Reading;
 using CasPaxos.Sqlite.Snapshots;
 using SQLitePCL;
 
@@ -19,12 +20,14 @@ namespace CasPaxos.Sqlite.Storage;
 internal sealed class Store : IDisposable
 {
     private const long ReaderCacheBytes = 2 * 1024 * 1024;
+    private const long PrefetchCacheBytes = 64 * 1024;
     private const int ReadersMax = 2;
 
     private readonly StoreLock _lock;
     private readonly CheckedFiles _files;
     private readonly StoreLog _log;
     private readonly StoreWriter _writer;
+    private readonly RegisterTable _written;
     private readonly StoreReaders _readers;
     private readonly StoreReaders _scanners;
 
@@ -36,8 +39,10 @@ internal sealed class Store : IDisposable
         var head = StoreFiles.Check(path, held);
         _files = new CheckedFiles(held, options.Files);
         Health = new StoreHealth(path, _files);
-        StoreSession Open() => new(Connection.Open(path, _files, ReaderCacheBytes));
-        _log = new StoreLog(path, _files, held, options, Open);
+        Prefetcher = new Prefetcher(
+            () => new(Connection.Open(path, _files, PrefetchCacheBytes)),
+            () => options.IsCold ?? _files.Latency.IsCold);
+        _log = new StoreLog(path, _files, held, options, OpenSession, Prefetcher);
         Connection? connection = null;
         try
         {
@@ -54,10 +59,11 @@ internal sealed class Store : IDisposable
             StoreFormat.Migrate(connection);
             var transaction = new StoreTransaction(new StoreSession(connection), identity, options);
             (Recent, Journal, Installs) = (transaction.Recent, transaction.Journal, transaction.Installs);
-            _readers = new StoreReaders(Open, ReadersMax, options.WaitingMax);
-            _scanners = new StoreReaders(Open, most: 1, options.WaitingMax);
+            _written = transaction.Registers;
+            _readers = new StoreReaders(OpenSession, ReadersMax, options.WaitingMax);
+            _scanners = new StoreReaders(OpenSession, most: 1, options.WaitingMax);
             _writer = new StoreWriter(
-                transaction, _files, _log, new JobQueue(options.WaitingMax, options.Memory), Health);
+                transaction, _files, _log, new JobQueue(options.WaitingMax, options.Memory), Health, Prefetcher);
             Heard = new HeardMarks(_writer);
         }
         catch (StoreException failure)
@@ -66,6 +72,7 @@ internal sealed class Store : IDisposable
             _scanners?.Dispose();
             connection?.Dispose();
             _log.Dispose();
+            Prefetcher.Dispose();
             var refusal = Health.Refusal; // If the file is damaged, this gives more details.
             _files.Dispose();
             throw refusal is null
@@ -77,6 +84,8 @@ internal sealed class Store : IDisposable
             epoch => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax)),
             static reason => new StoreException(reason),
             TimeProvider.System);
+        Scanner = new StoreScanner(this, options.AnswerTimeout / 2);
+        Spooler = new Spooler(this, options.Memory.Spool);
         Shrinker = new StoreShrinker(this, _log);
         Shrinker.Start();
         Purger = new StorePurger(this, _files, _log, marginBytes: options.LogBytesMax);
@@ -113,6 +122,12 @@ internal sealed class Store : IDisposable
 
     /// <summary>Writes the marks of other slots.</summary>
     public HeardMarks Heard { get; }
+
+    public Prefetcher Prefetcher { get; }
+
+    public StoreScanner Scanner { get; }
+
+    public Spooler Spooler { get; }
 
     /// <summary>Gives unused room back to the disk.</summary>
     public StoreShrinker Shrinker { get; }
@@ -206,6 +221,9 @@ internal sealed class Store : IDisposable
         DiskSync.Publish(new FileStream(made, FileMode.Open, FileAccess.Write, FileShare.ReadWrite), path);
     }
 
+    /// <summary>Opens a further connection, which must be closed before the store.</summary>
+    public StoreSession OpenSession() => new(Connection.Open(Path, _files, ReaderCacheBytes));
+
     /// <summary>Runs an action in the next transaction; see <see cref="StoreWriter.WriteAsync"/>.</summary>
     public Task<T> WriteAsync<T>(Func<StoreTransaction, T> work) => _writer.WriteAsync(work);
 
@@ -224,8 +242,11 @@ internal sealed class Store : IDisposable
 
     /// <summary>Reads a page of rows. Only one scan runs at a time, so scans never delay other reads.</summary>
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
-    public Task<ScanPage> ScanAsync(ScanRequest request) =>
-        RecentScan.ReadAsync(Recent, request, covered => ScanAsync(session => session.Registers.Scan(covered)));
+    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken stop = default) =>
+        Scanner.ScanAsync(request, time: null, stop);
+
+    /// <summary>Clears the writer's <see cref="RegisterTable.Writing"/>, also if it takes no jobs.</summary>
+    public void StopReportingWrites() => _written.Writing = null;
 
     /// <summary>
     /// Copies the registers into one table of a new file, without the identity. So the copy can never serve. It would
@@ -259,9 +280,11 @@ internal sealed class Store : IDisposable
     {
         Snapshots.Dispose();
         Shrinker.Dispose();
+        Spooler.Dispose();
         _readers.Dispose();
         _scanners.Dispose();
         _writer.Dispose();
+        Prefetcher.Dispose();
         _log.Dispose();
         _files.Dispose();
         _lock.Dispose();

@@ -9,6 +9,12 @@ internal abstract class StoreJob
     /// <summary>The requests that it decides; none for other work.</summary>
     public virtual IReadOnlyList<AcceptorCall> Batch => [];
 
+    /// <summary>The registers whose rows it reads.</summary>
+    public virtual IEnumerable<RegisterKey> Keys => Batch.Select(static call => call.Key);
+
+    /// <summary>True while it must stay in the queue, because its rows are being fetched.</summary>
+    public bool IsHeld { get; set; }
+
     /// <summary>The size of the values that it brings.</summary>
     public long Bytes { get; protected init; }
 

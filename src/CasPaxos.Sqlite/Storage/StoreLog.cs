@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Globalization;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Reading;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -18,15 +20,30 @@ namespace CasPaxos.Sqlite.Storage;
 /// <param name="held">Notes the stamp.</param>
 /// <param name="options">The maximum size of the log, and the size of the reserve.</param>
 /// <param name="open">Opens a connection for the background task.</param>
+/// <param name="prefetcher">Pauses while the writer ends the log.</param>
 internal sealed class StoreLog(
-    string path, CheckedFiles files, StoreLock held, SqliteAcceptorOptions options, Func<StoreSession> open)
+    string path,
+    CheckedFiles files,
+    StoreLock held,
+    SqliteAcceptorOptions options,
+    Func<StoreSession> open,
+    Prefetcher prefetcher)
     : IDisposable
 {
+    private const int RoundsMax = 16;
+    private const int FewFrames = 2 * CheckpointPace.PagesMin;
+
+    /// <summary>After a background round this short, little is left for the writer.</summary>
+    private static readonly TimeSpan ShortRound = TimeSpan.FromMilliseconds(25);
+
+    private static readonly TimeSpan ThrottleMax = TimeSpan.FromMilliseconds(200);
+
     private readonly Lock _moving = new();
     private readonly string _reserve = $"{path}.reserve";
     private StoreSession? _session;
     private int _underWay;
     private volatile bool _isBehindByLittle;
+    private long _bytesBefore; // The size of the log before the latest commit.
     private int _stamp;
     private bool _isStampNoted;
     private bool _disposed;
@@ -61,11 +78,13 @@ internal sealed class StoreLog(
             // start again at the beginning of the log, unless a reader still uses the log.
             _isBehindByLittle = false;
             RaiseStamp(writer);
-            if (Move(writer))
+            if (prefetcher.WhilePaused(() => Move(writer)))
             {
                 NoteStamp();
             }
         }
+
+        _bytesBefore = files.LogBytes;
     }
 
     /// <summary>
@@ -74,9 +93,10 @@ internal sealed class StoreLog(
     /// </summary>
     public void Shorten()
     {
-        if (files.LogBytes >= options.LogBytesMax / 4)
+        if (files.LogBytes >= options.LogBytesMax / 4 && !_isBehindByLittle)
         {
             ShortenNow();
+            Throttle();
         }
     }
 
@@ -108,13 +128,13 @@ internal sealed class StoreLog(
         {
             try
             {
-                connection.Checkpoint(kind);
+                prefetcher.WhilePaused(() => connection.Checkpoint(kind));
             }
             catch (StoreException failure) when (failure.IsFull && File.Exists(_reserve))
             {
                 HasReserve = false;
                 DeleteReserve(failure);
-                connection.Checkpoint(Checkpoint.Truncate);
+                prefetcher.WhilePaused(() => connection.Checkpoint(Checkpoint.Truncate));
             }
             catch (StoreException failure) when (failure.IsBusy)
             {
@@ -214,25 +234,62 @@ internal sealed class StoreLog(
         }
     }
 
+    /// <summary>
+    /// Lets a slow disk catch up when the log is half full. Otherwise all writes would soon stand still for seconds.
+    /// </summary>
+    private void Throttle()
+    {
+        var frames = (files.LogBytes - _bytesBefore) / LogFormat.FrameBytes;
+        var (began, enough) = (Stopwatch.GetTimestamp(), files.Pace.Written + frames);
+        while (files.LogBytes >= options.LogBytesMax / 2 && files.Pace.IsSlow && files.Pace.Written < enough
+            && Volatile.Read(ref _underWay) != 0 && Stopwatch.GetElapsedTime(began) < ThrottleMax)
+        {
+            Thread.Sleep(1);
+        }
+    }
+
+    /// <summary>Each round moves what was committed during the one before (rule D2).</summary>
     private void MoveBeside()
     {
-        lock (_moving)
+        try
         {
-            if (!_disposed)
+            for (var round = 0; round < RoundsMax && MoveRound(); round++)
             {
-                try
-                {
-                    Move((_session ??= open()).Connection);
-                    _isBehindByLittle = true;
-                }
-                catch (Exception)
-                {
-                    // No connection could be opened. The writer empties the log, and reports its own problems.
-                }
+                // The lock is free between two rounds, because the writer may have to empty the log.
             }
+
+            // If a reader has held much back, the next commit begins further rounds.
+            _isBehindByLittle = !(files.Pace.IsSlow && _session?.Connection.UnmovedFrames > FewFrames);
+        }
+        catch (Exception)
+        {
+            // No connection could be opened. The writer empties the log, and reports its own problems.
         }
 
         Volatile.Write(ref _underWay, 0);
+    }
+
+    /// <returns>True if a further round would spare the writer a long wait.</returns>
+    private bool MoveRound()
+    {
+        lock (_moving)
+        {
+            if (_disposed)
+            {
+                return false;
+            }
+
+            var (began, written, bytes) = (Stopwatch.GetTimestamp(), files.Pace.Written, files.LogBytes);
+            var connection = (_session ??= open()).Connection;
+            var main = connection.FileOf(FileKind.Main);
+            files.Pace.File = main.Id;
+            Move(connection);
+
+            // SQLite leaves its sync out if a commit has come in between, and the writer's next one would include it.
+            return files.SyncPaced(main) == FileLayer.Ok && files.Pace.Written > written
+                && files.LogBytes - bytes > FewFrames * LogFormat.FrameBytes
+                && Stopwatch.GetElapsedTime(began) > ShortRound;
+        }
     }
 
     /// <returns>True if the database has all of the log.</returns>

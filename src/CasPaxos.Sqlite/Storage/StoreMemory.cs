@@ -21,6 +21,9 @@ internal readonly record struct StoreMemory(long Total)
     /// <summary>The values of one commit. SQLite keeps their pages in memory until its end.</summary>
     public long Group => Math.Clamp(Total / 128, Mebibyte, 8 * Mebibyte);
 
+    /// <summary>The buffers of a spool, while a long scan reads a slow disk.</summary>
+    public int Spool => (int)Math.Clamp(Total / 64, Mebibyte, 64 * Mebibyte);
+
     /// <summary>The values that wait for the writer.</summary>
     public long Waiting => Math.Clamp(Total / 8, 8 * Mebibyte, 1024 * Mebibyte);
 }

@@ -39,7 +39,8 @@ internal sealed class StoreReaders : IDisposable
         }
     }
 
-    private interface IRead
+    /// <summary>Work for one of the threads. It gets a connection without a transaction.</summary>
+    internal interface IRead
     {
         void Run(StoreSession session);
 
@@ -51,20 +52,29 @@ internal sealed class StoreReaders : IDisposable
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read)
     {
         var waiting = new Read<T>(read);
+        return TryAdd(waiting, times: 1) ? waiting.Task : Task.FromException<T>(new StoreException(_isClosed
+            ? "it was closed."
+            : $"{_waitingMax} reads already wait for its disk, which is the limit."));
+    }
+
+    /// <summary>Queues a read several times. Returns false if too many wait, or if the store was closed.</summary>
+    public bool TryAdd(IRead read, int times)
+    {
         lock (_waiting)
         {
             if (_isClosed || _waiting.Count >= _waitingMax)
             {
-                return Task.FromException<T>(new StoreException(_isClosed
-                    ? "it was closed."
-                    : $"{_waitingMax} reads already wait for its disk, which is the limit."));
+                return false;
             }
 
-            _waiting.Enqueue(waiting);
-            Monitor.Pulse(_waiting);
-        }
+            for (var i = 0; i < times; i++)
+            {
+                _waiting.Enqueue(read);
+                Monitor.Pulse(_waiting);
+            }
 
-        return waiting.Task;
+            return true;
+        }
     }
 
     /// <summary>Finishes all waiting reads, and closes the connections.</summary>

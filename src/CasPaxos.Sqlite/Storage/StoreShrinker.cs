@@ -21,6 +21,9 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
     private const int StepRowsMax = 128;
     private const int Samples = 200;
 
+    /// <summary>A look reads up to 500 scattered pages.</summary>
+    private static readonly TimeSpan ColdInterval = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
@@ -58,10 +61,15 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         var generation = store.Recent.Generation;
         (var isQuiet, _generation) = (generation == _generation, generation);
         var (sample, stride) = isQuiet ? store.Recent.Sample(Samples) : ([], 1);
-        var (used, outdated, gapShare) = await store.ReadAsync(session => (
-            UsedBytes(session.Connection),
-            stride * CountOutdated(session.Connection, sample),
-            LargeTablePacker.EstimateGapShare(session.Connection)));
+        var (used, outdated, gapShare) = await store.ReadAsync(session =>
+        {
+            var bytes = UsedBytes(session.Connection);
+            session.RollBack(); // On a slow disk, one transaction for all samples would hold the log for a second.
+            return (
+                bytes,
+                stride * CountOutdated(session.Connection, sample),
+                LargeTablePacker.EstimateGapShare(session.Connection));
+        });
         var gaps = (used * gapShare) + outdated; // Recent deletions leave their gaps when they move.
         var hasGaps = gaps >= Math.Max(GainMin / 2, used * LargeTablePacker.GapShareMin);
         var isWasteful = hasGaps || size - used + outdated >= Math.Max(GainMin, size / 4);
@@ -117,7 +125,7 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         {
             try
             {
-                await Task.Delay(Interval, _end.Token);
+                await Task.Delay(store.Prefetcher.IsNeeded ? ColdInterval : Interval, _end.Token);
                 await LookAsync();
             }
             catch (Exception failure) when (failure

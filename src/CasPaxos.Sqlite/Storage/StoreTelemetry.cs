@@ -10,6 +10,9 @@ internal static class StoreTelemetry
     private static readonly Histogram<double> Sync =
         Telemetry.CreateDuration("caspaxos.store.sync.duration", "One sync of a commit to the disk.");
 
+    private static readonly Histogram<double> Miss = Telemetry.CreateDuration(
+        "caspaxos.store.read.duration", "One read of a page that took over 0.2 ms, and so was probably not cached.");
+
     private static readonly Histogram<int> Group =
         Meter.CreateHistogram<int>("caspaxos.store.commit.batches", null, "Batches that shared one commit.");
 
@@ -31,6 +34,8 @@ internal static class StoreTelemetry
     public static void Checked(bool serves) => Failing.Record(serves ? 0 : 1);
 
     public static void Synced(TimeSpan took) => Sync.Record(took.TotalSeconds);
+
+    public static void Missed(TimeSpan took) => Miss.Record(took.TotalSeconds);
 
     public static void Committed(int batches) => Group.Record(batches);
 

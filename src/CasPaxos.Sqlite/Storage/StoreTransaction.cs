@@ -89,6 +89,17 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>The openings of the store.</summary>
     public AcceptorTables Acceptor => _session.Acceptor;
 
+    public RegisterTable Registers => _session.Registers;
+
+    /// <summary>The rows of the old generation that are not in the table yet, in the order of their moves.</summary>
+    public ArraySegment<KeyValuePair<RegisterKey, AcceptorRow?>> Unmoved => new(_old, _moved, _old.Length - _moved);
+
+    /// <summary>True from shortly before the first of these moves.</summary>
+    public bool MovesSoon => _bytes >= _generationBytes * 0.4 || _moved > 0;
+
+    /// <summary>The ids of the entries that the last of these moves removes.</summary>
+    public (long After, long Through) OldEntries => (_removedEntry, _oldEntry);
+
     public Connection Connection => _session.Connection;
 
     /// <summary>The floors, with the changes of this transaction.</summary>

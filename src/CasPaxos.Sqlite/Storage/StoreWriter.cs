@@ -1,4 +1,5 @@
 using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Reading;
 
 namespace CasPaxos.Sqlite.Storage;
 
@@ -14,6 +15,7 @@ internal sealed class StoreWriter : IDisposable
     private readonly StoreLog _log;
     private readonly StoreHealth _health;
     private readonly JobQueue _jobs;
+    private readonly WriterPrefetch _prefetch;
     private readonly Thread _thread;
 
     /// <summary>Starts the thread.</summary>
@@ -22,11 +24,18 @@ internal sealed class StoreWriter : IDisposable
     /// <param name="log">The log, which the writer keeps short.</param>
     /// <param name="jobs">An empty queue.</param>
     /// <param name="health">Whether the store may be used.</param>
+    /// <param name="prefetcher">Fetches the rows of jobs from a slow disk.</param>
     /// <exception cref="StoreException">There is no thread for it.</exception>
     public StoreWriter(
-        StoreTransaction transaction, CheckedFiles files, StoreLog log, JobQueue jobs, StoreHealth health)
+        StoreTransaction transaction,
+        CheckedFiles files,
+        StoreLog log,
+        JobQueue jobs,
+        StoreHealth health,
+        Prefetcher prefetcher)
     {
         (_transaction, _files, _log, _health, _jobs) = (transaction, files, log, health, jobs);
+        _prefetch = new WriterPrefetch(prefetcher, transaction.Recent, jobs);
         _thread = StoreThread.Start("CasPaxos store", Run);
     }
 
@@ -40,12 +49,12 @@ internal sealed class StoreWriter : IDisposable
     /// <exception cref="StoreException">It failed. The exception says whether it may have taken effect.</exception>
     public Task<T> RunAsync<T>(StoreJob<T> job)
     {
-        _jobs.Add(job);
+        Add(job);
         return job.Task;
     }
 
     /// <summary>Runs a job that reports its own result.</summary>
-    public void Add(StoreJob job) => _jobs.Add(job);
+    public void Add(StoreJob job) => _prefetch.Add(job);
 
     /// <summary>Finishes all waiting jobs, and closes the connection.</summary>
     public void Dispose()
@@ -73,6 +82,7 @@ internal sealed class StoreWriter : IDisposable
                     job.Follow(_transaction);
                 }
 
+                _prefetch.LookAhead(_transaction);
                 _log.Shorten();
             }
 
@@ -82,7 +92,11 @@ internal sealed class StoreWriter : IDisposable
         try
         {
             _health.Check();
-            _transaction.MoveAll();
+            if (!_prefetch.IsNeeded) // On a slow disk, the moves take far longer than to read the entries again.
+            {
+                _transaction.MoveAll();
+            }
+
             _log.Empty(_transaction.Connection); // So that the next process need not recover the log.
         }
         catch (Exception)

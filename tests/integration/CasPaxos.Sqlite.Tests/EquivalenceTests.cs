@@ -19,7 +19,7 @@ public sealed class EquivalenceTests
     [InlineData(4)]
     public async Task Random_batches_give_the_replies_and_the_rows_of_the_rule_also_after_a_restart(int seed)
     {
-        await using var stores = await TestStores.CreateAsync();
+        await using var stores = await TestStores.CreateAsync(configure: usual => usual with { IsCold = seed > 2 });
         var model = new RuleModel();
         var random = new Random(seed);
 
@@ -47,11 +47,13 @@ public sealed class EquivalenceTests
     }
 
     // A row may be in memory, on its way into the table, or there.
-    [Fact]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Trait("Category", "Slow")]
-    public async Task Reads_and_scans_beside_the_writer_see_all_that_was_answered_before_them()
+    public async Task Reads_and_scans_beside_the_writer_see_all_that_was_answered_before_them(bool isCold)
     {
-        await using var stores = await TestStores.CreateAsync();
+        await using var stores = await TestStores.CreateAsync(configure: usual => usual with { IsCold = isCold });
         string[] keys = [.. Enumerable.Range(0, 20).Select(i => $"k{i:00}")];
         await stores.Acceptor.AskAsync([.. keys.Select(key => AcceptCall(key, B(1), "v"))], default);
         var (answered, stopped) = (1L, false);

@@ -18,12 +18,13 @@ public sealed class FaultReplayTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [InlineData(4)]
     public async Task After_any_storage_fault_the_store_holds_whole_batches_and_all_that_were_answered(int seed)
     {
         var random = new Random(seed);
         using var files = new FaultyFiles();
         await using var stores = await TestStores.CreateAsync(
-            configure: options => options with { Files = files }, inMemory: true);
+            configure: options => options with { Files = files, IsCold = seed > 3 }, inMemory: true);
         var held = new List<AcceptorCall[]>();
         var (rolledBack, doubtful) = (0, 0);
         for (var step = 0; step < 600; step++)

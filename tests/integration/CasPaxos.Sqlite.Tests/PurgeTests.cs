@@ -228,7 +228,7 @@ public sealed class PurgeTests
 
     private static IJournaledStore JournalOf(TestStores stores) => ((IJournalSource)stores.Acceptor).Journal;
 
-    private static async Task PurgeAsync(TestStores stores) => Assert.Null((await EndPassAsync(stores)).Damage);
+    internal static async Task PurgeAsync(TestStores stores) => Assert.Null((await EndPassAsync(stores)).Damage);
 
     private static async Task<PurgeState> EndPassAsync(TestStores stores)
     {
@@ -248,7 +248,7 @@ public sealed class PurgeTests
     private async Task PurgeUnderLoadAsync(int seed)
     {
         var random = new Random(seed);
-        await using var stores = await FillAsync(random, stepPages: 32);
+        await using var stores = await FillAsync(random, stepPages: 32, isCold: seed % 2 == 1);
         Assert.Equal(2, (await FileSearch.FindAsync(stores.Folder, Secret)).Length);
 
         for (var purge = PurgeAsync(stores); !purge.IsCompletedSuccessfully; Assert.Null(purge.Exception))
@@ -281,10 +281,12 @@ public sealed class PurgeTests
     }
 
     /// <summary>Writes secrets between other rows, and then replaces, deletes or erases each of them.</summary>
-    private async Task<TestStores> FillAsync(Random random, uint stepPages, FaultyFiles? files = null)
+    private async Task<TestStores> FillAsync(
+        Random random, uint stepPages, FaultyFiles? files = null, bool isCold = false)
     {
         var stores = await TestStores.CreateAsync(
-            configure: options => options with { GenerationBytes = 64 << 10, Files = files }, inMemory: true);
+            configure: options => options with { GenerationBytes = 64 << 10, Files = files, IsCold = isCold },
+            inMemory: true);
         var keys = Enumerable.Range(0, 600).Select(static i => $"key/{i}").ToArray();
         random.Shuffle(keys);
         await WriteAsync(stores, keys.Select((key, i) => (key, ValueOf(random, i % 2 == 0 ? Secret : "public"))));

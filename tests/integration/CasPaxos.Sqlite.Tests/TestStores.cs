@@ -38,6 +38,7 @@ internal sealed class TestStores : IAsyncDisposable
         AllowAnyFileSystem = true,
         ReserveBytes = 0,
         GenerationBytes = 500,
+        IsCold = false,
         Memory = new Storage.StoreMemory(64 << 20),
         AnswerTimeout = TimeSpan.FromSeconds(60),
     };

@@ -50,8 +50,8 @@ internal sealed class Workload(string root, SafeFileHandle answers)
         TestStores.Slots([OptionsIn(root)]), new(null, null, Resume: true, AllowSharedServer: true), default);
 
     /// <summary>Opens the store once, as the start of a node does.</summary>
-    public static Task<SqliteAcceptor> OpenAsync(string root) => SharedStore.UseAsync(
-        OptionsIn(root),
+    public static Task<SqliteAcceptor> OpenAsync(string root, bool isCold = false) => SharedStore.UseAsync(
+        OptionsIn(root) with { IsCold = isCold },
         store => Task.FromResult(new SqliteAcceptor(
             OptionsIn(root), store.Identity.Configuration!, slot: 0, new SlotServers(sharingAllowed: true))));
 
@@ -73,7 +73,7 @@ internal sealed class Workload(string root, SafeFileHandle answers)
 
     private async Task LiveAsync(int opening, int changesEach)
     {
-        await using var acceptor = await OpenAsync(root);
+        await using var acceptor = await OpenAsync(root, isCold: opening % 2 == 1);
         _clock += 2_000_000; // Above the ceiling of the last opening.
         var sizes = Sizes[opening % Sizes.Length];
         var changes = sizes.Length <= 2 ? KeysEach : changesEach;

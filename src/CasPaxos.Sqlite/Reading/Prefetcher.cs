@@ -1,0 +1,158 @@
+using System.Diagnostics;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Storage;
+
+namespace CasPaxos.Sqlite.Reading;
+
+/// <summary>
+/// Looks rows up on many threads, and discards them. That brings their pages into the page cache, so the one thread
+/// that needs the rows does not wait for the disk page by page. No answer depends on it. Safe for concurrent use.
+/// </summary>
+/// <param name="open">Opens a connection.</param>
+/// <param name="isNeeded">Returns true while reads wait for the disk.</param>
+internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) : IDisposable
+{
+    /// <summary>Scans have threads of their own, and fewer, so that a user's read waits behind only a few.</summary>
+    private const int UserThreads = 16, ScanThreads = 6;
+
+    private const int WaitingMax = 65_536;
+
+    private readonly Lock _gate = new();
+    private readonly ReaderWriterLockSlim _reading = new();
+    private StoreReaders? _forUsers;
+    private StoreReaders? _forScans;
+    private volatile bool _isClosed;
+
+    public bool IsNeeded => isNeeded();
+
+    /// <summary>Fetches rows for which a user waits. Calls back on any thread, also after a failure.</summary>
+    public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched) =>
+        Begin(ref _forUsers, UserThreads, RowsOf(keys, TimeSpan.MaxValue, _ => fetched()));
+
+    /// <summary>Fetches rows for which a user waits.</summary>
+    public Task FetchAsync(IReadOnlyList<RegisterKey> keys)
+    {
+        var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Fetch(keys, end.SetResult);
+        return end.Task;
+    }
+
+    /// <summary>Fetches the first rows for a scan, as many as fit into a time and into one page.</summary>
+    /// <returns>How many of them were not cached.</returns>
+    public Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
+    {
+        var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Begin(ref _forScans, ScanThreads, RowsOf(keys, limit, end.SetResult));
+        return end.Task;
+    }
+
+    /// <summary>Runs a number of short reads, for which nobody waits.</summary>
+    public void FetchInBackground(int count, Func<StoreSession, int, int> read) =>
+        Begin(ref _forUsers, UserThreads, new Batch(this, count, read, TimeSpan.MaxValue, static _ => { }));
+
+    /// <summary>
+    /// Runs a checkpoint while no row is being fetched. SQLite can never begin its log again while reads overlap.
+    /// </summary>
+    public T WhilePaused<T>(Func<T> checkpoint)
+    {
+        _reading.EnterWriteLock();
+        try
+        {
+            return checkpoint();
+        }
+        finally
+        {
+            _reading.ExitWriteLock();
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+        }
+
+        _forUsers?.Dispose();
+        _forScans?.Dispose();
+        _reading.Dispose();
+    }
+
+    /// <summary>A store whose data fits into memory never starts these threads.</summary>
+    private void Begin(ref StoreReaders? readers, int threads, Batch batch)
+    {
+        try
+        {
+            lock (_gate)
+            {
+                readers ??= _isClosed || batch.Count == 0 ? null : new StoreReaders(open, threads, WaitingMax);
+            }
+        }
+        catch (StoreException)
+        {
+            // Without threads, the caller reads its rows one by one.
+        }
+
+        if (batch.Count == 0 || readers?.TryAdd(batch, times: batch.Count) != true)
+        {
+            batch.Skip();
+        }
+    }
+
+    private Batch RowsOf(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action<int> ended) =>
+        new(this, keys.Count, (session, index) => session.Registers.Touch(keys[index]), limit, ended);
+
+    private int Run(Func<StoreSession, int, int> read, StoreSession session, int index)
+    {
+        _reading.EnterReadLock();
+        try
+        {
+            return _isClosed ? 0 : read(session, index);
+        }
+        finally
+        {
+            _reading.ExitReadLock();
+        }
+    }
+
+    /// <summary>Numbered reads, which return the sizes of their values. It is in the queue once for each.</summary>
+    private sealed class Batch(
+        Prefetcher owner, int count, Func<StoreSession, int, int> read, TimeSpan limit, Action<int> ended)
+        : StoreReaders.IRead
+    {
+        private readonly long _began = Stopwatch.GetTimestamp();
+        private int _taken;
+        private int _done;
+        private int _misses;
+        private int _bytes;
+
+        public int Count => count;
+
+        public void Run(StoreSession session)
+        {
+            var index = Interlocked.Increment(ref _taken) - 1;
+            if (Volatile.Read(ref _bytes) < ScanRequest.ValueBytesMax && Stopwatch.GetElapsedTime(_began) < limit)
+            {
+                var waited = ReadLatency.WaitOfThread;
+                Interlocked.Add(ref _bytes, owner.Run(read, session, index));
+                Interlocked.Add(ref _misses, ReadLatency.WaitOfThread > waited ? 1 : 0);
+            }
+
+            EndOne();
+        }
+
+        /// <summary>Whoever needs the row meets the failure too, and reports it.</summary>
+        public void Fail(Exception reason) => EndOne();
+
+        public void Skip() => ended(0);
+
+        private void EndOne()
+        {
+            if (Interlocked.Increment(ref _done) == count)
+            {
+                ended(_misses);
+            }
+        }
+    }
+}

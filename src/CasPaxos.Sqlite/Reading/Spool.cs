@@ -1,0 +1,165 @@
+using System.Diagnostics;
+using CasPaxos.Acceptors;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Sqlite.Files;
+using CasPaxos.Sqlite.Salvaging;
+using CasPaxos.Sqlite.Storage;
+
+namespace CasPaxos.Sqlite.Reading;
+
+/// <summary>
+/// The large rows of a store lie in the order of their creation, so a scan by keys costs a read of the disk for each.
+/// A spool reads them once in the order of the file, and keeps copies by ranges of keys. It is only a cache (rule D3).
+/// </summary>
+internal sealed class Spool : IDisposable
+{
+    /// <summary>SQLite's own layer takes less than 128 KiB in one read.</summary>
+    private const int ChunkBytes = 31 * LogFormat.PageBytes;
+
+    /// <summary>The bucket of a scan, the next one, and the one before for a page that is asked for again.</summary>
+    private const int LoadedMax = 3;
+
+    private readonly Store _store;
+    private readonly StoreReaders _reader;
+    private readonly WrittenKeys _written;
+    private readonly int _memory;
+    private readonly List<(int Number, Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>> Rows)> _loaded = [];
+    private SpoolFile? _file;
+    private long _usedAt;
+
+    /// <exception cref="StoreException">There is no thread for it.</exception>
+    public Spool(Store store, int memory)
+    {
+        (_store, _memory, _written) = (store, memory, new WrittenKeys(memory / 16));
+        _reader = new StoreReaders(store.OpenSession, most: 1, waitingMax: LoadedMax);
+    }
+
+    /// <summary>The time since a scan has last found rows here.</summary>
+    public TimeSpan Idle => Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt));
+
+    /// <summary>False if the store may soon need the disk space.</summary>
+    public bool HasRoom => _store.FreeBytes > 2 * _file!.Bytes;
+
+    /// <summary>Copies the rows of a range. Returns false if that does not pay, or if the disk has no room.</summary>
+    public async Task<bool> FillAsync(ScanRequest range, CancellationToken stop)
+    {
+        if (await _reader.ReadAsync(session => Plan(session, range, stop)) is not { } plan)
+        {
+            return false;
+        }
+
+        // When this job has ended, each change of the table is either committed, or will be among the written keys.
+        await _store.WriteAsync(transaction => transaction.Registers.Writing = _written.Add);
+        _file = new SpoolFile(ScratchFile.CreateBeside(_store.Path), plan);
+        var isWhole = await _reader.ReadAsync(session => Copy(session, stop));
+        _usedAt = Stopwatch.GetTimestamp();
+        return isWhole;
+    }
+
+    /// <summary>Returns the copies that it can read within a time. Safe for concurrent use.</summary>
+    public async Task<SpooledRows> ReadAsync(List<RegisterKey> keys, TimeSpan limit)
+    {
+        var found = new SpooledRows(_written);
+        using var late = new CancellationTokenSource(limit);
+        foreach (var group in keys.GroupBy(_file!.Plan.BucketOf))
+        {
+            if (group.Key is not { } number || Load(number) is not { } bucket)
+            {
+                continue;
+            }
+
+            _ = Load(Math.Min(number + 1, _file.Plan.Buckets - 1));
+            await ((Task)bucket).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var key in bucket.IsCompletedSuccessfully ? group.Where(bucket.Result.ContainsKey) : [])
+            {
+                found.Add(key, bucket.Result[key]);
+                Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
+            }
+        }
+
+        return found;
+    }
+
+    public void Dispose()
+    {
+        _written.End();
+        _store.StopReportingWrites();
+        _reader.Dispose();
+        _file?.Dispose();
+    }
+
+    private SpoolPlan? Plan(StoreSession session, ScanRequest range, CancellationToken stop)
+    {
+        session.RollBack(); // Each read gets a transaction of its own, so that none holds the log for long.
+        var (first, last) = session.Registers.Large.FindIds();
+        var (sample, fileBytes) = (new List<(RegisterKey Key, int Bytes)>(), new FileInfo(_store.Path).Length);
+        for (var left = SpoolPlan.SamplesFor(fileBytes, _memory); left > 0; left--)
+        {
+            stop.ThrowIfCancellationRequested();
+            if (session.Registers.Large.Peek(Random.Shared.NextInt64(first, last + 1)) is { } row)
+            {
+                sample.Add(row);
+            }
+        }
+
+        return SpoolPlan.Make(range, sample, last - first + 1, fileBytes, _memory, room: _store.FreeBytes / 4);
+    }
+
+    /// <summary>
+    /// Even the ids of an aged table are far from the order of its pages. So this reads the file itself, which caches
+    /// its pages and shows their ids. It trusts nothing of that, and reads each row through SQLite.
+    /// </summary>
+    private bool Copy(StoreSession session, CancellationToken stop)
+    {
+        var (chunk, ids, main) = (new byte[ChunkBytes], new List<long>(), session.Connection.FileOf(FileKind.Main));
+        for (long offset = 0, end = new FileInfo(_store.Path).Length; offset < end && HasRoom; offset += ChunkBytes)
+        {
+            stop.ThrowIfCancellationRequested();
+            _ = main.Read(chunk, offset);
+            for (var page = 0; page < ChunkBytes; page += LogFormat.PageBytes)
+            {
+                PageRow.FindIds(chunk.AsSpan(page, LogFormat.PageBytes), ids);
+            }
+
+            for (var done = 0; done < ids.Count; session.RollBack())
+            {
+                session.BeginReading();
+                for (var mustEnd = _store.Scanner.LimitDiskWait(); done < ids.Count && !mustEnd(); done++)
+                {
+                    if (session.Registers.Large.TryRead(ids[done], SpoolPlan.ValueBytesMax) is var (key, row))
+                    {
+                        _file!.Add(key, ids[done], row);
+                    }
+                }
+            }
+
+            ids.Clear();
+            _file!.SyncIfDue();
+        }
+
+        _file!.Finish();
+        return HasRoom;
+    }
+
+    /// <summary>Returns null while other scans wait for all buckets that fit into memory.</summary>
+    private Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>>? Load(int number)
+    {
+        lock (_loaded)
+        {
+            var at = _loaded.FindIndex(bucket => bucket.Number == number);
+            if (at < 0 && _loaded.Count == LoadedMax && !_loaded[0].Rows.IsCompleted)
+            {
+                return null;
+            }
+
+            _loaded.Add(at < 0 ? (number, _reader.ReadAsync(_ => _file!.Read(number))) : _loaded[at]);
+            if (at >= 0 || _loaded.Count > LoadedMax)
+            {
+                _loaded.RemoveAt(Math.Max(0, at));
+            }
+
+            return _loaded[^1].Rows;
+        }
+    }
+}
