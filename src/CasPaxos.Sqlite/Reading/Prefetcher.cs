@@ -11,7 +11,8 @@ namespace CasPaxos.Sqlite.Reading;
 /// </summary>
 /// <param name="open">Opens a connection.</param>
 /// <param name="isNeeded">Returns true while reads wait for the disk.</param>
-internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) : IDisposable
+/// <param name="patience">A lookup that has waited so long is left out, so that an overload builds no backlog.</param>
+internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, TimeSpan patience) : IDisposable
 {
     /// <summary>Scans have threads of their own, and fewer, so that a user's read waits behind only a few.</summary>
     private const int UserThreads = 16, ScanThreads = 6;
@@ -28,7 +29,11 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) :
 
     /// <summary>Fetches rows for which a user waits. Calls back on any thread, also after a failure.</summary>
     public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched) =>
-        Begin(ref _forUsers, UserThreads, RowsOf(keys, TimeSpan.MaxValue, _ => fetched()));
+        Begin(ref _forUsers, UserThreads, RowsOf(keys, patience, _ => fetched()));
+
+    /// <summary>Does the same for bulk work.</summary>
+    public void FetchForBulk(IReadOnlyList<RegisterKey> keys, Action fetched) =>
+        Begin(ref _forScans, ScanThreads, RowsOf(keys, patience, _ => fetched()));
 
     /// <summary>Fetches rows for which a user waits.</summary>
     public Task FetchAsync(IReadOnlyList<RegisterKey> keys)
@@ -49,7 +54,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) :
 
     /// <summary>Runs a number of short reads, for which nobody waits.</summary>
     public void FetchInBackground(int count, Func<StoreSession, int, int> read) =>
-        Begin(ref _forUsers, UserThreads, new Batch(this, count, read, TimeSpan.MaxValue, static _ => { }));
+        Begin(ref _forUsers, UserThreads, new Batch(this, count, read, patience, static _ => { }));
 
     /// <summary>
     /// Runs a checkpoint while no row is being fetched. SQLite can never begin its log again while reads overlap.
@@ -103,9 +108,13 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) :
     private Batch RowsOf(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action<int> ended) =>
         new(this, keys.Count, (session, index) => session.Registers.Touch(keys[index]), limit, ended);
 
-    private int Run(Func<StoreSession, int, int> read, StoreSession session, int index)
+    private int Run(Func<StoreSession, int, int> read, StoreSession session, int index, TimeSpan left)
     {
-        _reading.EnterReadLock();
+        if (!_reading.TryEnterReadLock(left))
+        {
+            return 0; // A long checkpoint must not keep readers from answering.
+        }
+
         try
         {
             return _isClosed ? 0 : read(session, index);
@@ -132,10 +141,11 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded) :
         public void Run(StoreSession session)
         {
             var index = Interlocked.Increment(ref _taken) - 1;
-            if (Volatile.Read(ref _bytes) < ScanRequest.ValueBytesMax && Stopwatch.GetElapsedTime(_began) < limit)
+            if (Volatile.Read(ref _bytes) < ScanRequest.ValueBytesMax
+                && limit - Stopwatch.GetElapsedTime(_began) is { Ticks: > 0 } left)
             {
                 var waited = ReadLatency.WaitOfThread;
-                Interlocked.Add(ref _bytes, owner.Run(read, session, index));
+                Interlocked.Add(ref _bytes, owner.Run(read, session, index, left));
                 Interlocked.Add(ref _misses, ReadLatency.WaitOfThread > waited ? 1 : 0);
             }
 

@@ -9,5 +9,8 @@ namespace CasPaxos.Sqlite.Reading;
 internal sealed record ScanHints(
     Func<bool> MustEnd, Func<RegisterKey, long, AcceptorRow?>? FindLarge, Action<RegisterKey> FoundTombstone)
 {
+    /// <summary>Gets the size of the values that the scan has read, even if it returns only their heads.</summary>
+    public Action<long>? HasRead { get; init; }
+
     public static ScanHints None { get; } = new(static () => false, FindLarge: null, static _ => { });
 }

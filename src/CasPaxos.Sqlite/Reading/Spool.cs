@@ -17,14 +17,14 @@ internal sealed class Spool : IDisposable
     /// <summary>SQLite's own layer takes less than 128 KiB in one read.</summary>
     private const int ChunkBytes = 31 * LogFormat.PageBytes;
 
-    /// <summary>The bucket of a scan, the next one, and the one before for a page that is asked for again.</summary>
-    private const int LoadedMax = 3;
+    /// <summary>For each of two scans, its bucket and the next one.</summary>
+    private const int LoadedMax = 4;
 
     private readonly Store _store;
     private readonly StoreReaders _reader;
     private readonly WrittenKeys _written;
     private readonly int _memory;
-    private readonly List<(int Number, Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>> Rows)> _loaded = [];
+    private readonly List<Bucket> _loaded = []; // The one that was used last is the last.
     private SpoolFile? _file;
     private long _usedAt;
 
@@ -64,16 +64,17 @@ internal sealed class Spool : IDisposable
         using var late = new CancellationTokenSource(limit);
         foreach (var group in keys.GroupBy(_file!.Plan.BucketOf))
         {
-            if (group.Key is not { } number || Load(number) is not { } bucket)
+            if (group.Key is not { } number || Load(number) is not { Rows: var rows } bucket)
             {
                 continue;
             }
 
             _ = Load(Math.Min(number + 1, _file.Plan.Buckets - 1));
-            await ((Task)bucket).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (var key in bucket.IsCompletedSuccessfully ? group.Where(bucket.Result.ContainsKey) : [])
+            await ((Task)rows).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var key in rows.IsCompletedSuccessfully ? group.Where(rows.Result.ContainsKey) : [])
             {
-                found.Add(key, bucket.Result[key]);
+                found.Add(key, rows.Result[key]);
+                bucket.Served++;
                 Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
             }
         }
@@ -142,24 +143,39 @@ internal sealed class Spool : IDisposable
         return HasRoom;
     }
 
-    /// <summary>Returns null while other scans wait for all buckets that fit into memory.</summary>
-    private Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>>? Load(int number)
+    /// <summary>Returns null while other scans need all buckets that fit into memory.</summary>
+    private Bucket? Load(int number)
     {
         lock (_loaded)
         {
-            var at = _loaded.FindIndex(bucket => bucket.Number == number);
-            if (at < 0 && _loaded.Count == LoadedMax && !_loaded[0].Rows.IsCompleted)
+            var bucket = _loaded.Find(one => one.Number == number);
+            if (bucket is null && _loaded.Count == LoadedMax && !_loaded.Remove(_loaded.Find(one => one.MayGo)!))
             {
                 return null;
             }
 
-            _loaded.Add(at < 0 ? (number, _reader.ReadAsync(_ => _file!.Read(number))) : _loaded[at]);
-            if (at >= 0 || _loaded.Count > LoadedMax)
-            {
-                _loaded.RemoveAt(Math.Max(0, at));
-            }
-
-            return _loaded[^1].Rows;
+            bucket ??= new Bucket(number, _reader.ReadAsync(_ => _file!.Read(number)));
+            _loaded.Remove(bucket);
+            _loaded.Add(bucket);
+            return bucket;
         }
+    }
+
+    private sealed class Bucket(int number, Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>> rows)
+    {
+        private static readonly TimeSpan StayMin = TimeSpan.FromSeconds(2);
+
+        private readonly long _loadedAt = Stopwatch.GetTimestamp();
+
+        public int Number => number;
+
+        public Task<Dictionary<RegisterKey, (long Id, AcceptorRow Row)>> Rows => rows;
+
+        /// <summary>About how many rows it has given.</summary>
+        public int Served { get; set; }
+
+        /// <summary>Otherwise several scans would read a whole bucket for each of their steps.</summary>
+        public bool MayGo => rows.IsFaulted
+            || (rows.IsCompleted && (2 * Served >= rows.Result.Count || Stopwatch.GetElapsedTime(_loadedAt) > StayMin));
     }
 }

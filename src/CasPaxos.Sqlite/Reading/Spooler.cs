@@ -28,8 +28,10 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
     public bool IsReady => _ready is not null;
 
     /// <summary>Returns the copies of some large rows; null if there are none.</summary>
-    public async Task<SpooledRows?> ReadAsync(List<RegisterKey> keys, TimeSpan limit) =>
-        _ready is { } spool && keys.Count >= BulkRows / 4 ? await spool.ReadAsync(keys, limit) : null;
+    public async Task<SpooledRows?> ReadAsync(ScanRequest request, List<RegisterKey> keys, TimeSpan limit) =>
+        _ready is { } spool && request.Limit >= BulkRows && keys.Count >= BulkRows / 4
+            ? await spool.ReadAsync(keys, limit)
+            : null;
 
     /// <summary>Begins a spool when scattered reads have cost a quarter as much as to read the whole file.</summary>
     public void NoteMisses(ScanRequest request, int misses)

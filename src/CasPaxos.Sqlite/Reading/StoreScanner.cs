@@ -29,10 +29,10 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
     public async Task<ScanPage> ScanAsync(ScanRequest request, TimeSpan? time, CancellationToken stop)
     {
-        var (began, rows, bytes) = (Stopwatch.GetTimestamp(), new List<ScannedRow>(), 0L);
+        var (began, rows, bytes, read) = (Stopwatch.GetTimestamp(), new List<ScannedRow>(), 0L, 0L);
         if (request.MayBeSparse && store.Prefetcher.IsNeeded)
         {
-            return await RecentScan.ReadAsync(store.Recent, request, ReadAsync) with { IsSparse = true };
+            return await RecentScan.ReadAsync(store.Recent, request, ReadPlainAsync) with { IsSparse = true };
         }
 
         for (request = request with { MayBeSparse = false }; ; stop.ThrowIfCancellationRequested())
@@ -43,8 +43,7 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
                 After = rows.Count > 0 ? rows[^1].Key : request.After,
                 Limit = Math.Min(request.Limit - rows.Count, isCold ? StepRows : int.MaxValue),
             };
-            var step = await RecentScan.ReadAsync(
-                store.Recent, next, covered => isCold ? ReadColdAsync(covered, request) : ReadAsync(covered));
+            var step = await RecentScan.ReadAsync(store.Recent, next, isCold ? ReadColdAsync : ReadPlainAsync);
             if (rows.Count == 0 && !isCold && !store.Prefetcher.IsNeeded)
             {
                 return step;
@@ -57,36 +56,37 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
                 bytes += rows[^1].Value.Length;
             }
 
-            if (step.Complete || rows.Count == request.Limit || bytes >= ScanRequest.ValueBytesMax
+            if (step.Complete || rows.Count == request.Limit || Math.Max(bytes, read) >= ScanRequest.ValueBytesMax
                 || Stopwatch.GetElapsedTime(began) >= (time ?? pageTime))
             {
                 // The floors of the last step are not older than any of the rows.
                 return step with { Rows = rows, Complete = step.Complete && taken == step.Rows.Count };
             }
         }
+
+        Task<ScanPage> ReadPlainAsync(ScanRequest step) => ReadAsync(step, spooled: null, size => read += size);
+
+        async Task<ScanPage> ReadColdAsync(ScanRequest step)
+        {
+            var (keys, examined) = await store.ScanAsync(session => session.Registers.ListLarge(step, LimitDiskWait()));
+            var spooled = await store.Spooler.ReadAsync(request, keys, pageTime / 4);
+            keys.RemoveAll(key => spooled?.Has(key) == true);
+            store.Spooler.NoteMisses(request, await store.Prefetcher.FetchForScanAsync(keys, pageTime / 4));
+            return await ReadAsync(step with { Limit = Math.Max(1, examined) }, spooled, size => read += size);
+        }
     }
 
-    private async Task<ScanPage> ReadColdAsync(ScanRequest request, ScanRequest page)
-    {
-        var (keys, examined) = await store.ScanAsync(session => session.Registers.ListLarge(request, LimitDiskWait()));
-        var spooled = await store.Spooler.ReadAsync(keys, pageTime / 4);
-        keys.RemoveAll(key => spooled?.Has(key) == true);
-        store.Spooler.NoteMisses(page, await store.Prefetcher.FetchForScanAsync(keys, pageTime / 4));
-        return await ReadAsync(request with { Limit = Math.Max(1, examined) }, spooled);
-    }
-
-    private Task<ScanPage> ReadAsync(ScanRequest request) => ReadAsync(request, spooled: null);
-
-    private async Task<ScanPage> ReadAsync(ScanRequest request, SpooledRows? spooled)
+    private async Task<ScanPage> ReadAsync(ScanRequest request, SpooledRows? spooled, Action<long> hasRead)
     {
         var tombstones = new List<RegisterKey>();
         var page = await store.ScanAsync(session => session.Registers.Scan(
-            request, new ScanHints(LimitDiskWait(), spooled is null ? null : spooled.Find, tombstones.Add)));
-        if (tombstones.Count > 0 && store.Prefetcher.IsNeeded)
+            request,
+            new(LimitDiskWait(), spooled is null ? null : spooled.Find, tombstones.Add) { HasRead = hasRead }));
+        if (tombstones.Count > 0)
         {
             // If the store takes no writes now, a later scan finds them again.
             Task flagged = store.WriteAsync(transaction => tombstones.Count(transaction.Registers.FlagTombstone));
-            await flagged.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await flagged.WaitAsync(pageTime / 4).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return page;

@@ -31,7 +31,8 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
         var waits = job.IsHeld = keys is { Count: > 0 };
         if (jobs.Add(job) && waits)
         {
-            prefetcher.Fetch(keys!, () => jobs.Release(job));
+            Action<List<RegisterKey>, Action> fetch = job is BatchJob ? prefetcher.Fetch : prefetcher.FetchForBulk;
+            fetch(keys!, () => jobs.Release(job));
         }
     }
 

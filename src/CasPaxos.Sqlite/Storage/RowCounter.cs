@@ -17,7 +17,8 @@ internal static class RowCounter
         var (recent, stride) = store.Recent.Sample(Samples);
         return store.ScanAsync(session =>
         {
-            var stored = CountStored(session.Connection, request);
+            // From a slow disk, many pages would hold the log and all other scans for seconds.
+            var stored = CountStored(session.Connection, request, store.Prefetcher.IsNeeded ? 2 : RowCount.Pages);
             var added = recent
                 .Where(row => row.Key.Text.StartsWith(request.Prefix, StringComparison.Ordinal))
                 .Where(row => !(row.Key <= request.After) && !(row.Key > stored.Next))
@@ -26,14 +27,14 @@ internal static class RowCounter
         });
     }
 
-    private static RowCount CountStored(Connection connection, ScanRequest request)
+    private static RowCount CountStored(Connection connection, ScanRequest request, int pages)
     {
         // SQLite would search by only one of two lower bounds. No key has the byte FF.
         var range = request.After is { } after && after.Text.StartsWith(request.Prefix, StringComparison.Ordinal)
             ? $"key > {Blob(after.Text)}"
             : $"key >= {Blob(request.Prefix)} AND key > {Blob(request.After?.Text ?? "")}";
         range += $" AND key < {Blob(request.Prefix, end: "FF")}";
-        var most = RowCount.Pages * request.Limit;
+        var most = pages * request.Limit;
         return connection.Ask($"SELECT hex(key) FROM register WHERE {range} ORDER BY key LIMIT 1 OFFSET {most - 1}")
             is not { } last ? new RowCount(Count(connection, range), Next: null)
             : RegisterKey.TryFromUtf8(Convert.FromHexString(last), out var next) && !(next <= request.After)

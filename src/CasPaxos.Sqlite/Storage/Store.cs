@@ -41,7 +41,8 @@ internal sealed class Store : IDisposable
         Health = new StoreHealth(path, _files);
         Prefetcher = new Prefetcher(
             () => new(Connection.Open(path, _files, PrefetchCacheBytes)),
-            () => options.IsCold ?? _files.Latency.IsCold);
+            () => options.IsCold ?? _files.Latency.IsCold,
+            patience: options.AnswerTimeout / 2);
         _log = new StoreLog(path, _files, held, options, OpenSession, Prefetcher);
         Connection? connection = null;
         try

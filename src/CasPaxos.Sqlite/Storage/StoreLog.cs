@@ -78,9 +78,13 @@ internal sealed class StoreLog(
             // start again at the beginning of the log, unless a reader still uses the log.
             _isBehindByLittle = false;
             RaiseStamp(writer);
-            if (prefetcher.WhilePaused(() => Move(writer)))
+            lock (_moving)
             {
-                NoteStamp();
+                RequireSynced();
+                if (prefetcher.WhilePaused(() => Move(writer)))
+                {
+                    NoteStamp();
+                }
             }
         }
 
@@ -126,6 +130,7 @@ internal sealed class StoreLog(
         RaiseStamp(connection);
         lock (_moving)
         {
+            RequireSynced();
             try
             {
                 prefetcher.WhilePaused(() => connection.Checkpoint(kind));
@@ -184,6 +189,18 @@ internal sealed class StoreLog(
         {
             _disposed = true;
             _session?.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// SQLite counts the pages of a background round as moved even if their sync fails. The log has their only copy
+    /// then, and must not end.
+    /// </summary>
+    private void RequireSynced()
+    {
+        if (files.FailedSync is { } failure)
+        {
+            throw new StoreException($"{failure}.");
         }
     }
 
@@ -274,7 +291,7 @@ internal sealed class StoreLog(
     {
         lock (_moving)
         {
-            if (_disposed)
+            if (_disposed || files.FailedSync is not null)
             {
                 return false;
             }

@@ -63,6 +63,7 @@ internal sealed class TableScan
         {
             _keys.Reset();
             _large.EndScan();
+            hints.HasRead?.Invoke(_bytes);
         }
     }
 

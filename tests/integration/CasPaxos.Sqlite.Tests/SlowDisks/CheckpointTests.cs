@@ -26,6 +26,29 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public async Task A_writer_that_has_waited_for_a_failing_checkpoint_does_not_end_the_log()
+    {
+        using var files = new FaultyFiles();
+        await using var stores = await TestStores.CreateAsync(
+            configure: usual => usual with { Files = files, LogBytesMax = 1 << 20 }, inMemory: true);
+        await stores.OpenedAsync();
+        var (syncing, writing) = (new TaskCompletionSource(), new TaskCompletionSource());
+        files.Fail = step =>
+        {
+            // The log is full, so the writer raises the stamp, and then waits for the checkpoint. Only one sync fails.
+            _ = step is { File: FileKind.Log, Kind: StepKind.Sync } && syncing.Task.IsCompleted
+                && writing.TrySetResult();
+            return step is { File: FileKind.Main, Kind: StepKind.Sync } && syncing.TrySetResult()
+                && writing.Task.Wait(60_000) ? FileFault.SyncError : null;
+        };
+
+        await stores.Acceptor.AcceptAsync("a", B(1), new string('a', 2 << 20));
+        await Eventually.HoldsAsync(() => Task.FromResult(syncing.Task.IsCompleted));
+
+        await Assert.ThrowsAsync<AcceptorUnavailableException>(() => stores.Acceptor.AcceptAsync("b", B(1), "v"));
+    }
+
+    [Fact]
     public async Task A_failed_sync_in_the_middle_of_a_checkpoint_stops_the_store_and_loses_nothing()
     {
         using var files = new FaultyFiles();

@@ -113,6 +113,20 @@ public sealed class ColdReadTests
     }
 
     [Fact]
+    public async Task A_page_of_heads_ends_soon_after_it_has_read_4_MiB()
+    {
+        await using var stores = await CreateAsync(rows: 0);
+        foreach (var number in Enumerable.Range(0, 12))
+        {
+            await stores.Acceptor.AcceptAsync(KeyOf(number), B(1), new string('a', 1 << 20));
+        }
+
+        var page = await stores.Acceptor.ScanAsync(All with { WithValues = false }, default);
+
+        Assert.InRange(page.Rows.Count, 4, 7);
+    }
+
+    [Fact]
     public async Task A_cold_store_keeps_its_recent_rows_over_a_stop()
     {
         await using var stores = await CreateAsync(rows: 20);
