@@ -213,9 +213,13 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     }
 
     /// <summary>
-    /// A short timeout also limits the time to connect. On a busy machine, this may need more attempts.
+    /// A short timeout also limits the time to connect. On a busy machine, further attempts get more and more time.
     /// </summary>
-    private Task<CliResult> RunBrieflyAsync(params string[] arguments) => Eventually.ReachedAsync(
-        () => Silo.RunAsync([.. arguments, "--timeout", "1", "--json"]),
-        result => !result.Errors.StartsWith("Cannot connect", StringComparison.Ordinal));
+    private Task<CliResult> RunBrieflyAsync(params string[] arguments)
+    {
+        var attempts = 0;
+        return Eventually.ReachedAsync(
+            () => Silo.RunAsync([.. arguments, "--timeout", $"{1 << Math.Min(attempts++, 5)}", "--json"]),
+            result => !result.Errors.StartsWith("Cannot connect", StringComparison.Ordinal));
+    }
 }
