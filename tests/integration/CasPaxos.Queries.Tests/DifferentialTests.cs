@@ -74,6 +74,11 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
                 .AsEnumerable().Order(),
             rows => rows.Count(row => row.Tags.Contains("oslo") == row.Tags.Contains("Oslo")),
             rows => rows.Count(row => row.Letter == char.ToUpper(row.Letter)),
+            rows => rows.Count(row => row.Letter == 'a' || row.Letter > 'z'),
+            rows => rows.Sum(row => row.Letter - 'a'),
+            rows => rows.Count(row => row.Letter > row.Count),
+            rows => rows.Count(row => (char)(row.Letter + 1) == 'b'),
+            rows => rows.Count(row => (byte)(row.Id + 250) < 10),
             rows => rows.Count(row => new[] { true, row.Flag }.Contains(!row.Flag)),
         ];
 

@@ -59,6 +59,9 @@ internal sealed class DotNetTranslator(
         var type = DotNetFunction.Underlying(binary.Left.Type);
         var isInSql = binary.NodeType switch
         {
+            // C# makes numbers of both characters. Entity Framework drops that step, and SQLite has them as texts.
+            _ when IsCode(binary.Left) || IsCode(binary.Right) => binary.Type == typeof(bool)
+                && IsCode(binary.Left) && (IsCode(binary.Right) || binary.Right is ConstantExpression),
             ExpressionType.Equal or ExpressionType.NotEqual or ExpressionType.Coalesce => true,
             ExpressionType.LessThan or ExpressionType.LessThanOrEqual or ExpressionType.GreaterThan
                 or ExpressionType.GreaterThanOrEqual => type != typeof(ulong),
@@ -84,7 +87,7 @@ internal sealed class DotNetTranslator(
                 : QueryCompilationContext.NotTranslatedExpression;
         }
 
-        var isInSql = (IsKnownToSqlite(from) && IsKnownToSqlite(to)) || from.IsEnum
+        var isInSql = (IsKnownToSqlite(from) && IsKnownToSqlite(to) && !IsCode(unary) && !IsNarrow(to)) || from.IsEnum
             || (from == to && unary.NodeType is ExpressionType.Convert or ExpressionType.ConvertChecked)
             || (from, to) == (typeof(float), typeof(double));
         return (isInSql ? null : CallDotNet(unary, unary.Method, [unary.Operand], values => unary.Update(values[0])))
@@ -97,6 +100,15 @@ internal sealed class DotNetTranslator(
 
     private static bool IsKnownToSqlite(Type type) =>
         !Structures.Contains(type) && type != typeof(float) && type != typeof(ulong);
+
+    private static bool IsCode(Expression value) =>
+        value is UnaryExpression { NodeType: ExpressionType.Convert or ExpressionType.ConvertChecked } cast
+        && DotNetFunction.Underlying(cast.Operand.Type) == typeof(char)
+        && DotNetFunction.Underlying(cast.Type) is { IsPrimitive: true } number && number != typeof(char);
+
+    /// <summary>A cast in SQLite would keep all 64 bits, or make the digits of a number for a character.</summary>
+    private static bool IsNarrow(Type type) =>
+        !type.IsEnum && Type.GetTypeCode(type) is >= TypeCode.Char and <= TypeCode.UInt16;
 
     private static bool IsOfScalars(MemberInfo member) => member.DeclaringType is { IsGenericType: false } type
         && (IsScalar(type) || type == typeof(Math) || type == typeof(MathF) || type == typeof(Convert));
