@@ -67,6 +67,11 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
             seen.Add(ExplainWrite(failure));
         }
 
+        if (owner.Loss is { Kind: LossKind.Unchecked })
+        {
+            return [.. seen, new(FindingKind.NotChecked, Name, "", "Its next write cannot be read back and compared.")];
+        }
+
         // A member that the write drops is also read with another value, which needs no second finding.
         if (owner.Loss is { } loss && (owner.Raises || loss.Kind == LossKind.Unreadable
             || !seen.Exists(static one => one.Kind is FindingKind.Dropped or FindingKind.Changed)))

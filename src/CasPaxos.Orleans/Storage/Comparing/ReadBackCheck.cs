@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -50,7 +51,7 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             LogUnchecked(failure, MemberLoss.NameOf(typeof(T)));
-            return null;
+            return new MemberLoss(LossKind.Unchecked, MemberLoss.NameOf(typeof(T)), "");
         }
     }
 
@@ -58,7 +59,7 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
     /// <exception cref="InvalidDataException">The next read would fail, or give other values.</exception>
     public void RequireSame<T>(IStateChain codec, T? state, StateWrite write, GrainStateRecord record)
     {
-        if (FindLoss(codec, state, write, record) is { } loss)
+        if (FindLoss(codec, state, write, record) is { Kind: not LossKind.Unchecked } loss)
         {
             throw new InvalidDataException(
                 $"Version {write.Version} would not keep {MemberLoss.Join(loss.Type, loss.Member)}, so the stored " +
@@ -112,6 +113,7 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
     private static bool IsCache(FieldInfo field) => field.DeclaringType!.GetMembers(GeneratedMembers.Declared)
         .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
         .SelectMany(static member => member.GetCustomAttributes())
+        .Where(static one => one is not JsonIgnoreAttribute { Condition: not JsonIgnoreCondition.Always })
         .Any(static one => one.GetType().Name
             is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute" or nameof(NonSerializedAttribute));
 

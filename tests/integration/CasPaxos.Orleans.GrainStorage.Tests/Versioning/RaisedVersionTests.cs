@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Simulation;
@@ -109,6 +110,7 @@ internal sealed class Carton
     public long Setter { get; private set; }
 
     [Id(2)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] // That does not make it a cache.
     public bool MayShip { get; set; } = true;
 
     [Id(3)]
