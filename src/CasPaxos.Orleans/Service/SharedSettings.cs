@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
@@ -57,6 +58,7 @@ internal sealed class SharedSettings(
     public List<SharedSetting> List() =>
     [
         .. Fixed,
+        .. ListClusters(),
         Digest("CasPaxos:Access", access.Rules.Describe()),
         .. continuous.IsOn && FindKeyId() is { } key ? [key] : Array.Empty<SharedSetting>(),
     ];
@@ -112,6 +114,12 @@ internal sealed class SharedSettings(
         }
     }
 
+    /// <summary>Connection strings may differ and mean the same databases, so the ids in these count.</summary>
+    private IEnumerable<SharedSetting> ListClusters() =>
+        from host in services.GetService<ProviderHosts>()?.Hosts ?? []
+        where host.IsOpen
+        select new SharedSetting($"Databases:{host.Options.Name}", $"the cluster {host.View.Configuration.ClusterId}");
+
     private SharedSetting[] ListOfOrleans()
     {
         var membership = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
@@ -119,6 +127,9 @@ internal sealed class SharedSettings(
         [
             new("Orleans:ServiceId", services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId),
             new("Orleans:ProbeTimeout", Format(membership.ProbeTimeout)),
+            new("Orleans:MinProbeTimeout", Format(membership.MinProbeTimeout)),
+            new("Orleans:MaxProbeTimeout", Format(membership.MaxProbeTimeout)),
+            new("Orleans:LivenessEnabled", Format(membership.LivenessEnabled)),
             new("Orleans:NumMissedProbesLimit", Format(membership.NumMissedProbesLimit)),
             new("Orleans:NumVotesForDeathDeclaration", Format(membership.NumVotesForDeathDeclaration)),
         ];
