@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -107,6 +108,7 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
         return
         [
             .. from grain in _services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+               where !ExemptStates.IsOfOrleans(grain.Assembly) // Nobody could rename the states of these.
                let states =
                    from state in DeclaredState.ListOf(grain)
                    where state.Kind != StateKind.Journal

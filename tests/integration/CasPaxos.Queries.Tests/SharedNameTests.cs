@@ -79,6 +79,7 @@ public sealed class SharedNameTests(ShopFixture fixture)
             all => all.Exists(one => one.State == "profile"));
 
         Assert.Equal(["dealer", "supplier"], found.Single(one => one.State == "profile").Types);
+        Assert.DoesNotContain("versionstore", found.Single(one => one.State == "state").Types);
     }
 
     /// <summary>Stores the id of each grain as its state.</summary>

@@ -72,6 +72,11 @@ public sealed class BasketGrain : Grain<Basket>, IBasketGrain
     }
 }
 
+public interface IWishListGrain : IGrainWithIntegerKey;
+
+/// <summary>Its state has the same name as a basket's, so a mirror must warn of the two.</summary>
+public sealed class WishListGrain : Grain<List<string>>, IWishListGrain;
+
 [GenerateSerializer]
 public record AccountEvent;
 

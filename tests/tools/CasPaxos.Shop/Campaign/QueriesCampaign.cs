@@ -84,7 +84,11 @@ internal sealed class QueriesCampaign(
             ("undo and forget grains", UndoAndForgetAsync),
             ("change and forget samples", ChangeSamplesAsync),
             ("start the database", postgres.RestartAsync),
+            ("truncate a projection, and rebuild it", () => postgres.ExecuteAsync(
+                "DELETE FROM caspaxos_followers WHERE name = 'samples'; TRUNCATE \"Samples\" CASCADE", "samples")),
             ("kill the mirror", () => KillAndStartAsync(mirror)),
+            ("wait for its warning of a shared name", () => Eventually.HoldsAsync(
+                () => Task.FromResult(mirror.ReadLog().Contains("types basket and wishlist each have a state")))),
             ("deploy a new mapping", () => DeployAsync(version: 2, mapping: 2)),
             ("kill the silo that writes the projection", nodes.Silos[1].RestartAsync),
             ("roll the mapping back", () => DeployAsync(version: 3, mapping: 1)),
@@ -120,7 +124,7 @@ internal sealed class QueriesCampaign(
         while (judged.Count < Cultures.Length)
         {
             var reader = grains.GetGrain<ISampleReaderGrain>(Guid.NewGuid());
-            var (culture, found) = await reader.CompareAsync(random.Next());
+            var (culture, found) = await reader.CompareAsync(random.Next(), judged);
             Require($"The view in {culture}", found);
             judged.Add(culture);
         }
