@@ -18,6 +18,16 @@ internal sealed class EmptyFollower : IFollowerTarget
     {
         var cluster = silo.GetRequiredService<RegisterHost>().Registers.Follow();
         var definition = new TargetDefinition(cluster.Configuration.ClusterId, "", 1, "");
+
+        // It begins at the present, because it would only drop all stored states too.
+        var (configuration, positions) = (cluster.Configuration, JournalPositions.None.ValidIn(cluster.Configuration));
+        foreach (var slot in configuration.All.ToList())
+        {
+            var page = await cluster.FindStore(configuration, slot).ReadChangesAsync(null, CancellationToken.None);
+            positions = positions.With(configuration.Incarnations[slot], page!.Next);
+        }
+
+        _head = new(definition, 1, 1, positions);
         var follower = new Follower(cluster, this, new(cluster, this, definition, TimeSpan.Zero));
         while (!until.IsCompleted)
         {

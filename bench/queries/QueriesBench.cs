@@ -13,6 +13,8 @@ internal enum Part
     View,
     Projection,
     Writes,
+    Sql,
+    Mirror,
 }
 
 /// <summary>Each part begins with its targets, and ends with none. So warmer code never favours the targets.</summary>
@@ -28,13 +30,15 @@ internal sealed class QueriesBench(int states, Load load) : IAsyncDisposable
         await Parallel.ForAsync(0, states, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (index, stop) =>
             await WriteAsync($"{index}", new(new() { City = $"city-{index}", Note = Note })));
 
-        foreach (var part in parts)
+        foreach (var part in parts.OrderBy(static part => part == Part.Mirror))
         {
             await (part switch
             {
                 Part.Follower => MeasureFollowersAsync(),
                 Part.View => MeasureViewAsync(),
                 Part.Projection => MeasureProjectionAsync(),
+                Part.Sql => new CommandsBench(_shop).MeasureSqlAsync(),
+                Part.Mirror => new CommandsBench(_shop).MeasureMirrorAsync(),
                 _ => MeasureCostOfViewsAsync(),
             });
         }
