@@ -78,6 +78,9 @@ internal static class CheckCommand
         }
 
         var checks = await measuring;
+
+        // How many reads a node needs depends on its workload, so they get no verdict.
+        var uncachedReads = await UncachedReads.MeasureAsync(file.Name, time / 5, context.Token);
         var table = new TextTable("VERDICT", "CHECK", "SAMPLES", "MEDIAN (ms)", "P99 (ms)", "LIMIT (ms)");
         foreach (var one in checks)
         {
@@ -89,9 +92,10 @@ internal static class CheckCommand
         var passed = Array.TrueForAll(checks, static one => one.Passed);
         return context.Finish(
             passed ? ExitCodes.Applied : ExitCodes.Problems,
-            new { passed, checks },
+            new { passed, checks, uncachedReads },
             [
                 .. table.Lines(),
+                uncachedReads?.ToString() ?? "Uncached reads cannot be measured in this directory.",
                 .. checks.Where(static one => one.Problem is not null)
                     .Select(static one => $"{one.Name}: {one.Problem}"),
                 (passed ? "PASS" : "FAIL") + (peers.Count == 0 ? ". The network was not measured: add --peer." : ""),

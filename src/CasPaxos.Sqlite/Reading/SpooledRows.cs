@@ -2,7 +2,7 @@ using CasPaxos.Acceptors;
 
 namespace CasPaxos.Sqlite.Reading;
 
-/// <summary>The rows that one step of a scan has taken from a spool. They count only while unchanged (rule D3).</summary>
+/// <summary>The rows that a scan has taken from a spool. They count only while unchanged (rule D3).</summary>
 internal sealed class SpooledRows(WrittenKeys written)
 {
     private readonly Dictionary<RegisterKey, (long Id, AcceptorRow Row)> _rows = [];

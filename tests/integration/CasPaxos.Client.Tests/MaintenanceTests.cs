@@ -140,6 +140,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
 
         Assert.Equal(9, check.ExitCode);
         Assert.Matches("FAIL +sync .*\nFAIL +round trip ", check.Text);
+        Assert.Matches("An uncached read takes .* and 16 readers get [1-9]", check.Text);
         Assert.Empty(_folder.GetFiles());
     }
 
