@@ -86,6 +86,21 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
     }
 
     [Fact]
+    public async Task A_comparison_of_two_owned_objects_is_refused()
+    {
+        await using var db = await OpenAsync();
+        Func<object>[] queries =
+        [
+            () => db.Samples.Count(row => row.Billing == row.Shipping),
+            () => db.Samples.Count(row => row.Billing != row.Shipping),
+            () => db.Samples.Count(row => row.Billing.Equals(row.Shipping)),
+        ];
+
+        Assert.All(queries, query =>
+            Assert.Contains("Compare their members", Assert.Throws<InvalidOperationException>(query).Message));
+    }
+
+    [Fact]
     public async Task Texts_sort_by_their_code_points_unless_a_query_asks_for_the_culture()
     {
         CultureInfo.CurrentCulture = new("sv-SE");

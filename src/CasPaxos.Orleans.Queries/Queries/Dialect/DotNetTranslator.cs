@@ -34,6 +34,11 @@ internal sealed class DotNetTranslator(
     {
         var call = methodCallExpression;
         Expression[] operands = call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments];
+        if (call.Method.Name == nameof(Equals) && operands is [var left, var right] && AreOwned(left, right))
+        {
+            return RefuseOwned();
+        }
+
         var isInSql = (call.Method.Name, operands.Length) is (_, 0) or (nameof(string.IsNullOrEmpty), _)
             or (nameof(Equals) or nameof(string.Compare) or nameof(string.CompareTo) or nameof(string.Contains), 2);
         var isKnown = IsOfScalars(call.Method) || call is { Method.Name: nameof(ToString), Object: not null };
@@ -56,6 +61,11 @@ internal sealed class DotNetTranslator(
     protected override Expression VisitBinary(BinaryExpression binaryExpression)
     {
         var binary = binaryExpression;
+        if (binary.NodeType is ExpressionType.Equal or ExpressionType.NotEqual && AreOwned(binary.Left, binary.Right))
+        {
+            return RefuseOwned();
+        }
+
         var type = DotNetFunction.Underlying(binary.Left.Type);
         var isInSql = binary.NodeType switch
         {
@@ -117,6 +127,17 @@ internal sealed class DotNetTranslator(
         value is UnaryExpression { NodeType: ExpressionType.Convert } box && box.Type == typeof(object)
             ? box.Operand
             : value;
+
+    /// <summary>Entity Framework compares these by their owners, so it finds none equal, and none different.</summary>
+    private bool AreOwned(params Expression[] operands) => operands.Select(Unbox).All(value =>
+        value is not (ConstantExpression or QueryParameterExpression) && !IsScalar(value.Type)
+        && Dependencies.Model.FindEntityTypes(value.Type).Any(static entity => entity.IsOwned()));
+
+    private Expression RefuseOwned()
+    {
+        AddTranslationErrorDetails("Owned objects cannot be compared as a whole. Compare their members.");
+        return QueryCompilationContext.NotTranslatedExpression;
+    }
 
     private SqlExpression CallSqlite(string name, IReadOnlyList<SqlExpression> arguments, Type result)
     {
