@@ -1,4 +1,6 @@
+using System.Collections;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
@@ -32,12 +34,25 @@ internal static class DrainInternals
         ("Orleans.Transactions.State.ReadWriteLock`1+LockGroup, Orleans.Transactions", "Next"),
     ];
 
-    /// <summary>The names that the loaded Orleans lacks.</summary>
+    /// <summary>What the drain needs of the types of some members.</summary>
+    private static readonly Dictionary<string, Func<Type, bool>> Shapes = new()
+    {
+        ["_lock"] = static type => type == typeof(Lock),
+        ["_runningRequests"] = static type =>
+            type.IsAssignableTo(typeof(IDictionary)) && type.GenericTypeArguments is [{ Name: "Message" }, _],
+        ["_waitingRequests"] = static type => type.IsAssignableTo(typeof(IList))
+            && type.GenericTypeArguments is [{ GenericTypeArguments: [{ Name: "Message" }, ..] } entry]
+            && entry.IsAssignableTo(typeof(ITuple)),
+        ["_workSignal"] = static type => type.GetMember("Signal", Any) is [MethodInfo],
+        ["DeactivationReason"] = static type => type == typeof(DeactivationReason),
+    };
+
+    /// <summary>The names that the loaded Orleans lacks, or has with another type.</summary>
     public static IReadOnlyList<string> Missing { get; } =
     [
         .. from one in Names
            from member in one.Members.Split(' ')
-           where Type.GetType(one.Type)?.GetMember(member, Any) is not [_]
+           where Type.GetType(one.Type)?.GetMember(member, Any) is not [var found] || !Fits(found)
            select $"{one.Type.Split(',')[0]}.{member}",
     ];
 
@@ -69,4 +84,7 @@ internal static class DrainInternals
 
     public static object? Call(object owner, string method, params object[] arguments) =>
         owner.GetType().GetMethod(method, Any)!.Invoke(owner, arguments);
+
+    private static bool Fits(MemberInfo member) => !Shapes.TryGetValue(member.Name, out var fits)
+        || fits((member as FieldInfo)?.FieldType ?? (member as PropertyInfo)?.PropertyType ?? typeof(void));
 }
