@@ -38,7 +38,8 @@ internal sealed partial class SiloHeartbeat(
     private KilledCluster Killed =>
         field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger)
         {
-            PauseLimit = settings.PauseLimit ?? TimeSpan.Zero,
+            // The last heartbeat may have come a whole period before the silos went away.
+            PauseLimit = (settings.PauseLimit + Period + EvictionRules.Grace) ?? TimeSpan.Zero,
             HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
         };
 

@@ -103,6 +103,8 @@ internal sealed class EvictionGuard(
         // A joining silo never gets the manifests of dead ones.
         var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
         var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
+
+        // A silo at a breakpoint writes no heartbeats either, but its port stays open.
         return facts with
         {
             Survey = eviction.Survey
@@ -112,7 +114,8 @@ internal sealed class EvictionGuard(
             HasClosed = settings.IsExplicit || lifelines.ShowsCrash(silo, settings),
             PauseLimit = settings.PauseLimit,
             HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
-            IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter,
+            IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter
+                && (!settings.IsDevelopment || await Ports.RefusesAsync(silo.Endpoint, cancellationToken)),
             Observed = suspects.Of(silo).ObservedAt(Witnesses.Now),
             HeartbeatPeriod = witnesses.IsCurrent(silo) ? EvictionRules.HeartbeatPeriod : service.HeartbeatPeriod,
             Patience = settings.Patience,

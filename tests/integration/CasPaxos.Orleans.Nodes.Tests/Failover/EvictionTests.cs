@@ -111,6 +111,21 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task With_the_limit_of_development_a_starting_silo_does_not_evict_one_at_a_breakpoint()
+    {
+        _cluster = new NodeCluster(nodes: 1, more: static _ => new() { ["CasPaxos__Cluster__PauseLimit"] = "1d" });
+        _cluster.Start(0, 1);
+        await _cluster.InitializeAsync();
+        await _cluster.WaitUntilReadyAsync(0, 1);
+
+        _cluster.Start(2);
+        await PauseAsync(seconds: 115, 1); // Its heartbeat is stale after 90 s.
+
+        Assert.DoesNotContain(Decisions, static line => line.Contains(Evicted));
+        await _cluster.WaitUntilReadyAsync(0, 1, 2);
+    }
+
+    [Fact]
     public async Task A_lone_survivor_with_a_quorum_needs_no_second_vote()
     {
         _cluster = await NodeCluster.StartAsync(silos: 3, nodes: 1);
