@@ -75,6 +75,8 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
             rows => rows.Count(row => row.Tags.Contains("oslo") == row.Tags.Contains("Oslo")),
             rows => rows.Count(row => row.Letter == char.ToUpper(row.Letter)),
             rows => rows.Count(row => row.Letter == 'a' || row.Letter > 'z'),
+            rows => rows.Select(row => row.Tax * 1).Intersect(rows.Select(row => row.Tax)).Count(),
+            rows => rows.Select(row => row.Tax).Union(rows.Select(row => row.Tax * 1)).Count(),
             rows => rows.Sum(row => row.Letter - 'a'),
             rows => rows.Count(row => row.Letter > row.Count),
             rows => rows.Count(row => (char)(row.Letter + 1) == 'b'),

@@ -16,6 +16,8 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
     protected override Expression VisitExtension(Expression node) => node switch
     {
         SelectExpression select => VisitSelect(select),
+        SetOperationBase set => set.Update(
+            VisitSelect(set.Source1, other: set.Source2), VisitSelect(set.Source2, other: set.Source1)),
 
         // An index can answer these, and equal values have equal texts.
         SqlBinaryExpression { OperatorType: ExpressionType.Equal or ExpressionType.NotEqual } equality
@@ -48,7 +50,7 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
             ExpressionType.Convert, (SqlExpression)Visit(operand), typeof(bool), operand.TypeMapping)
         : (SqlExpression)Visit(operand);
 
-    private SqlExpression Collate(SqlExpression node)
+    private SqlExpression Collate(SqlExpression node, bool meetsText = false)
     {
         var before = _attached;
         var value = (SqlExpression)base.VisitExtension(node);
@@ -61,7 +63,8 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
         }
 
         // A column such as decimal(18,2) holds numbers. Only the column itself converts a text for comparison.
-        if (node is not ColumnExpression && node.TypeMapping is DecimalTypeMapping { StoreType: not "TEXT" } numeric)
+        if ((meetsText || node is not ColumnExpression)
+            && node.TypeMapping is DecimalTypeMapping { StoreType: not "TEXT" } numeric)
         {
             value = new SqlUnaryExpression(
                 ExpressionType.Convert, value, value.Type, numeric.WithStoreTypeAndSize("TEXT", size: null));
@@ -72,7 +75,7 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
     }
 
     /// <summary>Its own visit would also pass the columns that identify a row, which must remain columns.</summary>
-    private SelectExpression VisitSelect(SelectExpression select)
+    private SelectExpression VisitSelect(SelectExpression select, SelectExpression? other = null)
     {
         var isOnlyRead = ReferenceEquals(select, outermost) && !select.IsDistinct;
         return select.Update(
@@ -80,11 +83,17 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
             (SqlExpression?)Visit(select.Predicate),
             VisitAll(select.GroupBy),
             (SqlExpression?)Visit(select.Having),
-            [.. select.Projection.Select(
-                one => isOnlyRead && one.Expression is ColumnExpression ? one : (ProjectionExpression)Visit(one))],
+            [.. select.Projection.Select(VisitProjection)],
             VisitAll(select.Orderings),
             (SqlExpression?)Visit(select.Offset),
             (SqlExpression?)Visit(select.Limit));
+
+        // A set operation converts nothing, so a column of numbers would never equal the text of a computed decimal.
+        ProjectionExpression VisitProjection(ProjectionExpression one, int index) =>
+            one.Expression is not ColumnExpression column ? (ProjectionExpression)Visit(one)
+            : isOnlyRead ? one
+            : one.Update(Collate(column, meetsText: other?.Projection[index].Expression
+                is not (null or ColumnExpression { TypeMapping.StoreType: not "TEXT" })));
     }
 
     private List<T> VisitAll<T>(IReadOnlyList<T> nodes)
