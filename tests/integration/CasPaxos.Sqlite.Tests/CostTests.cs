@@ -20,8 +20,8 @@ public sealed class CostTests
             var before = files.BytesWritten;
             for (var i = 0; i < Registers; i++)
             {
-                // A record grows by the id of each change.
-                var value = Random.Shared.GetHexString((32 * 1024) + 100 + (17 * round));
+                // A record grows by the id of each change. Its first two bytes say that it is no tombstone.
+                var value = "\u0001\u0001" + Random.Shared.GetHexString((32 * 1024) + 98 + (17 * round));
                 await stores.Acceptor.AcceptAsync($"{i}", B(10 + round), value);
             }
 
