@@ -94,8 +94,7 @@ internal static class UndoCommand
                 $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
         }
 
-        var warnings = await ForgottenNames.WarnAsync(
-            service.Client, undo.Plan.Changes, file.Moment ?? file.Began, context.Token);
+        var warnings = await undo.ListWarningsAsync(file, context.Token);
         warnings.ForEach(warning => context.Printer.Note($"Warning: {warning}"));
         var saved = context.Get(Apply) ? await ApplyAsync(context, service.Client, file, undo) : null;
         return Report(context, file, undo, saved, warnings);

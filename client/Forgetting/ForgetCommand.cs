@@ -74,6 +74,7 @@ internal static class ForgetCommand
             context.Printer.Note($"{search.ExplainAbsence()} The purge runs nevertheless.");
         }
 
+        report.Warnings.ForEach(warning => context.Printer.Note($"Warning: {warning}"));
         GrainOptions.NoteNumber(context, search.Selector, owner);
         foreach (var change in report.Changes.Where(one => !context.Printer.Json && one.Action != ForgetAction.None))
         {
@@ -127,6 +128,7 @@ internal static class ForgetCommand
                 changes = report.Changes.Select(one =>
                     new { one.Action, key = one.Key.Text, one.What, now = isApplied ? null : Summarize(one) }),
                 remains,
+                report.Warnings,
                 backupsUntil = copies.Continuous?.Until,
                 copies = copies.Places,
             },

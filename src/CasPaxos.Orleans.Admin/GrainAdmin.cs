@@ -31,6 +31,7 @@ internal sealed class GrainAdmin(AdminHost host)
             // The marker of a move is no data of the grain.
             Deleted = [.. from one in report.Changes where one is { IsDue: true, Stored: not null } select one.What],
             Remains = report.Remains,
+            Warnings = report.Warnings,
             Copies = copies.Places,
             BackupsUntil = copies.Continuous?.Until,
         };
@@ -64,7 +65,7 @@ internal sealed class GrainAdmin(AdminHost host)
             var backup = new BackupInput(source, request.Note);
             var file = await undo.PlanAsync(backup, applies: !request.DryRun, stop);
             var moment = file.Moment ?? file.Began;
-            var warnings = await ForgottenNames.WarnAsync(registers, undo.Plan.Changes, moment, stop);
+            var warnings = await undo.ListWarningsAsync(file, stop);
             warnings.ForEach(backup.Warn);
             string? saved = null;
             if (!request.DryRun)

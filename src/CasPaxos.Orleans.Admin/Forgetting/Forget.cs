@@ -10,7 +10,11 @@ namespace CasPaxos.Orleans.Forgetting;
 /// <summary>What forgetting a grain has done, or would do.</summary>
 /// <param name="Changes">The grain's registers.</param>
 /// <param name="Remains">A sentence for each reason why data of the grain may be left.</param>
-internal sealed record ForgetReport(List<ForgetChange> Changes, List<string> Remains);
+internal sealed record ForgetReport(List<ForgetChange> Changes, List<string> Remains)
+{
+    /// <inheritdoc cref="TransactionReader.Warnings"/>
+    public List<string> Warnings { get; init; } = [];
+}
 
 /// <summary>The steps of forgetting a grain (rule 52). After a failure, all of them can be repeated.</summary>
 /// <param name="plans">One for each cluster of registers that the grain's providers use.</param>
@@ -31,7 +35,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
     public async Task<ForgetReport> PreviewAsync(CancellationToken stop)
     {
         var (changes, remains) = await ListAsync(stop);
-        return new(changes.ConvertAll(static one => one.Change), remains);
+        return Report(changes.ConvertAll(static one => one.Change), remains);
     }
 
     /// <summary>
@@ -59,7 +63,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
                         "then has its data in memory, and can store parts of it again. If they still run, " +
                         "forget it again."]);
                 var rest = found.Select(static one => one.Change).Where(static change => !change.IsDue);
-                return new([.. done.UnionBy(rest, static change => change.Key)], [.. remains.Union(problems)]);
+                return Report([.. done.UnionBy(rest, static change => change.Key)], [.. remains.Union(problems)]);
             }
 
             foreach (var some in due.Chunk(ChangesAtOnce))
@@ -111,6 +115,9 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
         $"The grain's {change.What}, in the register '{change.Key}', has committed transactions that other grains " +
         "have not confirmed. Deleting it could abort their part, so that is refused. Call the grain once, which " +
         "makes it ask them again, and then forget it.";
+
+    private ForgetReport Report(List<ForgetChange> changes, List<string> remains) =>
+        new(changes, remains) { Warnings = [.. plans.SelectMany(static plan => plan.Transactions.Warnings)] };
 
     /// <summary>Only an active grain collects confirmations, so this comes before the deactivation.</summary>
     private async Task AwaitConfirmationsAsync(CancellationToken stop)

@@ -10,7 +10,7 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
 {
     private const int ReadsAtOnce = 8;
 
-    private readonly TransactionReader _transactions = new(registers);
+    public TransactionReader Transactions { get; } = new(registers);
 
     public IRegisterClient Registers => registers;
 
@@ -92,7 +92,7 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
             ? change with
             {
                 Stored = stored.Payload,
-                HasCommitRecords = await _transactions.HasCommitRecordsAsync(key, whole, stop),
+                HasCommitRecords = await Transactions.HasCommitRecordsAsync(key, whole, stop),
             }
             : null;
     }

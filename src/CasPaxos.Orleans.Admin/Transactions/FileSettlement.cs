@@ -61,11 +61,10 @@ internal sealed class FileSettlement(TransactionReader reader)
             {
                 _open.Add((state, outline));
             }
-            else if (outline is null && await reader.NeedsSiloAsync(state, stop) && !await stays(state))
+            else if (outline is null && await reader.IsForSilosAsync(state, stop) && !await stays(state))
             {
                 _doubts.Add($"'{ShellText.Escape(state.Key)}' is a transactional state that only the application's " +
-                    $"serializer can read. That has failed, or it has over {TransactionReader.AskedBytesMax:N0} " +
-                    "bytes.");
+                    "serializer can read, and that has failed.");
             }
         }
     }

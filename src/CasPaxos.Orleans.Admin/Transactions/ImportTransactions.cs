@@ -28,14 +28,19 @@ internal static class ImportTransactions
         }
 
         var present = new PresentTransactions(registers, reader) { Replaced = settlement.Keys };
-        if (options is { Overwrite: true, DryRun: false })
+        List<string> warnings =
+            settlement.Doubts is { } open ? [$"{open} Check the grains of these transactions."] : [];
+        var guarded = options with { Amend = settlement.Amend, MayReplace = present.MayReplaceAsync };
+        if (options is { Overwrite: true, DryRun: false }
+            && await present.FindUnconfirmedAsync(present.ReadReplacedAsync(stop), stop) is { } unconfirmed)
         {
-            await present.AwaitConfirmationsAsync(present.ReadReplacedAsync(stop), stop);
+            warnings.Add(options.AcceptLoss ? unconfirmed : throw AdminException.Refuse(
+                $"{unconfirmed} {PresentTransactions.Remedy} If that is not possible, add --accept-loss."));
+            guarded = guarded with { MayReplace = options.MayReplace };
         }
 
-        return (
-            options with { Amend = settlement.Amend, MayReplace = present.MayReplaceAsync },
-            settlement.Doubts is null ? null : $"Warning: {settlement.Doubts} Check the grains of these transactions.");
+        warnings.AddRange(reader.Warnings);
+        return (guarded, warnings is [] ? null : $"Warning: {string.Join(' ', warnings)}");
 
         // The cluster may have been restored from this file. It then finishes the transaction by itself.
         async Task<bool> StaysAsync(FoundState state) => !options.Overwrite

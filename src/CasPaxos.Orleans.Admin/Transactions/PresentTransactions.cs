@@ -12,6 +12,9 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="reader">Reads its states.</param>
 internal sealed class PresentTransactions(IRegisterClient registers, TransactionReader reader)
 {
+    /// <summary>For a commit record that is still needed.</summary>
+    public const string Remedy = "Call its grain once, which makes it ask again, and then repeat this.";
+
     private const int ReadsAtOnce = 32;
     private const int AttemptsMax = 8;
 
@@ -22,12 +25,12 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
     /// <summary>The keys that the operation replaces or deletes.</summary>
     public IReadOnlySet<string> Replaced { get; set; } = new HashSet<string>();
 
-    /// <summary>How often it waits for confirmations before it refuses.</summary>
+    /// <summary>How often it waits for confirmations before it gives up.</summary>
     public int PausesMax { get; init; } = 20;
 
     /// <summary>Waits until no state that stays needs the commit records that some registers have now.</summary>
-    /// <exception cref="AdminException">One is still needed after about five seconds.</exception>
-    public async Task AwaitConfirmationsAsync(IAsyncEnumerable<ListedRegister> present, CancellationToken stop)
+    /// <returns>Describes one that is still needed after about five seconds; null if none is.</returns>
+    public async Task<string?> FindUnconfirmedAsync(IAsyncEnumerable<ListedRegister> present, CancellationToken stop)
     {
         var states = present.Where(static one => FoundState.MayBeAt(one.Key.Text)).Select(
             async (ListedRegister one, CancellationToken _) =>
@@ -41,14 +44,19 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
         // Later transactions do not count, or a busy coordinator would never be done.
         for (var pauses = 0; needs is [var first, ..]; pauses++)
         {
-            await (pauses < PausesMax ? Task.Delay(Pause, registers.Time, stop) : throw AdminException.Refuse(
-                $"'{ShellText.Escape(first.Key)}' has committed a transaction that " +
-                $"{(first.Participant is { } party ? $"'{ShellText.Escape(party)}'" : "another grain")} has not " +
-                "confirmed. Replacing the state could abort that part. Call its grain once, which makes it ask " +
-                "again, and then repeat this."));
+            if (pauses == PausesMax)
+            {
+                return $"'{ShellText.Escape(first.Key)}' has committed a transaction that " +
+                    $"{(first.Participant is { } party ? $"'{ShellText.Escape(party)}'" : "another grain")} has not " +
+                    "confirmed. Replacing the state could abort that part.";
+            }
+
+            await Task.Delay(Pause, registers.Time, stop);
             var later = await Task.WhenAll(needs.Select(static need => need.Key).Distinct().Select(ReadNeedsAsync));
             needs = [.. needs.Intersect(later.SelectMany(static some => some))];
         }
+
+        return null;
 
         async Task<List<Need>> ReadNeedsAsync(string key) =>
             await ReadAsync(new RegisterKey(key), stop) is var (state, outline)

@@ -6,21 +6,39 @@ using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
+/// <summary>The states that a silo can read either all or not at all.</summary>
+/// <param name="Kind">See <see cref="TransactionQuestions.KindOf"/>.</param>
+/// <param name="Version">The stored version.</param>
+internal sealed record TransactionSubject(string Kind, int Version);
+
 /// <summary>Asks any silo to read a transactional state with the application's own serializer.</summary>
-/// <param name="Id">Random.</param>
+/// <param name="Subject">What the silo must know.</param>
 /// <param name="Key">The register.</param>
 /// <param name="Name">The full name of the state.</param>
-/// <param name="Value">The encoded record; null if the silo reads the register. The answer removes it.</param>
-/// <param name="SettleAt">Asks for a record that has committed this sequence number; null for none.</param>
-internal sealed record TransactionQuestion(Guid Id, string Key, string Name, byte[]? Value, long? SettleAt)
+internal sealed record TransactionQuestion(TransactionSubject Subject, string Key, string Name)
 {
+    /// <summary>Random.</summary>
+    public Guid Id { get; init; }
+
+    /// <summary>
+    /// A piece of the encoded record; null if the silo reads the register. The answer removes it. Only the answer to
+    /// the last piece has a result.
+    /// </summary>
+    public ValuePiece? Value { get; init; }
+
+    /// <summary>Asks for a record that has committed this sequence number; null for none.</summary>
+    public long? SettleAt { get; init; }
+
+    /// <summary>Asks only for a further piece of a settled record.</summary>
+    public ValuePiece? Wanted { get; init; }
+
     public bool IsAnswered { get; init; }
 
     /// <summary>Null if the silo cannot read the record.</summary>
     public TransactionOutline? Outline { get; init; }
 
-    /// <summary>The payload of the settled record.</summary>
-    public byte[]? Settled { get; init; }
+    /// <summary>The first or the wanted piece of the settled record's payload.</summary>
+    public ValuePiece? Settled { get; init; }
 }
 
 /// <summary>How commands learn what only silos can read.</summary>

@@ -1,9 +1,7 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
@@ -11,32 +9,31 @@ namespace CasPaxos.Orleans.Admin;
 /// Reads and settles the records of transactional states. It knows JSON and Orleans' binary format, and asks the silos
 /// about any other. Safe for concurrent use.
 /// </summary>
-#pragma warning disable CA1001 // Nobody asks the semaphore for a wait handle, so it needs no disposal.
 internal sealed class TransactionReader(IRegisterClient registers)
-#pragma warning restore CA1001
 {
-    /// <summary>Limits one exchange with the silos, which must fit into a register as base64.</summary>
-    public const int AskedBytesMax = 384 * 1024;
-
-    /// <summary>Room for the names in a question, and for its answer.</summary>
-    private const int QuestionBytes = 4 * 1024;
-
     private const int StatesAtOnce = 64;
 
-    private readonly ConcurrentQueue<TransactionQuestion> _waiting = [];
-    private readonly Dictionary<Guid, TransactionQuestion> _answers = [];
-    private readonly SemaphoreSlim _turn = new(1);
-    private IReadOnlyList<string>? _kinds;
-    private bool _isUnanswered;
+    private readonly Lazy<TransactionExchange?> _exchange =
+        new(() => TransactionQuestions.In(registers) is { } record ? new(record, registers.Time) : null);
 
-    private SystemRecord<TransactionQuestions>? Record => field ??= TransactionQuestions.In(registers);
+    private IReadOnlyList<string>? _kinds;
+
+    /// <summary>
+    /// Names the states that were taken for ordinary ones, because no running silo can read them. A refusal would
+    /// break the scripts that stop the application first, and would last forever once the class is gone.
+    /// </summary>
+    public IEnumerable<string> Warnings => (_exchange.IsValueCreated ? _exchange.Value?.Unknown ?? [] : [])
+        .Select(static subject => subject.Kind).Distinct().Order(StringComparer.Ordinal).Select(static kind =>
+            $"The transactional states '{ShellText.Escape(kind)}' are not checked for unfinished transactions, " +
+            "because no running silo has their class and serializer. Such a transaction can lose its part in one " +
+            "grain. To have them checked, let a silo of the application run.");
 
     /// <summary>Returns null for any other value, and for a format that only the silos know.</summary>
     public static TransactionOutline? Read(GrainStateRecord record) =>
         record.Cleared ? null : TransactionWire.Read(record) ?? TransactionJson.Read(record.Payload);
 
     /// <summary>Returns null for any other state. A silo may read a later value of a present register.</summary>
-    /// <exception cref="AdminException">Only a silo can read the state, and none answers.</exception>
+    /// <exception cref="AdminException">Only a silo can read the state, and they stop answering.</exception>
     public async Task<TransactionOutline?> ReadAsync(FoundState state, CancellationToken stop) =>
         state.Record is not { Cleared: false } record ? null
         : Read(record) ?? (await AskAsync(state, settleAt: null, stop))?.Outline;
@@ -49,7 +46,7 @@ internal sealed class TransactionReader(IRegisterClient registers)
         await foreach (var state in states.WithCancellation(stop))
         {
             reads.Enqueue((state, ReadAsync(state, stop)));
-            var isLarge = state.Record?.Length > AskedBytesMax;
+            var isLarge = state.Record?.Length > ValuePiece.BytesMax;
             while (reads.TryPeek(out var first) && (first.Outline.IsCompleted || isLarge || reads.Count > StatesAtOnce))
             {
                 yield return (reads.Dequeue().State, await first.Outline);
@@ -68,11 +65,11 @@ internal sealed class TransactionReader(IRegisterClient registers)
         await ReadAsync(FoundState.Of(new() { Key = key.Text }, whole) with { IsPresent = true }, stop)
             is { Decisions: [_, ..] };
 
-    /// <summary>True if a silo has declared that only silos can read such states.</summary>
-    public async Task<bool> NeedsSiloAsync(FoundState state, CancellationToken stop) =>
-        state is { Record: { Cleared: false, IsBinary: false }, Name: var name }
-        && (_kinds ??= await ReadKindsAsync(stop)) is [_, ..] kinds
-        && kinds.Contains(TransactionQuestions.KindOf(name.Prefix, name.Service, name.Grain.Type, name.State));
+    /// <summary>True if only silos can read such states, unless none of the running ones has turned out to.</summary>
+    public async Task<bool> IsForSilosAsync(FoundState state, CancellationToken stop) =>
+        state.Record is { Cleared: false, IsBinary: false } && _exchange.Value is { } exchange
+        && (_kinds ??= await exchange.ReadKindsAsync(stop)) is [_, ..] kinds
+        && SubjectOf(state) is var subject && kinds.Contains(subject.Kind) && !exchange.Unknown.Contains(subject);
 
     /// <summary>
     /// Returns the record without prepare records, and with the state of a sequence number as the committed one. Null
@@ -83,8 +80,8 @@ internal sealed class TransactionReader(IRegisterClient registers)
         var record = state.Record!.Value;
         if (Read(record) is null)
         {
-            return (await AskAsync(state, number, stop))?.Settled is { } payload
-                ? record with { Payload = payload }
+            return (await AskAsync(state, number, stop))?.Settled is { } first
+                ? record with { Payload = await FetchAsync(state, first, stop) }
                 : null;
         }
 
@@ -96,68 +93,44 @@ internal sealed class TransactionReader(IRegisterClient registers)
             : null;
     }
 
-    private async Task<IReadOnlyList<string>> ReadKindsAsync(CancellationToken stop) =>
-        (Record is null ? null : (await Record.ReadAsync(stop)).Value)?.Kinds ?? [];
+    private static TransactionSubject SubjectOf(FoundState state) => new(
+        TransactionQuestions.KindOf(state.Name.Prefix, state.Name.Service, state.Name.Grain.Type, state.Name.State),
+        state.Record!.Value.Version);
+
+    private static TransactionQuestion QuestionAbout(FoundState state) =>
+        new(SubjectOf(state), state.Key, state.Record!.Value.FullName ?? state.Key);
 
     private async Task<TransactionQuestion?> AskAsync(FoundState state, long? settleAt, CancellationToken stop)
     {
-        var (record, sendsValue) = (state.Record!.Value, !state.IsPresent || settleAt is not null);
-        if (!await NeedsSiloAsync(state, stop) || (sendsValue && record.Length > AskedBytesMax))
+        if (!await IsForSilosAsync(state, stop))
         {
             return null;
         }
 
-        var question = new TransactionQuestion(
-            Guid.NewGuid(), state.Key, record.FullName ?? state.Key, sendsValue ? record.Encode() : null, settleAt);
-        _waiting.Enqueue(question);
-        await _turn.WaitAsync(stop);
-        try
+        var question = QuestionAbout(state) with { SettleAt = settleAt };
+        if (state.IsPresent && settleAt is null)
         {
-            TransactionQuestion? answer;
-            while (!_answers.Remove(question.Id, out answer))
-            {
-                await (_isUnanswered || _waiting.IsEmpty ? throw Silence(question) : ExchangeAsync(stop));
-            }
+            return await _exchange.Value!.AskAsync(question, stop);
+        }
 
-            return answer;
-        }
-        finally
+        TransactionQuestion? answer = null;
+        foreach (var piece in ValuePiece.Split(state.Record!.Value.Encode()))
         {
-            _turn.Release();
+            answer = await _exchange.Value!.AskAsync(question with { Value = piece }, stop);
         }
+
+        return answer;
     }
 
-    private static AdminException Silence(TransactionQuestion question) => new(
-        AdminFailure.Unavailable,
-        $"'{ShellText.Escape(question.Key)}' is a transactional state that only the application's serializer can " +
-        $"read, and no silo has done that within {TransactionQuestions.Patience.TotalSeconds:0} s. Start a silo " +
-        "that has the grain's class, and try again.");
-
-    private async Task ExchangeAsync(CancellationToken stop)
+    private async Task<byte[]> FetchAsync(FoundState state, ValuePiece first, CancellationToken stop)
     {
-        var (sent, began) = (new List<TransactionQuestion>(), registers.Time.GetTimestamp());
-        for (var room = AskedBytesMax + QuestionBytes;
-            _waiting.TryPeek(out var next) && (room -= QuestionBytes + (next.Value?.Length ?? 0)) >= 0;
-            _waiting.TryDequeue(out _))
+        List<ValuePiece> pieces = [first];
+        while (!pieces[^1].IsLast())
         {
-            sent.Add(next);
+            var question = QuestionAbout(state) with { Wanted = pieces[^1].NameNext() };
+            pieces.Add((await _exchange.Value!.AskAsync(question, stop))!.Settled!);
         }
 
-        var ids = sent.Select(static one => one.Id).ToHashSet();
-        await Record!.UpdateAsync(found => new(found?.Kinds ?? [], [.. found?.Questions ?? [], .. sent]), stop);
-        List<TransactionQuestion> answered = [];
-        while (answered.Count < sent.Count && registers.Time.GetElapsedTime(began) < TransactionQuestions.Patience)
-        {
-            await Task.Delay(TransactionQuestions.Pause, registers.Time, stop);
-            var questions = (await Record.ReadAsync(stop)).Value?.Questions ?? [];
-            answered = [.. questions.Where(one => one.IsAnswered && ids.Contains(one.Id))];
-        }
-
-        _isUnanswered = answered.Count < sent.Count;
-        answered.ForEach(answer => _answers[answer.Id] = answer);
-        await Record.UpdateAsync(
-            found => found is null ? null
-                : found with { Questions = [.. found.Questions.Where(one => !ids.Contains(one.Id))] },
-            stop);
+        return ValuePieces.Join(pieces);
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
@@ -82,6 +83,13 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
             return await _transactions.SettleAsync(own, backup.Again!, stop);
         }
     }
+
+    /// <summary>Returns what an operator should know before the plan is applied.</summary>
+    public async Task<List<string>> ListWarningsAsync(ExportHeader backup, CancellationToken stop) =>
+    [
+        .. await ForgottenNames.WarnAsync(registers, Plan.Changes, backup.Moment ?? backup.Began, stop),
+        .. _transactions.Warnings,
+    ];
 
     /// <summary>Writes the target's present registers into a synced file, with which it is taken back.</summary>
     /// <param name="path">A new file or a folder. Null for the current folder, or else the temporary one.</param>

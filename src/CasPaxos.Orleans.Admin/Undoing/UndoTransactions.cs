@@ -16,6 +16,9 @@ internal sealed class UndoTransactions
 
     public PresentTransactions Present { get; }
 
+    /// <inheritdoc cref="TransactionReader.Warnings"/>
+    public IEnumerable<string> Warnings => _reader.Warnings;
+
     /// <summary>Returns a file with the target's lines in which no state has a prepare record (rule U1).</summary>
     /// <param name="selected">The target's lines. This method closes the stream, unless it returns it.</param>
     /// <param name="whole">Reads the backup that they are from.</param>
@@ -49,11 +52,14 @@ internal sealed class UndoTransactions
 
     /// <summary>Waits until no other grain needs the commit records that a plan would replace (rule U2).</summary>
     /// <exception cref="AdminException">One is still needed.</exception>
-    public Task AwaitConfirmationsAsync(UndoPlan plan, CancellationToken stop)
+    public async Task AwaitConfirmationsAsync(UndoPlan plan, CancellationToken stop)
     {
         Present.Replaced =
             plan.Changes.Where(static one => one.Action != UndoAction.Keep).Select(static one => one.Key).ToHashSet();
-        return !Present.Replaced.Any(FoundState.MayBeAt) ? Task.CompletedTask : Present.AwaitConfirmationsAsync(
-            plan.ListAsync(stop).Where(one => Present.Replaced.Contains(one.Key.Text)), stop);
+        if (Present.Replaced.Any(FoundState.MayBeAt) && await Present.FindUnconfirmedAsync(
+            plan.ListAsync(stop).Where(one => Present.Replaced.Contains(one.Key.Text)), stop) is { } unconfirmed)
+        {
+            throw AdminException.Refuse($"{unconfirmed} {PresentTransactions.Remedy}");
+        }
     }
 }

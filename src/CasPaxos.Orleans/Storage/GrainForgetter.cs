@@ -20,7 +20,13 @@ internal sealed class GrainForgetter(CasPaxosAdmin admin) : IGrainForgetter
         try
         {
             var result = await forgetting;
-            return new() { Deleted = result.Deleted, Remains = result.Remains, Copies = result.Copies };
+            return new()
+            {
+                Deleted = result.Deleted,
+                Remains = result.Remains,
+                Warnings = result.Warnings,
+                Copies = result.Copies,
+            };
         }
         catch (AdminException refusal)
         {

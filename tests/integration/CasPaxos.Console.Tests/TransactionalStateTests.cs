@@ -3,6 +3,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,6 +27,7 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
     [InlineData(typeof(JsonPurseGrain), typeof(BinaryPurseGrain), 0, 0)] // In two storages.
     [InlineData(typeof(SystemPurseGrain), typeof(SystemPurseGrain), 0, 0)]
     [InlineData(typeof(OwnPurseGrain), typeof(OwnPurseGrain), 5000, 0)]
+    [InlineData(typeof(OwnPurseGrain), typeof(OwnPurseGrain), 2_500_000, 0)] // It goes to the silo in pieces.
     public Task It_does_so_in_each_format(Type coordinator, Type participant, int noteLength, int keyLength) =>
         UndoAndTakeBackAsync(
             silo.NewPurse(coordinator, keyLength),
@@ -142,6 +144,48 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
         Assert.Equal([9], await b.ReadAsync());
         await Eventually.HoldsAsync(async () => (await silo.Admin.PreviewForgetAsync(a.GetGrainId())).Remains is []);
         Assert.Equal(["state purse"], (await silo.Admin.ForgetAsync(a.GetGrainId())).Deleted);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_import_that_accepts_a_loss_replaces_a_decision_that_is_still_needed()
+    {
+        var (a, b) = (silo.NewPurse(typeof(JsonPurseGrain)), silo.NewPurse(typeof(MemoryPurseGrain)));
+        await silo.TransferAsync(8, [a]);
+        var backup = await silo.BackUpAsync();
+        using var confirm = silo.Hold("Confirm", b);
+        await silo.TransferAsync(9, [a, b]);
+
+        await RefusesAsync("--accept-loss", ImportAsync(backup, a));
+        var result = await ImportAsync(backup, a, acceptLoss: true);
+
+        Assert.Contains("has not confirmed", Assert.Single(result.Problems));
+        Assert.Equal([8], (await ListAsync(a)).State.Numbers);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_state_that_no_running_silo_can_read_is_undone_and_forgotten_with_a_warning()
+    {
+        // A later build has stored it, and has been rolled back.
+        var purse = silo.NewPurse(typeof(OwnPurseGrain));
+        var registers = silo.Services.GetRequiredService<IRegisterClient>();
+        var key = new RegisterKey($"grains/default/{purse.GetGrainId()}/purse");
+        await registers.PutAsync(key, RecordOf(1));
+        var backup = await silo.BackUpAsync();
+        await registers.PutAsync(key, RecordOf(2));
+
+        var undone = await silo.UndoAsync(backup, purse);
+        var restored = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
+        var forgotten = await silo.Admin.ForgetAsync(purse.GetGrainId());
+
+        Assert.Equal(RecordOf(1), restored.Current.Payload.ToArray());
+        Assert.Equal(["state purse"], forgotten.Deleted);
+        Assert.Empty(undone.Problems.Concat(forgotten.Remains));
+        Assert.Contains("are not checked", Assert.Single(undone.Warnings));
+        Assert.Equal(undone.Warnings, forgotten.Warnings);
+
+        static byte[] RecordOf(byte value) => [3, 16, 9, 0, 0, 0, value]; // A state of version 9.
     }
 
     [Fact]

@@ -13,6 +13,9 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
     /// <summary>A command asks many questions in a row.</summary>
     private static readonly TimeSpan Attention = TimeSpan.FromSeconds(5);
 
+    /// <summary>Of large records on their way here or back. Their questions are answered one after the other.</summary>
+    private readonly ValuePieces _pieces = new();
+
     /// <summary>When this silo has first seen each question. A killed command leaves its questions behind.</summary>
     private Dictionary<Guid, long> _seen = [];
 
@@ -60,6 +63,11 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
         _seen = found.Questions.DistinctBy(static one => one.Id)
             .ToDictionary(static one => one.Id, one => _seen.GetValueOrDefault(one.Id, now));
         _lastAsked = found.Questions.Any(static one => !one.IsAnswered) ? now : _lastAsked;
+        if (_lastAsked is { } asked && Time.GetElapsedTime(asked) > TransactionQuestions.Patience)
+        {
+            _pieces.Clear();
+        }
+
         var answers = (await Task.WhenAll(
             found.Questions.Where(static one => !one.IsAnswered).Select(one => AnswerAsync(one, stop))))
             .OfType<TransactionQuestion>().ToLookup(static one => one.Id);
@@ -88,21 +96,39 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
     {
         if (!GrainStateKey.TryParse(question.Name, out var name)
             || (name.Prefix, name.Service) != (storage.Options.KeyPrefix, storage.ServiceId)
-            || storage.Transactional.FindRecord(name.Grain.Type, name.State) is not { } type)
+            || storage.Transactional.FindRecord(name.Grain.Type, name.State) is not { } type
+            || FindCodec(type, question.Subject.Version) is null)
         {
             return null;
         }
 
         var (key, registers) = (new RegisterKey(question.Key), storage.Registers);
-        var value = question.Value is { } sent
-            ? sent
-            : await StoredGrains.ReadWholeAsync(registers, key, await ReadAsync(registers, key, stop), stop);
         var answer = question with { Value = null, IsAnswered = true };
+        if (question.Wanted is { } wanted)
+        {
+            return _pieces.Find(wanted) is { } found ? answer with { Settled = found } : null;
+        }
+
+        if (question.Value is { } piece)
+        {
+            return !_pieces.TryAdd(piece, out var whole) ? null : whole is null ? answer : Read(answer, type, whole);
+        }
+
+        var present = await ReadAsync(registers, key, stop);
+        return Read(answer, type, await StoredGrains.ReadWholeAsync(registers, key, present, stop));
+    }
+
+    /// <summary>A record keeps its version, so no upgrade runs.</summary>
+    private TransactionalCodec? FindCodec(Type type, int version) =>
+        TransactionalCodec.Of(storage.Codec.Versions.FindClass(type, version), storage.Codec);
+
+    /// <summary>Adds the result to an answer. Returns null if this silo cannot do so, or not now.</summary>
+    private TransactionQuestion? Read(TransactionQuestion answer, Type type, ReadOnlyMemory<byte> value)
+    {
         try
         {
-            // The record keeps its version, so no upgrade runs.
-            var record = GrainStateRecord.Parse(key, value);
-            var codec = TransactionalCodec.Of(storage.Codec.Versions.FindClass(type, record.Version), storage.Codec);
+            var record = GrainStateRecord.Parse(new RegisterKey(answer.Key), value);
+            var codec = FindCodec(type, record.Version);
             if (!record.Cleared && codec is null)
             {
                 return null; // Another build may know this version.
@@ -113,13 +139,13 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
                 return answer;
             }
 
-            if (question.SettleAt is not { } number)
+            if (answer.SettleAt is not { } number)
             {
                 return answer with { Outline = codec.Kind.Outline(read) };
             }
 
             codec.Kind.Settle(read, number);
-            return answer with { Settled = codec.Write(read).Payload.ToArray() };
+            return answer with { Settled = _pieces.Offer(codec.Write(read).Payload.ToArray()) };
         }
         catch (Exception failure)
             when (failure is IOException or TimeoutException or HttpRequestException or OperationCanceledException)
