@@ -29,7 +29,8 @@ internal static class DrainInternals
         (Registry, "Count"),
         ("Orleans.Transactions.State.TransactionManager`1, Orleans.Transactions", "queue"),
         ("Orleans.Transactions.State.TransactionQueue`1, Orleans.Transactions", "commitQueue RWLock"),
-        ("Orleans.Transactions.CommitQueue`1, Orleans.Transactions", "Count"),
+        ("Orleans.Transactions.CommitQueue`1, Orleans.Transactions", "Count Elements"),
+        ("Orleans.Transactions.TransactionRecord`1, Orleans.Transactions", "TransactionId"),
         ("Orleans.Transactions.State.ReadWriteLock`1, Orleans.Transactions", "currentGroup AbortQueuedTransactions"),
         ("Orleans.Transactions.State.ReadWriteLock`1+LockGroup, Orleans.Transactions", "Next"),
     ];
@@ -44,6 +45,8 @@ internal static class DrainInternals
             && type.GenericTypeArguments is [{ GenericTypeArguments: [{ Name: "Message" }, ..] } entry]
             && entry.IsAssignableTo(typeof(ITuple)),
         ["_workSignal"] = static type => type.GetMember("Signal", Any) is [MethodInfo],
+        ["Elements"] = static type => type.IsAssignableTo(typeof(IEnumerable)),
+        ["TransactionId"] = static type => type == typeof(Guid),
         ["DeactivationReason"] = static type => type == typeof(DeactivationReason),
     };
 

@@ -56,7 +56,7 @@ internal sealed class GuardedWatch(IGrainContext grain, string name, Task overdu
 
             // The record of an aborted transaction can stay stored, and blocks nothing.
             _oldest = null;
-            if (QueueView.AllOf(grain).Exists(queue => queue.Name == name && queue.IsCommitting))
+            if (QueueView.AllOf(grain).Exists(queue => queue.Name == name && queue.Commits(id)))
             {
                 grain.Deactivate(new(
                     DeactivationReasonCode.ApplicationError,

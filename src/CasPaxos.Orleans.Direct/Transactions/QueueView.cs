@@ -14,7 +14,7 @@ internal sealed class QueueView(string name, object queue)
     public string Name => name;
 
     /// <summary>True if a transaction has been asked to commit here, and has not ended.</summary>
-    public bool IsCommitting => Read(Read(queue, "commitQueue")!, "Count") is > 0;
+    private bool IsCommitting => Read(Read(queue, "commitQueue")!, "Count") is > 0;
 
     /// <summary>True if a transaction commits, has the lock, or waits for it.</summary>
     public bool IsBusy =>
@@ -30,6 +30,9 @@ internal sealed class QueueView(string name, object queue)
                   where found is not null && Read(found, "RWLock") is not null
                   select new QueueView(manager.Key, found)]
             : [];
+
+    public bool Commits(Guid transaction) => Read(Read(queue, "commitQueue")!, "Elements") is IEnumerable records
+        && records.Cast<object>().Any(record => transaction.Equals(Read(record, "TransactionId")));
 
     public bool IsLockedBy(Guid transaction) => Holders?.Contains(transaction) == true;
 

@@ -20,6 +20,11 @@ internal sealed class TransactionGuard(IServiceCollection services)
 {
     private const string StateFactory = "Orleans.Transactions.Abstractions.ITransactionalStateFactory";
 
+    private static readonly TimeSpan PingMin = TimeSpan.FromSeconds(10);
+
+    /// <summary>Nobody chooses this value, so it shows that the application has chosen none.</summary>
+    private static readonly TimeSpan PingUnset = PingMin + TimeSpan.FromTicks(1);
+
     private static readonly string? Mismatch = FindMismatch();
 
     private readonly List<Func<IServiceProvider, bool>> _storages = [];
@@ -99,14 +104,24 @@ internal sealed class TransactionGuard(IServiceCollection services)
         // It comes first, so that the application's own values win wherever it sets them.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<TransactionalStateOptions>>(provider =>
             new ConfigureOptions<TransactionalStateOptions>(IsWanted(provider) ? Hasten : null)));
+        services.PostConfigure<TransactionalStateOptions>(ChoosePing);
     }
 
     /// <summary>With Orleans' 60 s and 30 s, one lost message blocks a grain for a minute or more.</summary>
-    private static void Hasten(TransactionalStateOptions options)
+    private static void Hasten(TransactionalStateOptions options) =>
+        (options.RemoteTransactionPingFrequency, options.ConfirmationRetryDelay) = (PingUnset, TimeSpan.FromSeconds(2));
+
+    /// <summary>
+    /// A coordinator without the guard must be asked only when it has dropped the lock. Otherwise it could answer
+    /// "aborted", and then commit.
+    /// </summary>
+    private static void ChoosePing(TransactionalStateOptions options)
     {
-        // Not less than a lock lasts, so a coordinator without the guard is asked only when it has dropped that lock.
-        options.RemoteTransactionPingFrequency =
-            TimeSpan.FromSeconds(Math.Min(10, options.RemoteTransactionPingFrequency.TotalSeconds));
-        options.ConfirmationRetryDelay = TimeSpan.FromSeconds(2);
+        if (options.RemoteTransactionPingFrequency == PingUnset)
+        {
+            var usual = new TransactionalStateOptions().RemoteTransactionPingFrequency;
+            options.RemoteTransactionPingFrequency =
+                new(Math.Min(Math.Max(options.LockTimeout.Ticks, PingMin.Ticks), usual.Ticks));
+        }
     }
 }

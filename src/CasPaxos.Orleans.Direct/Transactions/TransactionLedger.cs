@@ -48,7 +48,7 @@ internal sealed class TransactionLedger
     public bool IsRecovering => _prepared.Exists(static one => one.WasLoaded);
 
     /// <summary>T9: the transaction of the first stored prepare record; null if there is none.</summary>
-    public Guid? Oldest => _prepared is [var first, ..] ? first.Record.Id : null;
+    public Guid? Oldest => _prepared is [] ? null : _prepared.MinBy(static one => one.Record.Number).Record.Id;
 
     /// <summary>
     /// T2: leaves out each record that is older than one with a lower number. It was aborted before that one was made.

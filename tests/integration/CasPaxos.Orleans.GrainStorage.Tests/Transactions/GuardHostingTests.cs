@@ -103,14 +103,18 @@ public sealed class GuardHostingTests
     [InlineData(true, null, 10, 2)]
     [InlineData(true, 60, 60, 2)]
     [InlineData(false, null, 60, 30)]
+    [InlineData(true, null, 30, 2, 30)] // A coordinator without the guard would still have the lock.
+    [InlineData(true, null, 60, 2, 300)]
+    [InlineData(true, 10, 10, 2, 30)]
     public void Lost_messages_are_repeated_sooner_unless_the_application_says_otherwise(
-        bool isGuarded, int? own, int ping, int confirm)
+        bool isGuarded, int? own, int ping, int confirm, int locks = 8)
     {
         using var host = new HostBuilder().UseOrleans(silo => silo.UseLocalhostClustering()
             .ConfigureServices(static services => services.AddSingleton<IRegisterClient>(new MemoryCluster().Client()))
             .Configure<TransactionalStateOptions>(options => options.RemoteTransactionPingFrequency =
                 own is { } seconds ? TimeSpan.FromSeconds(seconds) : options.RemoteTransactionPingFrequency)
-            .AddCasPaxosGrainStorageAsDefault(options => options.GuardTransactions = isGuarded)).Build();
+            .AddCasPaxosGrainStorageAsDefault(options => options.GuardTransactions = isGuarded)
+            .Configure<TransactionalStateOptions>(one => one.LockTimeout = TimeSpan.FromSeconds(locks))).Build();
 
         var found = host.Services.GetRequiredService<IOptions<TransactionalStateOptions>>().Value;
 

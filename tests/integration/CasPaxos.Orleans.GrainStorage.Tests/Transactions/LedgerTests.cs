@@ -42,6 +42,17 @@ public sealed class LedgerTests
     }
 
     [Fact]
+    public void An_aborted_record_does_not_hide_a_later_one_with_a_lower_number()
+    {
+        var live = Loaded with { Id = Guid.NewGuid() };
+
+        _ledger.EndWrite([new(6, Guid.NewGuid(), Noon, IsOwn: false)], null, null, Noon, []);
+        _ledger.EndWrite([live], null, null, Noon, []);
+
+        Assert.Equal(live.Id, _ledger.Oldest);
+    }
+
+    [Fact]
     public void A_timestamp_belongs_to_its_first_transaction_until_the_stored_one_has_reached_it()
     {
         var (first, second, time) = (Guid.NewGuid(), Guid.NewGuid(), Noon.AddSeconds(2));

@@ -1,5 +1,8 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Transactions;
 
@@ -7,11 +10,15 @@ namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 
 public sealed class ParticipantIdTests
 {
-    [Fact]
-    public void System_Text_Json_reads_the_coordinator_of_a_prepare_record_from_the_same_bytes()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void System_Text_Json_reads_the_coordinator_of_a_prepare_record_from_the_same_bytes(bool isGenerated)
     {
         using var orleans = Build(static silo => silo.AddMemoryGrainStorageAsDefault());
-        using var ours = Build(static silo => silo.AddCasPaxosGrainStorageAsDefault());
+        using var ours = Build(silo => silo.AddCasPaxosGrainStorageAsDefault()
+            .Configure<SystemTextJsonGrainStorageSerializerOptions>(json =>
+                json.JsonSerializerOptions.TypeInfoResolver = isGenerated ? new PublicTypes() : null));
         var grains = ours.Services.GetRequiredService<IGrainFactory>();
         var grain = (GrainReference)grains.GetGrain(GrainId.Create("account", "ada"));
         var coordinator = new ParticipantId("balance", grain, ParticipantId.Role.Manager);
@@ -30,4 +37,11 @@ public sealed class ParticipantIdTests
 
     private static SystemTextJsonGrainStorageSerializer SerializerOf(IHost host) =>
         ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(host.Services);
+
+    /// <summary>Like generated contracts, it knows only what an application can name.</summary>
+    private sealed class PublicTypes : IJsonTypeInfoResolver
+    {
+        public JsonTypeInfo? GetTypeInfo(Type type, JsonSerializerOptions options) =>
+            type.IsVisible ? new DefaultJsonTypeInfoResolver().GetTypeInfo(type, options) : null;
+    }
 }

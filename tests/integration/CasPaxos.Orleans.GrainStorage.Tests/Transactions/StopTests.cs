@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Transactions;
@@ -12,31 +13,22 @@ public sealed class StopTests
 
     [Fact]
     public Task A_grain_is_drained_before_the_silo_with_its_directory_entry_says_that_it_stops() =>
-        new Bank().RunAsync(static async bank =>
-        {
-            var stop = new SlowStop();
-            await bank.AddSiloAsync("blue", Bank.AddUsual);
-            await bank.AddSiloAsync("blue", silo => Bank.AddUsual(silo.ConfigureServices(
-                services => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(stop))));
-            var leaving = bank.Silos[1].GetRequiredService<ISiloStatusOracle>();
-            Story story;
-            do
-            {
-                await Task.Yield();
-                story = new Story(bank);
-            }
-            while (!leaving.SiloAddress.Equals(
-                DrainInternals.FindDirectoryOwner(bank.Silos[0], story.Grain('a').GetGrainId())));
+        StopAsync(new Bank(), Bank.AddUsual);
 
-            await story.TransferAsync(9, "a");
-            var stopping = bank.Silos[1].GetRequiredService<IHost>().StopAsync();
-            await story.SeenAsync("ended a");
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_mutant_is_caught()
+    {
+        var broken = StoryTests.Break(new Mutant(
+            "guard-drains-after-the-news",
+            "A grain keeps its transactions until its directory entry is lost.",
+            new Patch("guard/GuardedDrain.cs", "grain.Deactivate(reason);", "")));
 
-            Assert.Equal(SiloStatus.Active, leaving.CurrentStatus);
-            stop.End.SetResult();
-            await stopping;
-            Assert.Equal(9, Assert.Single(await story.ReadAsync('a')));
-        });
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => StopAsync(new Bank { Patience = TimeSpan.FromSeconds(20) }, broken));
+
+        Assert.StartsWith("ended a", failure.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public Task A_transfer_that_has_lost_its_lock_is_repeated_and_applied_once() => new Bank().RunAsync(async bank =>
@@ -78,6 +70,38 @@ public sealed class StopTests
     [InlineData(101)]
     public Task The_number_of_attempts_has_limits(int attempts) => Assert.ThrowsAsync<ArgumentOutOfRangeException>(
         () => TransactionRetry.RunAsync(static () => Task.CompletedTask, attempts));
+
+    private static Task StopAsync(Bank bank, Action<ISiloBuilder> add) => bank.RunAsync(async _ =>
+    {
+        var stop = new SlowStop();
+        await bank.AddSiloAsync("blue", add);
+        await bank.AddSiloAsync("blue", silo => add(silo.ConfigureServices(
+            services => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(stop))));
+        var leaving = bank.Silos[1].GetRequiredService<ISiloStatusOracle>();
+        Story story;
+        do
+        {
+            await Task.Yield();
+            story = new Story(bank);
+        }
+        while (!leaving.SiloAddress.Equals(
+            DrainInternals.FindDirectoryOwner(bank.Silos[0], story.Grain('a').GetGrainId())));
+
+        await story.TransferAsync(9, "a");
+        var stopping = bank.Silos[1].GetRequiredService<IHost>().StopAsync();
+        try
+        {
+            await story.SeenAsync("ended a");
+            Assert.Equal(SiloStatus.Active, leaving.CurrentStatus);
+        }
+        finally
+        {
+            stop.End.SetResult();
+            await stopping;
+        }
+
+        Assert.Equal(9, Assert.Single(await story.ReadAsync('a')));
+    });
 
     /// <summary>Keeps a stopping silo from changing its status.</summary>
     private sealed class SlowStop : ILifecycleParticipant<ISiloLifecycle>

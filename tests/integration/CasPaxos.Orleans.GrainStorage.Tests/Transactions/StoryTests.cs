@@ -163,7 +163,7 @@ public sealed class StoryTests
     });
 
     /// <summary>Adds the storage and the transactions, with a mutant in the place of the guard.</summary>
-    private static Action<ISiloBuilder> Break(Mutant mutant)
+    internal static Action<ISiloBuilder> Break(Mutant mutant)
     {
         var factory = MutantCompiler.Build(mutant, typeof(GuardedStorageFactory));
         return silo =>
