@@ -108,7 +108,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
     {
         var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         var settings = services.GetRequiredService<ProbeSettings>();
-        var limit = settings.PauseLimit ?? TimeSpan.Zero;
+        var limit = settings.RestartPatience;
         var waitMax = (3 * KilledCluster.Silence)
             + (limit < ProbeSettings.PauseLimitMax ? limit : ProbeSettings.PauseLimitMax);
         var killed = new KilledCluster(table, self, KilledCluster.ListensAsync, TimeProvider.System, _logger)

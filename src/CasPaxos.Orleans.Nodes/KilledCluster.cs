@@ -132,7 +132,7 @@ internal sealed partial class KilledCluster(
                 : table.UpdateRowAsync(eviction.Entry, etag, eviction.Version, cancellationToken);
             if (await written)
             {
-                LogDead(silo.SiloAddress, Silence.TotalSeconds);
+                LogDead(silo.SiloAddress, Math.Floor(time.GetElapsedTime(_silentSince).TotalSeconds));
             }
         }
     }

@@ -38,8 +38,7 @@ internal sealed partial class SiloHeartbeat(
     private KilledCluster Killed =>
         field ??= new(table, status.SiloAddress, KilledCluster.ListensAsync, TimeProvider.System, logger)
         {
-            // The last heartbeat may have come a whole period before the silos went away.
-            PauseLimit = (settings.PauseLimit + Period + EvictionRules.Grace) ?? TimeSpan.Zero,
+            PauseLimit = settings.RestartPatience,
             HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
         };
 

@@ -104,18 +104,22 @@ internal sealed class EvictionGuard(
         var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
         var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
 
-        // A silo at a breakpoint writes no heartbeats either, but its port stays open.
+        // A breakpoint or an outage of all silos stops heartbeats too. Only a closed port shows the end of a process.
+        var isLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter;
+        var hasEnded = isLeftOver && settings.EvictsOnRefusal && !lifelines.DeniesCrash(silo)
+            && await Ports.RefusesAsync(silo.Endpoint, cancellationToken);
         return facts with
         {
             Survey = eviction.Survey
                 ?? (nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken)),
             Answers = await answers,
-            PortRefuses = cause is EvictionCause.Witnesses or EvictionCause.RollCall || suspects.Of(silo).Refuses,
-            HasClosed = settings.IsExplicit || lifelines.ShowsCrash(silo, settings),
+            PortRefuses = hasEnded
+                || cause is EvictionCause.Witnesses or EvictionCause.RollCall || suspects.Of(silo).Refuses,
+            HasClosed = hasEnded
+                || (settings.IsExplicit ? !lifelines.DeniesCrash(silo) : lifelines.ShowsCrash(silo, settings)),
             PauseLimit = settings.PauseLimit,
             HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
-            IsLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter
-                && (!settings.IsDevelopment || await Ports.RefusesAsync(silo.Endpoint, cancellationToken)),
+            IsLeftOver = isLeftOver,
             Observed = suspects.Of(silo).ObservedAt(Witnesses.Now),
             HeartbeatPeriod = witnesses.IsCurrent(silo) ? EvictionRules.HeartbeatPeriod : service.HeartbeatPeriod,
             Patience = settings.Patience,

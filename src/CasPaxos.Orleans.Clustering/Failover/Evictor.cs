@@ -21,6 +21,7 @@ internal sealed class Evictor(
         CancellationToken cancellationToken)
     {
         // Other silos may evict other suspects at the same time, so a lost race is repeated.
+        var began = Witnesses.Now;
         for (string? tried = null; ;)
         {
             var read = await table.ReadRowAsync(silo, cancellationToken);
@@ -41,7 +42,7 @@ internal sealed class Evictor(
             var eviction = Eviction.Declare(entry, etag, read.Version, cause, self.SiloAddress, DateTime.UtcNow) with
             {
                 Testimonies = testimonies,
-                Survey = survey,
+                Survey = Witnesses.Now - began < Suspicion.Round ? survey : null,
             };
             if (await guard.TryEvictAsync(eviction, cancellationToken))
             {

@@ -55,6 +55,13 @@ internal sealed class ProbeSettings(
         EvictionRules.RollCallTime,
         EvictionRules.PatienceDefault);
 
+    /// <summary>
+    /// For how long a starting silo must find all others silent, unless they have ended. The last heartbeat may have
+    /// come a whole period before they went away.
+    /// </summary>
+    public TimeSpan RestartPatience => (PauseLimit + EvictionRules.HeartbeatPeriod + EvictionRules.Grace)
+        ?? (Evicts && !EvictsOnRefusal ? Patience : TimeSpan.Zero);
+
     /// <summary>Above 20 s, taking over a lock would not fit into Orleans' timeout for an activation.</summary>
     public static TimeSpan SessionDurationFor(TimeSpan pauseLimit) =>
         Clamp(BaseOf(pauseLimit), PauseLimitMin, TimeSpan.FromSeconds(30)) * 2 / 3;

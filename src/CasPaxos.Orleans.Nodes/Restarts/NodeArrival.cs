@@ -46,6 +46,7 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
         {
             await RunAsync(peers, role);
             health?.Remove(this);
+            await AwaitContactAsync(peers, role);
         });
     }
 
@@ -81,12 +82,26 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
 
             if (_obstacle is null)
             {
-                _isMissed = false;
                 return;
             }
 
             await Task.Delay(LookInterval, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>
+    /// A node that has given up waiting keeps its warning. Otherwise the next one would stop, and take the quorum from
+    /// the silo that cannot reach this one.
+    /// </summary>
+    private async Task AwaitContactAsync(PeerContacts peers, NodeRole role)
+    {
+        while (_isMissed && role.Slot is not null && !_end.IsCancellationRequested)
+        {
+            await ((Task)FindObstacleAsync(peers, role)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(AskInterval, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _isMissed = false;
     }
 
     private async Task<string?> FindObstacleAsync(PeerContacts peers, NodeRole role)
@@ -132,7 +147,7 @@ internal sealed partial class NodeArrival(NodeCatchUp catchUp, ILogger logger) :
             return step == ArrivalStep.Peers ? Unreached : $"This node has started. {progress!.Warning}";
         }
 
-        if (problems.Length > 0)
+        if (problems.Length > 0 && _obstacle is not null)
         {
             LogGaveUp(problems);
         }

@@ -65,7 +65,7 @@ internal sealed record SlotSurvey(IReadOnlyList<Configuration> Views, IReadOnlyL
 /// <param name="Suspect">The silo that is to be evicted.</param>
 /// <param name="Cause">Who asks for this.</param>
 /// <param name="Rows">The version of the table that the eviction would replace.</param>
-/// <param name="Survey">Taken after the table was read.</param>
+/// <param name="Survey">What the nodes have answered in the last moments.</param>
 /// <param name="Now">The clock of the deciding silo.</param>
 internal sealed record EvictionCase(
     string Suspect, EvictionCause Cause, IReadOnlyList<SiloRow> Rows, SlotSurvey Survey, DateTime Now)

@@ -46,8 +46,8 @@ internal static class EvictionRules
                 return EvictionObstacle.Answers;
             }
 
-            if (facts.PauseLimit is { } limit && !hasCrashed && !facts.IsLeftOver
-                && (silence < limit + Grace || (mayBeat && !facts.PortRefuses)))
+            if (facts.PauseLimit is { } limit && !hasCrashed
+                && (silence < limit + Grace || (mayBeat && !facts.PortRefuses && !facts.IsLeftOver)))
             {
                 return EvictionObstacle.PauseLimit;
             }

@@ -79,6 +79,22 @@ public sealed class EvictionRulesTests
     }
 
     [Theory]
+    [InlineData(16, true)]
+    [InlineData(17, false)]
+    public void A_joining_silo_waits_for_the_pause_limit_although_all_heartbeats_are_stale(int silence, bool stays)
+    {
+        var facts = Case(living: 2, evicted: 1) with
+        {
+            Cause = EvictionCause.Votes,
+            IsLeftOver = true,
+            HeartbeatPeriod = TimeSpan.FromSeconds(30),
+            Observed = new() { Silence = TimeSpan.FromSeconds(silence) },
+        };
+
+        Assert.Equal(stays ? EvictionObstacle.PauseLimit : null, EvictionRules.FindObstacle(facts));
+    }
+
+    [Theory]
     [InlineData(0, true)]
     [InlineData(1, false)]
     public void The_vote_of_an_intermediary_alone_is_no_request(int secondsBefore, bool isVote)

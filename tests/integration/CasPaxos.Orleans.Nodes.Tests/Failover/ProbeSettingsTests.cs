@@ -29,6 +29,7 @@ public sealed class ProbeSettingsTests
         Assert.Equal(session, host.Get<CasPaxosOptions>().Coordination.SessionDuration.TotalSeconds);
         var settings = host.Services.GetRequiredService<ProbeSettings>();
         Assert.Equal(evictsOnRefusal, settings.EvictsOnRefusal);
+        Assert.Equal(TimeSpan.FromSeconds(4.5), settings.RestartPatience - settings.PauseLimit);
         Assert.Equal(limit == "1.00:00:00" ? 1 : 0, settings.AddTo(new()).Warnings.Count);
     }
 
@@ -56,7 +57,9 @@ public sealed class ProbeSettingsTests
         {
             using var host = SettingsHost.Silo(Cluster, order);
             Assert.Equivalent(expected, host.Get<ClusterMembershipOptions>());
-            Assert.Equal(evictsOnRefusal, host.Services.GetRequiredService<ProbeSettings>().EvictsOnRefusal);
+            var settings = host.Services.GetRequiredService<ProbeSettings>();
+            Assert.Equal(evictsOnRefusal, settings.EvictsOnRefusal);
+            Assert.Equal(evictsOnRefusal ? 0 : 60, settings.RestartPatience.TotalSeconds);
         });
 
         void Set(ClusterMembershipOptions options)

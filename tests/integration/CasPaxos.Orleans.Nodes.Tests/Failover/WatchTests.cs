@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Testing;
@@ -54,16 +55,39 @@ public sealed class WatchTests
         Assert.Empty(log.Ids.Intersect([3030, 3031, 6012]));
     }
 
-    private static async Task<SiloAddress> AddAsync(IMembershipTable table, SiloStatus status)
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_silo_joins_although_the_only_active_one_is_silent_and_keeps_its_port_open()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, FreePorts.Next());
+        silent.Start();
+        await using var cluster = new InProcessCluster(nodes: 1);
+        await cluster.StartAsync(0);
+        var stale = await AddAsync(
+            cluster[0].GetRequiredService<IMembershipTable>(),
+            SiloStatus.Active,
+            (IPEndPoint)silent.LocalEndpoint,
+            age: TimeSpan.FromHours(1));
+        await cluster.StopAsync(0);
+
+        await cluster.StartAsync(0);
+
+        var membership = cluster[0].GetRequiredService<IClusterMembershipService>();
+        await Eventually.HoldsAsync(() =>
+            Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(stale) is SiloStatus.Dead or SiloStatus.None));
+    }
+
+    private static async Task<SiloAddress> AddAsync(
+        IMembershipTable table, SiloStatus status, IPEndPoint? endpoint = null, TimeSpan age = default)
     {
         var entry = new MembershipEntry
         {
-            SiloAddress = SiloAddress.New(IPAddress.Loopback, FreePorts.Next(), 1),
+            SiloAddress = SiloAddress.New(endpoint ?? new(IPAddress.Loopback, FreePorts.Next()), 1),
             SiloName = "without a process",
             HostName = "localhost",
             Status = status,
-            StartTime = DateTime.UtcNow,
-            IAmAliveTime = DateTime.UtcNow,
+            StartTime = DateTime.UtcNow - age,
+            IAmAliveTime = DateTime.UtcNow - age,
         };
         await Eventually.HoldsAsync(
             async () => await table.InsertRowAsync(entry, (await table.ReadAllAsync()).Version.Next()));

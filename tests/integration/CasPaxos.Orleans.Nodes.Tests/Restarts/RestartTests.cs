@@ -14,16 +14,7 @@ public sealed class RestartTests
     public async Task A_node_with_a_quorum_is_ready_only_when_the_others_reach_it_and_it_has_caught_up()
     {
         await using var cluster = new InProcessCluster(nodes: 3);
-        var real = cluster.AddressOf(2);
-        await using var name = new TcpProxy(new Uri(real).Port);
-        cluster.Configure = silo => AddChecks(silo).Configure<CasPaxosClusterOptions>(options =>
-        {
-            options.Nodes[2] = $"http://127.0.0.1:{name.Port}";
-            if (options.Node == real)
-            {
-                (options.Node, options.Listen) = (options.Nodes[2], new Uri(real).Authority);
-            }
-        });
+        await using var name = PutBehindProxy(cluster, node: 2);
         await cluster.StartAsync(0, 1, 2);
         await UntilReadyAsync(cluster[2]);
         await cluster.StopAsync(2);
@@ -43,6 +34,32 @@ public sealed class RestartTests
         Assert.True(StoreOf(ready, 2)?.WholeAsOf > missedAt);
         await Eventually.ReachedAsync(
             () => AskAsync(cluster[2], "may-stop"), static entry => entry.Status == HealthStatus.Healthy);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_node_that_has_given_up_waiting_warns_until_all_silos_reach_it()
+    {
+        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var name = PutBehindProxy(cluster, node: 2);
+        await cluster.StartAsync(0, 1, 2);
+        await UntilReadyAsync(cluster[2]);
+        await cluster.StopAsync(2);
+        name.Mode = ProxyMode.Refuse;
+        await cluster.StartAsync(2);
+        await Eventually.HoldsAsync(WarnsAsync);
+
+        // With only one silo that complains, the node gives up after 90 s.
+        await cluster.StopAsync(1);
+        await Task.Delay(TimeSpan.FromSeconds(95));
+        await UntilReadyAsync(cluster[2]);
+
+        Assert.True(await WarnsAsync());
+        name.Mode = ProxyMode.Pass;
+        await Eventually.HoldsAsync(async () => !await WarnsAsync());
+
+        async Task<bool> WarnsAsync() =>
+            StoreOf(await AskAsync(cluster[2], "ready"), 2)?.Warning?.Contains("cannot reach it") == true;
     }
 
     [Fact]
@@ -107,6 +124,22 @@ public sealed class RestartTests
         await Eventually.ReachedAsync(
             () => AskAsync(cluster[1], "live"), static entry => entry.Status == HealthStatus.Unhealthy);
         Assert.Equal(HealthStatus.Healthy, (await AskAsync(cluster[0], "live")).Status);
+    }
+
+    /// <summary>The proxy stands for the node's name, which others may fail to resolve.</summary>
+    private static TcpProxy PutBehindProxy(InProcessCluster cluster, int node)
+    {
+        var real = cluster.AddressOf(node);
+        var name = new TcpProxy(new Uri(real).Port);
+        cluster.Configure = silo => AddChecks(silo).Configure<CasPaxosClusterOptions>(options =>
+        {
+            options.Nodes[node] = $"http://127.0.0.1:{name.Port}";
+            if (options.Node == real)
+            {
+                (options.Node, options.Listen) = (options.Nodes[node], new Uri(real).Authority);
+            }
+        });
+        return name;
     }
 
     private static ISiloBuilder AddChecks(ISiloBuilder silo) =>
