@@ -39,6 +39,7 @@ declare -A campaigns=(
     [queries]="tests/tools/CasPaxos.Shop queries"
     [transactions]="tests/tools/CasPaxos.Orleans.Transactions transfers"
     [transactions-unguarded]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant Unguarded"
+    [transactions-adonet]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant AdoNet --count 5000"
     [transactions-upgrade]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant Upgrade --count 20000"
     [recoveries]="tests/tools/CasPaxos.Orleans.Transactions --store embedded"
     [backups]="tests/tools/CasPaxos.Orleans.Transactions backups --backups 50"
@@ -62,6 +63,7 @@ fi
 
 read -r -a words <<<"${campaigns[$1]}"
 if [ "${words[0]}" != $simulator ]; then
+    source scripts/test-environment.sh
     scripts/postgres-available.sh
     scripts/install.sh ip=iproute2 '/usr/lib/*/faketime/libfaketimeMT.so.1=libfaketime' /usr/sbin/nft=nftables \
         /usr/bin/vde_switch=vde-switch /usr/bin/wirefilter=vde-wirefilter
@@ -73,4 +75,5 @@ if [ "${words[1]:-}" = --filter ]; then
 fi
 
 scripts/build.sh "${words[0]}"
+scripts/precompile.sh "${words[0]}" || echo "Some libraries were not precompiled. The campaign only takes longer."
 dotnet run -c Release --no-build --project "${words[0]}" -- "${words[@]:1}"

@@ -21,7 +21,7 @@ public sealed class ResumeTests : IDisposable
             >"$(dirname "$CASPAXOS_INPUTS")/$name.trx"
         END
         cd checkout
-        cp "$runner" . && cp "$scripts"/{test-jobs,test-resume,failed-tests}.sh scripts
+        cp "$runner" . && cp "$scripts"/{test-jobs,test-resume,test-environment,failed-tests}.sh scripts
         echo true | tee scripts/{install,postgres-available}.sh docs/page.md >/dev/null
         chmod +x ../programs/dotnet scripts/*.sh
         printf '"%s"\n' Code/Code.Tests.csproj Pages/Pages.Tests.csproj >CasPaxos.Orleans.sln

@@ -47,6 +47,10 @@ internal static class BankPrograms
             "</PropertyGroup></Project>");
         await packed.Value;
         await Processes.RunAsync(Processes.Command("mv", await feed.BuildAsync(folder), output));
+
+        // Silos start hundreds of times, and would spend most of the run on compiling the same code.
+        await Processes.RunAsync(
+            Processes.Command(Checkout.PathOf("scripts", "precompile.sh"), Path.GetFullPath(folder)));
         return program;
     }
 }

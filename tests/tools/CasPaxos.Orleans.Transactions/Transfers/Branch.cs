@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Books;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
 using Orleans.Transactions;
 
 namespace CasPaxos.Orleans.Transactions;
@@ -88,8 +89,7 @@ internal sealed class Branch(TransferLoad load, BankCluster cluster, int index, 
                 OrleansTransactionAbortedException => Told.Aborted,
                 _ => Told.InDoubt,
             };
-            var cause = failure is null ? null : $"{failure.GetType().Name} {failure.InnerException?.GetType().Name}";
-            Transfers.Enqueue(new(number, accounts, began, Stopwatch.GetTimestamp(), told, cause?.TrimEnd()));
+            Transfers.Enqueue(new(number, accounts, began, Stopwatch.GetTimestamp(), told, CauseOf(failure)));
             load.Note(told);
             if (Stopwatch.GetElapsedTime(opened) > AgeMax)
             {
@@ -97,6 +97,14 @@ internal sealed class Branch(TransferLoad load, BankCluster cluster, int index, 
             }
         }
     }
+
+    /// <summary>Where Orleans cannot serialize an exception, only its message names that one.</summary>
+    private static string? CauseOf(Exception? failure) => failure switch
+    {
+        null => null,
+        CodecNotFoundException => failure.Message,
+        _ => $"{failure.GetType().Name} {failure.InnerException?.GetType().Name}".TrimEnd(),
+    };
 
     /// <summary>The transaction begins in the client, in its first account, or in a grain without state.</summary>
     private Task TransferAsync(int form, int number, long[] accounts, bool isGuest) => form switch

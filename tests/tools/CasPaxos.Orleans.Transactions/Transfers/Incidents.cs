@@ -37,6 +37,9 @@ internal sealed class Incidents(BankCluster cluster, TransferLoad load, Temporar
     private readonly List<Fault> _done = [];
     private readonly List<(long Began, long Ended)> _stops = [];
 
+    /// <summary>The least seconds between two faults. It is up to twice as many.</summary>
+    public required int Gap { get; init; }
+
     /// <summary>Causes each fault at least once.</summary>
     public async Task RunAsync(Fault[] faults, Func<bool> isEnough)
     {
@@ -52,7 +55,7 @@ internal sealed class Incidents(BankCluster cluster, TransferLoad load, Temporar
             var skewed = Choose();
             load.Deactivates = Adds(Fault.Deactivation);
             skewed.Skew(Adds(Fault.Skew) ? random.Next(5, 21) * ((2 * random.Next(2)) - 1) : 0);
-            await Task.Delay(Seconds(4, 8));
+            await Task.Delay(Seconds(Gap, 2 * Gap));
             Console.WriteLine($"{DateTime.Now:HH:mm:ss} {fault}, after {load.Acknowledged} acknowledged transfers");
             await (isBeside ? Task.CompletedTask : CauseAsync(fault));
             skewed.Skew(0);

@@ -45,6 +45,11 @@ internal static class TransferCommand
             Description = "The load: so many groups of five accounts, with three callers each, make progress.",
             DefaultValueFactory = static _ => 6,
         };
+        var gap = new Option<int>("--gap")
+        {
+            Description = "The least seconds between two faults. On a slow machine, more make the run much shorter.",
+            DefaultValueFactory = static _ => 4,
+        };
         var programs = new Option<string?>("--programs")
         {
             Description = "A folder that keeps the built application for further runs. Delete it after a change.",
@@ -55,19 +60,19 @@ internal static class TransferCommand
             "packages and have Orleans' default settings. The exit status is 1 if a transfer is not in all of its " +
             "accounts or in none, as its caller was told, or if an account hangs for a minute without faults.")
         {
-            count, seed, variant, faults, branches, programs,
+            count, seed, variant, faults, branches, gap, programs,
         };
         command.SetAction(parsed => RunAsync(
             parsed.GetValue(variant),
             parsed.GetValue(faults)!,
-            (parsed.GetValue(count), Math.Max(1, parsed.GetValue(branches))),
+            (parsed.GetValue(count), Math.Max(1, parsed.GetValue(branches)), Math.Max(1, parsed.GetValue(gap))),
             parsed.GetValue(seed),
             parsed.GetValue(programs)));
         return command;
     }
 
     private static async Task<int> RunAsync(
-        Variant variant, Fault[] faults, (int Count, int Branches) size, int seed, string? programs)
+        Variant variant, Fault[] faults, (int Count, int Branches, int Gap) size, int seed, string? programs)
     {
         using var folder = new TemporaryFolder("caspaxos-transfers-");
         var (current, released) =
@@ -77,7 +82,7 @@ internal static class TransferCommand
         {
             await cluster.StartAsync(released ?? current);
             var load = new TransferLoad(cluster, seed, size.Branches);
-            var incidents = new Incidents(cluster, load, folder, new Random(seed));
+            var incidents = new Incidents(cluster, load, folder, new Random(seed)) { Gap = size.Gap };
             await load.RunAsync(async () =>
             {
                 await (released is null ? Task.CompletedTask : incidents.UpgradeAsync(released, current));
