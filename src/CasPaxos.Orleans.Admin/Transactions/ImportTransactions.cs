@@ -34,9 +34,13 @@ internal static class ImportTransactions
         if (options is { Overwrite: true, DryRun: false }
             && await present.FindUnconfirmedAsync(present.ReadReplacedAsync(stop), stop) is { } unconfirmed)
         {
-            warnings.Add(options.AcceptLoss ? unconfirmed : throw AdminException.Refuse(
-                $"{unconfirmed} {PresentTransactions.Remedy} If that is not possible, add --accept-loss."));
-            guarded = guarded with { MayReplace = options.MayReplace };
+            warnings.Add(options.AcceptLoss ? unconfirmed.Text : throw AdminException.Refuse(
+                $"{unconfirmed.Refusal} If that is not possible, add --accept-loss."));
+            guarded = guarded with
+            {
+                MayReplace = async (key, current, token) =>
+                    unconfirmed.Keys.Contains(key.Text) || await present.MayReplaceAsync(key, current, token),
+            };
         }
 
         warnings.AddRange(reader.Warnings);

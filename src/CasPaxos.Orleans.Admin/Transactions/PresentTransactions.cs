@@ -7,14 +7,17 @@ using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
+/// <summary>The registers whose commit records other grains still need, and a sentence on them.</summary>
+internal sealed record Unconfirmed(IReadOnlySet<string> Keys, string Text)
+{
+    public string Refusal => $"{Text} Call its grain once, which makes it ask again, and then repeat this.";
+}
+
 /// <summary>Looks after the transactions in registers that are about to be replaced (rules U1 and U2).</summary>
 /// <param name="registers">The cluster.</param>
 /// <param name="reader">Reads its states.</param>
 internal sealed class PresentTransactions(IRegisterClient registers, TransactionReader reader)
 {
-    /// <summary>For a commit record that is still needed.</summary>
-    public const string Remedy = "Call its grain once, which makes it ask again, and then repeat this.";
-
     private const int ReadsAtOnce = 32;
     private const int AttemptsMax = 8;
 
@@ -29,8 +32,9 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
     public int PausesMax { get; init; } = 20;
 
     /// <summary>Waits until no state that stays needs the commit records that some registers have now.</summary>
-    /// <returns>Describes one that is still needed after about five seconds; null if none is.</returns>
-    public async Task<string?> FindUnconfirmedAsync(IAsyncEnumerable<ListedRegister> present, CancellationToken stop)
+    /// <returns>Those that are still needed after about five seconds; null if none is.</returns>
+    public async Task<Unconfirmed?> FindUnconfirmedAsync(
+        IAsyncEnumerable<ListedRegister> present, CancellationToken stop)
     {
         var states = present.Where(static one => FoundState.MayBeAt(one.Key.Text)).Select(
             async (ListedRegister one, CancellationToken _) =>
@@ -46,9 +50,11 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
         {
             if (pauses == PausesMax)
             {
-                return $"'{ShellText.Escape(first.Key)}' has committed a transaction that " +
+                var keys = needs.Select(static need => need.Key).ToHashSet();
+                return new(keys, $"'{ShellText.Escape(first.Key)}' has committed a transaction that " +
                     $"{(first.Participant is { } party ? $"'{ShellText.Escape(party)}'" : "another grain")} has not " +
-                    "confirmed. Replacing the state could abort that part.";
+                    "confirmed. Replacing the state could abort that part." +
+                    (keys.Count > 1 ? $" The same holds for {keys.Count - 1:N0} more." : ""));
             }
 
             await Task.Delay(Pause, registers.Time, stop);

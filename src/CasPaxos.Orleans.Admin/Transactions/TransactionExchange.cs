@@ -15,7 +15,7 @@ internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> rec
     private readonly Dictionary<Guid, TransactionQuestion?> _answers = [];
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>For each subject that was asked about: whether a silo has answered.</summary>
+    /// <summary>For each subject that was asked about: whether a silo knows it.</summary>
     private readonly ConcurrentDictionary<TransactionSubject, bool> _isKnown = [];
 
     private bool _hasFailed;
@@ -51,7 +51,8 @@ internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> rec
     private static AdminException Silence(TransactionQuestion question) => new(
         AdminFailure.Unavailable,
         $"'{ShellText.Escape(question.Key)}' is a transactional state that only the application's serializer can " +
-        $"read, and the silos have not answered for {TransactionQuestions.Patience.TotalSeconds:0} s. Try again.");
+        $"read, and the silos have not answered for {TransactionQuestions.Patience.TotalSeconds:0} s. Check that " +
+        "they run and that the serializer works, and try again.");
 
     private static int SizeOf(TransactionQuestion question) => QuestionBytes +
         (question is { Wanted: null, SettleAt: null } ? question.Value?.Bytes.Length ?? 0 : ValuePiece.BytesMax);
@@ -90,10 +91,12 @@ internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> rec
         {
             await Task.Delay(TransactionQuestions.Pause, time, stop);
             var questions = (await record.ReadAsync(stop)).Value?.Questions ?? [];
-            answered = [.. questions.Where(one => one.IsAnswered && ids.Contains(one.Id))];
+            var heard = questions.Where(one => (one.IsAnswered || one.IsDelayed) && ids.Contains(one.Id)).ToList();
+            heard.ForEach(one => _isKnown[one.Subject] = true);
+            answered = heard.FindAll(static one => one.IsAnswered);
         }
 
-        answered.ForEach(answer => (_answers[answer.Id], _isKnown[answer.Subject]) = (answer, true));
+        answered.ForEach(answer => _answers[answer.Id] = answer);
         foreach (var question in sent.Where(one => !_answers.ContainsKey(one.Id)))
         {
             if (_isKnown.GetOrAdd(question.Subject, false))

@@ -32,6 +32,9 @@ internal sealed record TransactionQuestion(TransactionSubject Subject, string Ke
     /// <summary>Asks only for a further piece of a settled record.</summary>
     public ValuePiece? Wanted { get; init; }
 
+    /// <summary>True if a silo knows the subject, but has not been able to answer yet.</summary>
+    public bool IsDelayed { get; init; }
+
     public bool IsAnswered { get; init; }
 
     /// <summary>Null if the silo cannot read the record.</summary>

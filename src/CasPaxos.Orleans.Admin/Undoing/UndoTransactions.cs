@@ -59,7 +59,7 @@ internal sealed class UndoTransactions
         if (Present.Replaced.Any(FoundState.MayBeAt) && await Present.FindUnconfirmedAsync(
             plan.ListAsync(stop).Where(one => Present.Replaced.Contains(one.Key.Text)), stop) is { } unconfirmed)
         {
-            throw AdminException.Refuse($"{unconfirmed} {PresentTransactions.Remedy}");
+            throw AdminException.Refuse(unconfirmed.Refusal);
         }
     }
 }

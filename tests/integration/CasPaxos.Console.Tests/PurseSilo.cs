@@ -31,6 +31,9 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
     /// <summary>The destination of a continuous backup; null for none.</summary>
     public string? Place { get; init; }
 
+    /// <summary>True while the application's own serializer cannot read, as if it could not get its keys.</summary>
+    public bool LacksKeys { get; set; }
+
     public async Task InitializeAsync() => _silo = await new HostBuilder().UseOrleans(silo =>
     {
         silo.UseCasPaxosLocalhostCluster(_folder.PathOf("data"), FreePorts.Next(), gatewayPort: 0).UseTransactions()
@@ -59,7 +62,7 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
         }
 
         silo.Services.AddOptions<CasPaxosGrainStorageOptions>("own").Configure<Serializer>(
-            static (options, binary) => options.GrainStorageSerializer = new Reversing(binary));
+            (options, binary) => options.GrainStorageSerializer = new Reversing(binary, this));
         silo.Services.AddOptions<CasPaxosGrainStorageOptions>("system").Configure<IServiceProvider>(
             static (options, services) => options.GrainStorageSerializer =
                 ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(services));
@@ -118,12 +121,13 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
     }
 
     /// <summary>No command can read what it writes.</summary>
-    private sealed class Reversing(Serializer binary) : IGrainStorageSerializer
+    private sealed class Reversing(Serializer binary, PurseSilo silo) : IGrainStorageSerializer
     {
         public BinaryData Serialize<T>(T? input) => new(Enumerable.Reverse(binary.SerializeToArray(input)).ToArray());
 
-        public T? Deserialize<T>(BinaryData input) =>
-            binary.Deserialize<T>(Enumerable.Reverse(input.ToArray()).ToArray());
+        public T? Deserialize<T>(BinaryData input) => silo.LacksKeys
+            ? throw new IOException("The service of the keys is down.")
+            : binary.Deserialize<T>(Enumerable.Reverse(input.ToArray()).ToArray());
     }
 }
 

@@ -189,6 +189,21 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_passing_failure_of_the_serializer_stops_a_command_before_it_deletes()
+    {
+        var purse = silo.NewPurse(typeof(OwnPurseGrain));
+        await silo.TransferAsync(8, [purse]);
+
+        silo.LacksKeys = true;
+        var failure = await Record.ExceptionAsync(() => silo.Admin.ForgetAsync(purse.GetGrainId()));
+        silo.LacksKeys = false;
+
+        Assert.Contains("that the serializer works", Assert.IsType<AdminException>(failure).Message);
+        Assert.Equal([8], (await ListAsync(purse, "own")).State.Numbers);
+    }
+
+    [Fact]
     public async Task A_view_has_the_committed_values_and_a_view_of_the_record_works_too()
     {
         IPurseGrain[] purses =

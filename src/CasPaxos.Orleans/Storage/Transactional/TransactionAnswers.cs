@@ -78,7 +78,7 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
                     [.. (latest?.Kinds ?? []).Union(kinds)],
                     [.. from one in latest?.Questions ?? []
                         where !IsAbandoned(one)
-                        select answers[one.Id].FirstOrDefault(one)]),
+                        select one.IsAnswered ? one : answers[one.Id].FirstOrDefault(one)]),
                 stop);
         }
     }
@@ -91,7 +91,7 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
             ? read.Current
             : throw registers.ToException(key, outcome);
 
-    /// <returns>Null if this silo cannot answer, or not now.</returns>
+    /// <returns>Null if this silo has nothing to add to the question.</returns>
     private async Task<TransactionQuestion?> AnswerAsync(TransactionQuestion question, CancellationToken stop)
     {
         if (!GrainStateKey.TryParse(question.Name, out var name)
@@ -109,13 +109,17 @@ internal sealed class TransactionAnswers(StorageParts storage, List<string> kind
             return _pieces.Find(wanted) is { } found ? answer with { Settled = found } : null;
         }
 
+        // Silence would tell the command that no silo knows the class, and it would go on without the answer.
+        var delayed = question.IsDelayed ? null : question with { IsDelayed = true };
         if (question.Value is { } piece)
         {
-            return !_pieces.TryAdd(piece, out var whole) ? null : whole is null ? answer : Read(answer, type, whole);
+            return !_pieces.TryAdd(piece, out var whole) ? null
+                : whole is null ? answer
+                : Read(answer, type, whole) ?? delayed;
         }
 
         var present = await ReadAsync(registers, key, stop);
-        return Read(answer, type, await StoredGrains.ReadWholeAsync(registers, key, present, stop));
+        return Read(answer, type, await StoredGrains.ReadWholeAsync(registers, key, present, stop)) ?? delayed;
     }
 
     /// <summary>A record keeps its version, so no upgrade runs.</summary>
