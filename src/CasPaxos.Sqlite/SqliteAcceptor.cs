@@ -106,10 +106,13 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
         ArgumentNullException.ThrowIfNull(request);
         ArgumentOutOfRangeException.ThrowIfLessThan(request.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(request.Limit, 10_000);
+
+        // Programs may rely on a full page whenever it can be read within the timeout. The last step comes after that.
         return RunAsync(
             store => store.Serves
-                ? store.ScanAsync(request, cancellationToken)
+                ? store.Scanner.ScanAsync(request, _options.AnswerTimeout, cancellationToken)
                 : throw new StoreException("it is no member yet."),
+            1.5 * _options.AnswerTimeout,
             cancellationToken);
     }
 
@@ -302,7 +305,10 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
     };
 
     /// <summary>Runs an action on the store as soon as the store serves.</summary>
-    internal async Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken)
+    internal Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken) =>
+        RunAsync(use, _options.AnswerTimeout, cancellationToken);
+
+    private async Task<T> RunAsync<T>(Func<Store, Task<T>> use, TimeSpan limit, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         var asked = false;
@@ -314,7 +320,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
                 ? opening.Result
                 : await AdmitAsync().WaitAsync(cancellationToken);
             asked = true;
-            return await use(store).WaitAsync(_options.AnswerTimeout, cancellationToken);
+            return await use(store).WaitAsync(limit, cancellationToken);
         }
         catch (StoreException failure)
         {
@@ -323,7 +329,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
         catch (TimeoutException failure)
         {
             throw new AcceptorUnavailableException(
-                $"{_who.Place}: no answer in {_options.AnswerTimeout.TotalSeconds} s. The disk is slow or hangs.",
+                $"{_who.Place}: no answer in {limit.TotalSeconds} s. The disk is slow or hangs.",
                 mayHaveTakenEffect: true,
                 failure);
         }

@@ -52,8 +52,8 @@ public sealed record SqliteAcceptorOptions
     public long CacheBytes { get; init; } = StoreMemory.OfProcess.Cache;
 
     /// <summary>
-    /// The longest time that a caller waits for the disk. After it, the request may still take effect. Default 2 s; 10
-    /// ms to 60 s.
+    /// The longest time that a caller waits for the disk. After it, the request may still take effect. A page of a
+    /// listing ends after this time, and may take half as long again. Default 2 s; 10 ms to 60 s.
     /// </summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -63,7 +63,8 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
 
     private int CountDoublings() => Time.GetElapsedTime(_refreshedAt) < TimeSpan.FromMinutes(5) ? _doublings : 0;
 
-    private async Task<T?> AskAsync<T>(OpenedSlot slot, Func<CancellationToken, Task<T>> ask, CancellationToken stop)
+    private async Task<T?> AskAsync<T>(
+        OpenedSlot slot, TimeSpan patience, Func<CancellationToken, Task<T>> ask, CancellationToken stop)
         where T : class?
     {
         if (!slot.CanList || (_failures.TryGetValue(slot.Incarnation, out var last)
@@ -74,7 +75,7 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
 
         var began = Time.GetTimestamp();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter((Patience * (1 << CountDoublings())) + TimeSpan.FromMilliseconds(50));
+        limit.CancelAfter((patience * (1 << CountDoublings())) + TimeSpan.FromMilliseconds(50));
         try
         {
             return await ask(limit.Token);
@@ -98,15 +99,20 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
 
         public Task<JournalPage?> ReadChangesAsync(long? position, CancellationToken stop) => cluster.AskAsync(
             slot,
+            Patience,
             token => _journal?.ReadChangesAsync(epoch, position, token) ?? Task.FromResult(new JournalPage(null, 0)),
             stop);
 
         public Task<IReadOnlyList<CopiedRow>?> ReadRowsAsync(
             IReadOnlyList<RegisterKey> keys, bool withValues, CancellationToken stop) => cluster.AskAsync(
-            slot, token => _journal?.ReadRowsAsync(epoch, keys, withValues, token) ?? ReadAsync(keys, token), stop);
+            slot,
+            Patience,
+            token => _journal?.ReadRowsAsync(epoch, keys, withValues, token) ?? ReadAsync(keys, token),
+            stop);
 
+        /// <summary>A store on a slow disk takes up to 3 s to end a page.</summary>
         public Task<ScanPage?> ScanAsync(ScanRequest request, CancellationToken stop) =>
-            cluster.AskAsync(slot, token => slot.Acceptor.ScanAsync(request, token), stop);
+            cluster.AskAsync(slot, 2 * Patience, token => slot.Acceptor.ScanAsync(request, token), stop);
 
         private async Task<IReadOnlyList<CopiedRow>> ReadAsync(IReadOnlyList<RegisterKey> keys, CancellationToken stop)
         {

@@ -10,7 +10,7 @@ namespace CasPaxos.Sqlite.Reading;
 /// </summary>
 internal sealed class Spooler(Store store, int memory) : IDisposable
 {
-    /// <summary>Smaller pages are those of listings, and of jobs with a low rate. They read the table itself.</summary>
+    /// <summary>Smaller pages, such as those of jobs with a low rate, read the table itself.</summary>
     private const int BulkRows = 100;
 
     private const int MissesMin = 2000;
@@ -86,10 +86,14 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
                 await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             }
         }
-#pragma warning disable CA1031 // Scans go on without a spool, and the store reports its own failures.
-        catch (Exception)
+#pragma warning disable CA1031 // Scans go on without a spool.
+        catch (Exception failure)
 #pragma warning restore CA1031
         {
+            if (!stop.IsCancellationRequested)
+            {
+                StoreTelemetry.SpoolFailed(failure);
+            }
         }
 
         lock (_gate)

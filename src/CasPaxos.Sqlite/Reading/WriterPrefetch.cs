@@ -61,7 +61,7 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
         _fetchedEntry = entries.Through - (long)(count * Math.Clamp((0.98 - moved) / 0.18, 0, 1));
         prefetcher.FetchInBackground(
             (int)Math.Max(0, _fetchedEntry - first + 1),
-            (session, index) => RecentTable.Touch(session.Connection, first + index));
+            (session, index) => session.Recent.Touch(first + index));
     }
 
     private bool MayBeCold(RegisterKey key) => !recent.TryFind(key, out _) && key.GetHashCode() is var hash

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Globalization;
 using System.IO.Hashing;
 using CasPaxos.Acceptors;
 using CasPaxos.Copies;
@@ -43,6 +42,8 @@ internal sealed class RecentTable(Connection connection)
     private readonly Statement _add = connection.Prepare("INSERT INTO recent (id, rows) VALUES (?1, ?2)");
     private readonly Statement _remove = connection.Prepare("DELETE FROM recent WHERE id <= ?1");
     private readonly ArrayBufferWriter<byte> _entry = new();
+
+    private Statement One => field ??= connection.Prepare("SELECT rows FROM recent WHERE id = ?1");
 
     /// <summary>Adds an entry.</summary>
     /// <param name="id">Greater than those of all earlier entries.</param>
@@ -122,9 +123,17 @@ internal sealed class RecentTable(Connection connection)
     }
 
     /// <summary>Reads all pages of an entry, and returns its size.</summary>
-    public static int Touch(Connection connection, long id) => int.Parse(
-        connection.Ask($"SELECT length(substr(rows, 1)) FROM recent WHERE id = {id}") ?? "0",
-        CultureInfo.InvariantCulture);
+    public int Touch(long id)
+    {
+        try
+        {
+            return One.Bind(1, id).Step() ? One.Bytes(0).Length : 0;
+        }
+        finally
+        {
+            One.Reset();
+        }
+    }
 
     /// <summary>Returns true if an entry passes its checksum.</summary>
     public static bool IsIntact(long id, ReadOnlySpan<byte> entry) => entry.Length >= ChecksumBytes

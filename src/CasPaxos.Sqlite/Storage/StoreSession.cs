@@ -42,6 +42,9 @@ internal sealed class StoreSession : IDisposable
     /// <summary>The journal. Its statements are prepared at the first use, because most sessions need none.</summary>
     public JournalTable Journal => field ??= new JournalTable(Connection);
 
+    /// <summary>The log of changed rows. Its statements are prepared at the first use too.</summary>
+    public RecentTable Recent => field ??= new RecentTable(Connection);
+
     /// <summary>Begins a transaction that writes.</summary>
     public void Begin() => _beginToWrite.Run();
 

@@ -31,6 +31,12 @@ internal static class StoreTelemetry
     private static readonly Gauge<int> Failing =
         Meter.CreateGauge<int>("caspaxos.store.failing", null, "1 if the store failed its last check, otherwise 0.");
 
+    private static readonly Counter<long> SpoolFailures = Meter.CreateCounter<long>(
+        "caspaxos.store.scratch.failures", null, "Scratch files of long scans that failed. Such a scan is slower.");
+
+    public static void SpoolFailed(Exception failure) =>
+        SpoolFailures.Add(1, new KeyValuePair<string, object?>("error.type", failure.GetType().Name));
+
     public static void Checked(bool serves) => Failing.Record(serves ? 0 : 1);
 
     public static void Synced(TimeSpan took) => Sync.Record(took.TotalSeconds);

@@ -57,7 +57,7 @@ internal sealed class StoreTransaction : IDisposable
     public StoreTransaction(StoreSession session, StoredIdentity identity, SqliteAcceptorOptions options)
     {
         (_session, _generationBytes, _identity) = (session, options.GenerationBytes, identity);
-        (_recent, _floors) = (new RecentTable(session.Connection), new FloorsTable(session.Connection));
+        (_recent, _floors) = (session.Recent, new FloorsTable(session.Connection));
         var (floors, ceiling) = _floors.Read();
         _state = new StoreState(identity.Incarnation, identity.Configuration, floors).Of(row: null);
         _promises = PromiseMemory.Open(ceiling, options.Memory.Promises);
