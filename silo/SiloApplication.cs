@@ -192,6 +192,7 @@ internal static class SiloApplication
                     }
 
                     clustering.ClusterId = options.ClusteringDatabases.Count == 0 ? registers.ClusterId : null;
+                    clustering.PauseLimit = options.PauseLimit ?? clustering.PauseLimit;
                     clustering.StartTimeout = registers.StartTimeout;
                     clustering.AllowSharedServer = registers.AllowSharedServer;
                 });

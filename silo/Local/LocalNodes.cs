@@ -37,6 +37,7 @@ internal sealed class LocalNodes(string folder, PortFinder ports) : ILocalStores
             [$"{Section}:DataDirectory"] = FolderOf(slot),
             [$"{Section}:ClusterSecrets:0"] = _secret,
             [$"{Section}:ClientSecrets:0"] = _clientSecret,
+            [$"{Section}:PauseLimit"] = "1d", // Nothing would start an evicted silo again.
             [$"{Section}:AllowSharedServer"] = "true",
             [$"{Section}:AllowAnyFileSystem"] = "true", // Temporary folders are often on a file system in memory.
         };

@@ -43,6 +43,7 @@ internal sealed class LocalServers(string programs, string folder, PortFinder po
         var settings = new Dictionary<string, string>
         {
             ["Silo:Clustering"] = nameof(ClusteringKind.CasPaxos),
+            ["Silo:PauseLimit"] = "1d", // Nothing would start an evicted silo again.
             ["CasPaxos:Slot"] = $"{slot}",
             ["CasPaxos:ClusterSecrets:0"] = _secret,
         };

@@ -64,6 +64,12 @@ public sealed class SiloHostOptions
     public int? PrimarySiloPort { get; set; }
 
     /// <summary>
+    /// For <see cref="ClusteringKind.CasPaxos"/>: how long a silo may be silent without being evicted. Default null,
+    /// which means 15 s; 9 to 60 s. Nodes have this setting in <c>CasPaxos:Cluster</c>.
+    /// </summary>
+    public TimeSpan? PauseLimit { get; set; }
+
+    /// <summary>
     /// The time between two probes of a silo by others, and the wait for an answer, until Orleans has measured the
     /// response times. It then uses between half of this value and four times it. Default 5 s; 0.5 s to 1 min.
     /// If this or <see cref="MissedProbesMax"/> is set, they replace <c>PauseLimit</c>.

@@ -63,6 +63,14 @@ internal sealed class SiloHostOptionsValidator(bool hasAccessRules) : IValidateO
             errors.AddError("is missing: Clustering is AdoNet.", Setting);
         }
 
+        if (options.PauseLimit is not null && options.Clustering != ClusteringKind.CasPaxos)
+        {
+            errors.AddError(
+                $"has no effect, because Clustering is {options.Clustering} and not CasPaxos. With nodes, set " +
+                "CasPaxos:Cluster:PauseLimit. Otherwise set ProbeTimeout.",
+                nameof(options.PauseLimit));
+        }
+
         if (!string.IsNullOrWhiteSpace(options.ClusteringConnectionString))
         {
             CheckConnection(options.ClusteringConnectionString, Setting, errors);

@@ -59,6 +59,7 @@ public sealed class StartTests(SiloFixture silo)
     [InlineData("run --Kestrel:Endpoints:All:Url=http://0.0.0.0:8080", "Kestrel:Endpoints", "Silo:HttpUrl")]
     [InlineData(
         "run --Silo:HttpUrl=http://10.1.2.3:8080 --CasPaxos:Access:0:Name=a", "Silo:HttpUrl", "https")]
+    [InlineData("run --Silo:PauseLimit=35s", "Silo:PauseLimit", "has no effect")]
     [InlineData("run --Silo:Clustering=CasPaxos", "Silo:ClusteringDatabases", "is needed")]
     [InlineData(
         "run --Silo:Clustering=CasPaxos --CasPaxos:Slots:0:ConnectionString=Host=a --CasPaxos:Slots:1:GrainStorage=b",
