@@ -102,6 +102,20 @@
 {{- else if and .backup.keySecret (not .backup.encrypt) }}
 - backup.keySecret has no effect, because backup.encrypt is false. Change one of the two.
 {{- end -}}
+{{- range $group := list "nodes" "silos" -}}
+{{- range $kind, $amounts := omit ((index $.Values $group).resources | default dict) "claims" -}}
+{{- range $resource, $amount := kindIs "map" $amounts | ternary $amounts dict -}}
+{{- if and $amount (not (regexMatch "^[+]?[0-9.]+([eE][-+]?[0-9]+|[numkMGTPE]|[KMGTPE]i)?$" (toString $amount))) }}
+- {{ $group }}.resources.{{ $kind }}.{{ $resource }} is {{ $amount }}, but must be a quantity such as 2Gi or 500m.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- range .env -}}
+{{- if or (not .name) (not (has (kindOf .value) (list "string" "invalid"))) }}
+- env has an entry {{ .name | default "without a name" }}. Each needs a name, and its value needs quotes.
+{{- end -}}
+{{- end -}}
 {{- if not .cli.command }}
 - cli.command is empty. Name the program, such as [caspaxos].
 {{- end -}}
@@ -116,7 +130,7 @@
 {{- end -}}
 {{- $taken := dict -}}
 {{- range print (include "caspaxos.ownEnv" .) "\n" (include "caspaxos.nodeEnv" .) | fromYamlArray -}}
-{{- $_ := set $taken (lower .name) "the chart sets it. Remove it, and use the value that README.md names for it" -}}
+{{- $_ := set $taken (lower .name) "the chart sets it. Remove it. 'helm show values' lists what you can change" -}}
 {{- end -}}
 {{- range concat (include "caspaxos.settings" . | fromYamlArray) (.Values.env | default list) -}}
 {{- $key := .name | toString | replace ":" "__" | lower -}}
