@@ -43,6 +43,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     {
         GrainSystem.Nodes => "nodes",
         GrainSystem.Binary => "nodes, binary",
+        GrainSystem.Unguarded => "nodes, no guard",
         GrainSystem.AdoNet => "ADO.NET",
         GrainSystem.AdoNet3 => "ADO.NET, 3 copies",
         GrainSystem.Json => "only JSON",
@@ -72,7 +73,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     public long LogBytes =>
         _silos.Sum(static silo => new FileInfo(silo.Log).Length - ApplicationSilo.Started.Length - 1);
 
-    private bool HasNodes => system is GrainSystem.Nodes or GrainSystem.Binary;
+    private bool HasNodes => ApplicationSilo.HasNodes(system);
 
     /// <summary>The size of one copy of the states: a node's file without its log, or PostgreSQL's table.</summary>
     public async Task<double> MeasureStoredBytesAsync()

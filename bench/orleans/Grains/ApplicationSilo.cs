@@ -18,6 +18,9 @@ internal enum GrainSystem
     /// <summary>The same with the binary serializer.</summary>
     Binary,
 
+    /// <summary>On the silos, without the guard of transactions.</summary>
+    Unguarded,
+
     /// <summary>In Orleans' ADO.NET storage, on one PostgreSQL server.</summary>
     AdoNet,
 
@@ -40,6 +43,9 @@ internal static class ApplicationSilo
     public const string Command = "application-silo";
     public const string Started = "The silo has started.";
 
+    public static bool HasNodes(GrainSystem system) =>
+        system is GrainSystem.Nodes or GrainSystem.Binary or GrainSystem.Unguarded;
+
     /// <summary>Runs the silo until the process is killed.</summary>
     /// <param name="arguments">
     /// The system, the ports of the silo, of its gateway and of the first silo, and then the place of the states: a
@@ -54,8 +60,8 @@ internal static class ApplicationSilo
                 .SetMinimumLevel(LogLevel.Warning))
             .UseOrleans(silo =>
             {
-                silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]);
-                if (system is not (GrainSystem.Nodes or GrainSystem.Binary))
+                silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]).UseTransactions();
+                if (!HasNodes(system))
                 {
                     silo.UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, ports[2]));
                 }
@@ -72,7 +78,7 @@ internal static class ApplicationSilo
     {
         switch (system)
         {
-            case GrainSystem.Nodes or GrainSystem.Binary:
+            case var _ when HasNodes(system):
                 silo.UseCasPaxosCluster(options =>
                 {
                     (options.DataDirectory, options.Node) = (place[0], place[1]);
@@ -80,8 +86,12 @@ internal static class ApplicationSilo
                     options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                     options.AllowSharedServer = options.AllowAnyFileSystem = true;
                 });
-                silo.AddCasPaxosGrainStorageAsDefault(options => options.Serializer =
-                    system == GrainSystem.Binary ? StateSerializer.Binary : StateSerializer.Default);
+                silo.AddCasPaxosGrainStorageAsDefault(options =>
+                {
+                    options.GuardTransactions = system != GrainSystem.Unguarded;
+                    options.Serializer =
+                        system == GrainSystem.Binary ? StateSerializer.Binary : StateSerializer.Default;
+                });
                 silo.AddCasPaxosLogConsistencyProviderAsDefault();
                 break;
             case GrainSystem.AdoNet or GrainSystem.AdoNet3:

@@ -26,6 +26,8 @@ internal sealed record Workload(
         Edit(orders: 20, callers: 64),
         Edit(orders: 300, callers: 32),
         Edit(orders: 5000, callers: 8),
+        Transfer(accounts: 10),
+        Transfer(accounts: 1000),
         new("create", "create: activate, write 1 KiB, deactivate", 64, (application, call) =>
             application.Grains.GetGrain<IDocumentGrain>($"c/{call}").WriteAsync(StoredBytes, leaves: true)),
         new("wake", "wake: activate, read 1 KiB, deactivate", 64, (application, call) =>
@@ -43,6 +45,15 @@ internal sealed record Workload(
         (application, call) => application.Grains
             .GetGrain<ICustomerGrain>($"e{orders}/{call % (4 * callers)}").EditAsync(orders, leaves: false),
         4 * callers);
+
+    /// <summary>Payers and payees are different accounts, so there is no deadlock.</summary>
+    private static Workload Transfer(int accounts) => new(
+        $"transfer-{accounts}",
+        $"transaction over two of {accounts:N0} accounts",
+        Callers: 16,
+        (application, call) => application.Grains.GetGrain<ITellerGrain>(0).TransferAsync(
+            payer: 2 * (int)(call % (accounts / 2)), payee: (2 * Random.Shared.Next(accounts / 2)) + 1),
+        accounts);
 
     private static Workload Write(string name, string title, int bytes, int callers) => new(
         name,
