@@ -140,7 +140,7 @@ internal sealed class EventLog<TView, TEvent>(
 
         foreach (var raised in events)
         {
-            replayer.Apply(View, raised, _made);
+            replayer.Apply(View, raised, _made, isNew: true);
         }
 
         _at = _at with { Next = _at.Next + batch.Count };

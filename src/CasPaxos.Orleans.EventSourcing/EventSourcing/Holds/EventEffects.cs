@@ -38,7 +38,7 @@ internal sealed class EventKind(TrimHold hold, string value = "")
 
     public bool IsProven => IsApplied || IsAccepted;
 
-    /// <summary>A probe walks the whole state twice, so a kind that has had no effect is probed rarely.</summary>
+    /// <summary>A probe walks the whole state twice, so a replay rarely probes a kind without an effect.</summary>
     public bool TakeProbe() =>
         Interlocked.Increment(ref _seen) is var seen && (seen <= FirstProbes || seen % ProbePeriod == 0);
 }
@@ -73,7 +73,9 @@ internal sealed class EventEffects(Func<Type, Overload> findOverload, Func<TrimH
     {
         var whole = Describe(raised).Kind;
         var kinds = FindUnproven(raised);
-        int? before = mustProbe || kinds?.Exists(static kind => kind.TakeProbe()) == true ? StateHash.Of(view) : null;
+        var probes = kinds is not null && ((mustProbe && whole.Hold.Cause != HoldCause.NoOverload)
+            || kinds.Exists(static kind => kind.TakeProbe()));
+        int? before = probes ? StateHash.Of(view) : null;
         try
         {
             apply(view, raised);
