@@ -40,7 +40,7 @@ internal sealed class DrainPlan(GrowthRun run, DrainRequest request)
     public async Task<IReadOnlyList<string>> RunAsync(Action<ConfigurationRecord, string> report)
     {
         var (view, _) = await run.LookAsync();
-        var draining = (await run.RecordAsync(record => Intend(record, view))).Draining;
+        var draining = (await run.RecordAsync(record => run.AddRate(Intend(record, view), view))).Draining;
         report(
             await run.RunAsync((now, record) => Plan(now, record.ToWishes(), draining, run.MayShareMachine)),
             Cancels ? "No node is drained."

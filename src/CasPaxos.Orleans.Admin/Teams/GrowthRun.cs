@@ -75,6 +75,10 @@ internal sealed class GrowthRun(
         }
     }
 
+    /// <summary>Adds this command's rate to new wishes, which silos follow as soon as they are recorded.</summary>
+    public HealingRecord AddRate(HealingRecord healing, HealingView view) =>
+        WithRate(healing, _rate, view.Record.Configuration.Epoch);
+
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
     /// <exception cref="AdminException">Nothing has moved for too long.</exception>
     public async Task<ConfigurationRecord> RunAsync(Func<HealingView, HealingRecord, HealingStep?> plan)
@@ -119,7 +123,7 @@ internal sealed class GrowthRun(
 
             if (!_hasLeftRate)
             {
-                await LeaveRateAsync(_rate, view.Record);
+                await LeaveRateAsync(_rate, view.Record.Configuration.Epoch);
             }
 
             Observe(view.Record);
@@ -133,7 +137,7 @@ internal sealed class GrowthRun(
             switch (plan(view, healing))
             {
                 case null:
-                    await LeaveRateAsync(null, view.Record);
+                    await LeaveRateAsync(null, view.Record.Configuration.Epoch);
                     return (true, null);
                 case HealingStep.Warn warn:
                     return (false, warn.Why);
@@ -157,21 +161,25 @@ internal sealed class GrowthRun(
         }
     }
 
+    private static HealingRecord WithRate(HealingRecord healing, int? rate, long epoch) =>
+        healing with { Rate = rate is null ? null : new InheritedRate(rate.Value, epoch) };
+
     /// <summary>Replaces the rate of an earlier command, for the silos that go on if this one is ended.</summary>
-    private async Task LeaveRateAsync(int? rate, ConfigurationRecord now)
+    private async Task LeaveRateAsync(int? rate, long epoch)
     {
-        var left = rate is null ? null : new InheritedRate(rate.Value, now.Configuration.Epoch);
-        await HealingRecord.ChangeAsync(cluster.Client, healing => healing with { Rate = left }, stop);
+        await HealingRecord.ChangeAsync(cluster.Client, healing => WithRate(healing, rate, epoch), stop);
         _hasLeftRate = true;
     }
 
-    /// <summary>Until the teams are formed, a silo finds nothing to move, and so forgets the rate.</summary>
+    /// <summary>
+    /// Until the teams are formed, a silo finds nothing to move, and so would forget the rate. It keeps that of a later
+    /// epoch than it has seen.
+    /// </summary>
     private async Task FormAsync(HealingStep.Form form, HealingView view)
     {
-        _hasLeftRate = false; // The teams may be formed although this step fails.
-        var formed = await Commands.TakeAsync(form, view, stop);
-        await LeaveRateAsync(_rate, formed);
-        Observe(formed);
+        await LeaveRateAsync(_rate, view.Record.Configuration.Epoch + 1);
+        _hasLeftRate = false; // If this step fails, that epoch may never come.
+        Observe(await Commands.TakeAsync(form, view, stop));
     }
 
     /// <summary>
