@@ -27,6 +27,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     /// </summary>
     private static readonly TimeSpan ImportAgeMax = TimeSpan.FromMinutes(15);
 
+    /// <summary>Up to this age of an unfinished run, a relative time may mean either its moment or a new one.</summary>
+    private static readonly TimeSpan DoubtAgeMax = TimeSpan.FromHours(12);
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<Repetition> ReadAsync(
         RegisterClient registers, MomentRequest request, bool isRestore, CancellationToken stop) => new(
@@ -41,7 +44,7 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     /// <param name="at">What the request means now; null for the newest moment.</param>
     /// <param name="note">Learns if an earlier run decides.</param>
     /// <param name="stop">Stops the work.</param>
-    /// <exception cref="AdminException">A restore cannot be finished.</exception>
+    /// <exception cref="AdminException">A restore cannot be finished, or the time may mean two moments.</exception>
     public async Task<(List<ChainFile> Files, DateTimeOffset? At)> ChooseAsync(
         ChainStore store, List<ChainFile> files, DateTimeOffset? at, Action<string> note, CancellationToken stop)
     {
@@ -69,6 +72,14 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
         var begun = $"An unfinished run has begun at {first.Event.At:u} with the moment {BackupCatalog.Format(moment)}";
         if (!isRestore && now - first.Event.At > ImportAgeMax)
         {
+            // A long undo may have been killed a moment ago, and "20m ago" may lie after the mistake by now.
+            if (at is { } meant && now - first.Event.At < DoubtAgeMax && HasMovedSince(first))
+            {
+                throw AdminException.Refuse(
+                    $"{begun}, but '{request.Time}' now means {BackupCatalog.Format(meant)}. Give the first of these " +
+                    "times to --at to finish that run, or the second to begin a new one.");
+            }
+
             note($"{begun}. This one is a new run. To finish that one instead, name its moment with --at.");
             return (files, at);
         }
@@ -99,6 +110,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
             ?? (isRestore && runs is [{ Request: null } unknown, ..] ? unknown : null);
     }
 
+    private bool HasMovedSince(ImportEvent first) => MomentText.Read(request.Time, first.Event.At, TimeZoneInfo.Utc)
+        != MomentText.Read(request.Time, now, TimeZoneInfo.Utc);
+
     /// <summary>Releases up to 0.5 have recorded only the checksum of their moment.</summary>
     private async Task<DateTimeOffset?> SearchAsync(
         ChainStore store,
@@ -109,9 +123,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
         CancellationToken stop)
     {
         var then = MomentText.Read(request.Time, first.Event.At, TimeZoneInfo.Utc);
-        if (at is not null && then == MomentText.Read(request.Time, now, TimeZoneInfo.Utc))
+        if (at is not null && !HasMovedSince(first))
         {
-            return null; // The time has not moved.
+            return null;
         }
 
         note($"Looking for the moment of the unfinished restore that has begun at {first.Event.At:u}.");

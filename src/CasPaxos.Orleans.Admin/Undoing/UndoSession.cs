@@ -166,7 +166,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         }
 
         var record = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(stop);
-        if (!RestoreState.ListSources(record).Contains(file.ClusterId))
+        if (!RestoreState.MayUndoFrom(record, file.ClusterId))
         {
             throw AdminException.Refuse(
                 $"The backup is of cluster {file.ClusterId}, but this is cluster {record.Configuration.ClusterId}, " +

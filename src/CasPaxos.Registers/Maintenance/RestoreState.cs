@@ -111,6 +111,14 @@ internal static partial class RestoreState
            select one.Cluster,
     ];
 
+    /// <summary>
+    /// True if an undo may take a cluster's backup without consent. Many undos push the restore out of the history, so
+    /// a full one counts them too.
+    /// </summary>
+    public static bool MayUndoFrom(ConfigurationRecord record, Guid cluster) => ListImports(record).Any(
+        one => one.Cluster == cluster && (one is { IsFinished: true, Purpose: null }
+            || (one.Purpose is not null && record.History.Length >= ConfigurationRecord.HistoryMax)));
+
     /// <summary>Returns the cluster that this one was last restored from; null if the history shows none.</summary>
     public static Guid? FindOrigin(ConfigurationRecord record) =>
         ListImports(record).LastOrDefault(static one => one is { IsRestore: true, IsFinished: true })?.Cluster;

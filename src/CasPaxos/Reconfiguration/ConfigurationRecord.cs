@@ -11,7 +11,7 @@ namespace CasPaxos.Reconfiguration;
 /// <param name="Change">The change under way; null if there is none.</param>
 public sealed record ConfigurationRecord(Configuration Configuration, ChangeProgress? Change = null)
 {
-    private const int HistoryMax = 64;
+    internal const int HistoryMax = 64;
 
     /// <summary>The key of the register. Applications must not use it.</summary>
     public static RegisterKey Key { get; } = new("\0configuration");

@@ -53,6 +53,17 @@ public sealed class SuccessorTests : IDisposable
         Assert.Empty(RestoreState.ListSources(Record(Later, $"{Finished("import")}, to undo a/b to now")));
     }
 
+    [Fact]
+    public void Many_undos_do_not_make_a_stranger_of_the_restored_cluster()
+    {
+        var undo = $"{Finished("import")}, to undo a/b to now";
+        var full = Record(Later, [Finished("restore"), .. Enumerable.Repeat(undo, 100)]);
+
+        Assert.True(RestoreState.MayUndoFrom(full, Earlier));
+        Assert.False(RestoreState.MayUndoFrom(full, Guid.NewGuid()));
+        Assert.False(RestoreState.MayUndoFrom(Record(Later, undo), Earlier));
+    }
+
     public void Dispose() => _storage.Dispose();
 
     private static string Finished(string what) => $"finished: {what} of file 0123456789abcdef from cluster {Earlier}";
