@@ -59,6 +59,11 @@ internal static partial class CommandLineProgram
             return await ComplainAsync($"{mistake}\nSee {help}.");
         }
 
+        foreach (var doubt in Children(parsed.RootCommandResult).Select(TypedOptions.FindDoubt).OfType<string>())
+        {
+            await ComplainAsync($"Warning: {doubt}");
+        }
+
         return await parsed.InvokeAsync(configuration);
     }
 

@@ -21,6 +21,20 @@ internal static class TypedOptions
         }
     }
 
+    /// <summary>Returns a warning if a path is probably not the one that was meant.</summary>
+    public static string? FindDoubt(SymbolResult result)
+    {
+        var name = result switch
+        {
+            OptionResult { Option: var option } when option is Option<FileInfo?> || IsPath(option) => option.Name,
+            ArgumentResult { Argument.Name: var argument } when IsPath(argument) => $"<{argument}>",
+            _ => null,
+        };
+        return name is not null && result.Tokens is [var path]
+            ? PathText.FindDoubt(name, PathText.Read(path.Value))
+            : null;
+    }
+
     private static void AddReader(Option option)
     {
         switch (option)
@@ -43,7 +57,7 @@ internal static class TypedOptions
             case Option<double?> time when UnitOf(option) is { } unit:
                 time.CustomParser ??= result => ReadTime(option, result, unit);
                 break;
-            case Option<string?> path when IsPath(option.HelpName ?? option.Name.TrimStart('-')):
+            case Option<string?> path when IsPath(option):
                 path.CustomParser ??= ReadPath;
                 break;
             case Option<FileInfo?> file:
@@ -51,6 +65,8 @@ internal static class TypedOptions
                 break;
         }
     }
+
+    private static bool IsPath(Option option) => IsPath(option.HelpName ?? option.Name.TrimStart('-'));
 
     private static bool IsPath(string name) =>
         name.ToUpperInvariant() is "FILE" or "DIRECTORY" or "FOLDER" or "PLACE" or "BACKUP";

@@ -14,7 +14,8 @@ internal static partial class RuleKeys
     {
         var name = string.Concat(key.Key.Where(char.IsLetterOrDigit));
         var values = key.AsEnumerable().Select(static one => one.Value?.Trim()).OfType<string>();
-        return Extent().IsMatch(name) || values.Any(value => value.ToUpperInvariant() switch
+        var isExtent = Extent().IsMatch(name) && !Approval().IsMatch(name);
+        return isExtent || values.Any(value => value.ToUpperInvariant() switch
         {
             "TRUE" or "YES" or "ON" or "1" => Off().IsMatch(name),
             "FALSE" or "NO" or "OFF" or "0" => On().IsMatch(name),
@@ -25,10 +26,16 @@ internal static partial class RuleKeys
     [GeneratedRegex(
         "^(key|grain|state|register)?"
         + "(scope|path|key|namespace|space|folder|root|pattern|filter|match|register|resource|storage)(e?s)?$"
-        + "|^(grainid|only|except|exclu|inclu|den[yi]|allow|restrict|limit)"
+        + "|^grains?$|^(grainid|only|except|exclu|inclu|den[yi]|allow|restrict|limit)"
         + "|state(?!ment)|prefix|startswith|beginswith|appliesto",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Extent();
+
+    /// <summary>Who has agreed to a rule, and how far that has come.</summary>
+    [GeneratedRegex(
+        "^allowed(by|on|since)$|^(review|approval|ticket|audit)state$",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Approval();
 
     [GeneratedRegex("^(is)?(disabled?|inactive|readonly|dryrun|revoked)$", RegexOptions.IgnoreCase)]
     private static partial Regex Off();

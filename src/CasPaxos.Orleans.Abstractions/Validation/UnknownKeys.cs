@@ -87,7 +87,7 @@ internal static class UnknownKeys
         }
 
         // Only the key that narrows matters here. DisplayName and TokenOwner resemble settings too, but are notes.
-        var isSimilar = FindSimilar(key.Key, [narrowing]) is not null;
+        var isSimilar = key.Key.Length > 3 && FindSimilar(key.Key, [narrowing]) is not null; // Ref is no Prefix.
         return string.IsNullOrWhiteSpace(rule[narrowing])
             ? isSimilar || RuleKeys.Restricts(key)
             : isSimilar && RuleKeys.Restricts(key);

@@ -119,4 +119,19 @@ public sealed class PathTextTests : IDisposable
 
         Assert.Contains($"{home}/file", result.Errors);
     }
+
+    [Theory]
+    [InlineData("check backup '~/file'", "<FILE>")]
+    [InlineData("sql 'select 1' '--from=~/file'", "--from")]
+    public async Task The_command_line_warns_if_a_folder_named_tilde_hides_the_meant_file(string command, string name)
+    {
+        var home = _folder.PathOf();
+        await File.WriteAllTextAsync(_folder.PathOf("file"), "meant");
+        await File.WriteAllTextAsync($"{Directory.CreateDirectory(_folder.PathOf("~"))}/file", "stale");
+
+        var result = await CliProcess.ShellAsync($"cd {home} && HOME={home} \"$@\" {command}");
+
+        Assert.Contains($"Warning: {name} is taken exactly as it is written, '~/file'", result.Errors);
+        Assert.Contains($"'{home}/file' has data too", result.Errors);
+    }
 }

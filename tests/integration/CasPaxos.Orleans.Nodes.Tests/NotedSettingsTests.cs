@@ -17,6 +17,9 @@ public sealed class NotedSettingsTests
     [InlineData($"{Access}:Wiki=https://wiki.example/ops/")]
     [InlineData($"{Access}:Enabled=true")]
     [InlineData($"{Access}:PrefixComment=none")]
+    [InlineData($"{Access}:Ref=OPS-12")]
+    [InlineData($"{Access}:AllowedBy=ada")]
+    [InlineData($"{Access}:ReviewState=approved")]
     [InlineData($"{Expiry}:Owner=legal")]
     [InlineData($"{Expiry}:Reason=Notes are kept for good")]
     [InlineData("CasPaxos:BackupKept=7")]
@@ -45,6 +48,7 @@ public sealed class NotedSettingsTests
     [InlineData($"{Expiry}:PersistentState=cart")]
     [InlineData($"{Expiry}:Name=cart")]
     [InlineData($"{Expiry}:Except=ada")]
+    [InlineData($"{Expiry}:Grain=ada")]
     [InlineData("CasPaxos:ContinuousBackupDay=30")]
     public void A_restriction_that_would_be_ignored_stops_the_start(params string[] settings)
     {
