@@ -14,6 +14,9 @@ internal sealed class AzureStorage : IBackupStorage
     private const string Variable = "AZURE_STORAGE_CONNECTION_STRING";
     private const int BlockBytes = 8 * 1024 * 1024;
 
+    /// <summary>As in S3. Azure's own pages have 5,000.</summary>
+    private const int PageFiles = 1000;
+
     /// <summary>By default, a file of up to 256 MiB is one request, which begins again after each failure.</summary>
     private static readonly StorageTransferOptions Blocks =
         new() { InitialTransferSize = BlockBytes, MaximumTransferSize = BlockBytes, MaximumConcurrency = 2 };
@@ -45,7 +48,7 @@ internal sealed class AzureStorage : IBackupStorage
         RunAsync(async () =>
         {
             await foreach (var page in _container.GetBlobsAsync(
-                BlobTraits.None, BlobStates.None, _prefix + folder, cancellationToken).AsPages())
+                BlobTraits.None, BlobStates.None, _prefix + folder, cancellationToken).AsPages(null, PageFiles))
             {
                 addPage(page.Values.Select(blob => (blob.Name[_prefix.Length..], blob.Properties.ContentLength ?? 0)));
             }

@@ -60,7 +60,7 @@ public sealed class StorageTests
             ObjectServer.AzureConnectionOf(server.Port), "backups", new(BlobClientOptions.ServiceVersion.V2024_11_04));
         await container.CreateAsync();
 
-        await CheckAsync("azure://backups/our shop", files: 5_050, largeBytes: 40_000_000);
+        await CheckAsync("azure://backups/our shop", files: 1_050, largeBytes: 40_000_000);
         await CheckAsync(Signed(TimeSpan.FromHours(1)), files: 3, largeBytes: 1_000);
 
         Assert.Contains("ContainerNotFound", await FailAsync("azure://other"), StringComparison.Ordinal);

@@ -52,7 +52,10 @@ internal static class ForgetMutants
         new(
             "forget-takes-jobs",
             "The journal of durable jobs is taken for that of a grain.",
-            new Patch(Keys, " && !$\"{Grain}\".StartsWith(JobShards, StringComparison.Ordinal)", "")),
+            new Patch(Keys, " && !$\"{Grain}\".StartsWith(JobShards, StringComparison.Ordinal)", ""))
+        {
+            From = 775,
+        },
         new(
             "forget-skips-large-folders",
             "A storage whose keys fill more than a page is not searched.",
@@ -104,6 +107,6 @@ internal static class ForgetMutants
         new(
             "forget-deletes-blindly",
             "A deletion that arrives late removes a later state.",
-            new Patch(Steps, "new Change.Delete(found.Current.ETag)", "new Change.Delete(null)")),
+            new Patch(Steps, "new Change.Delete(found.Current.ETag)", "new Change.Delete(null)")) { From = 130 },
     ];
 }

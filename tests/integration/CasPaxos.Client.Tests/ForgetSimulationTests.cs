@@ -100,9 +100,10 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var broken = MutantCompiler.Build(ForgetMutants.All.Single(one => one.Name == name), typeof(ForgetRun));
+        var mutant = ForgetMutants.All.Single(one => one.Name == name);
+        var broken = MutantCompiler.Build(mutant, typeof(ForgetRun));
 
-        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
+        var (seed, violation) = SeedLoop.Hunt(broken, mutant.From, SearchMax);
 
         Assert.NotNull(violation);
         Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);

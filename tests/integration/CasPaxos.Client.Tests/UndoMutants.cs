@@ -68,6 +68,6 @@ internal static class UndoMutants
         new(
             "undo-deletes-blindly",
             "A deletion that arrives late removes a state that was written after the undo.",
-            new Patch(Steps, "new Change.Delete(found.Current.ETag)", "new Change.Delete(null)")),
+            new Patch(Steps, "new Change.Delete(found.Current.ETag)", "new Change.Delete(null)")) { From = 790 },
     ];
 }

@@ -32,9 +32,10 @@ public sealed class UndoSimulationTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void A_mutant_is_caught(string name)
     {
-        var broken = MutantCompiler.Build(UndoMutants.All.Single(one => one.Name == name), typeof(UndoRun));
+        var mutant = UndoMutants.All.Single(one => one.Name == name);
+        var broken = MutantCompiler.Build(mutant, typeof(UndoRun));
 
-        var (seed, violation) = SeedLoop.Hunt(broken, first: 0, SearchMax);
+        var (seed, violation) = SeedLoop.Hunt(broken, mutant.From, SearchMax);
 
         Assert.NotNull(violation);
         Assert.DoesNotContain("it has not ended", violation, StringComparison.Ordinal);

@@ -27,6 +27,8 @@ internal static class MutantCompiler
     private static readonly Assembly Own = typeof(MutantCompiler).Assembly;
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Folders = [];
+    private static readonly ConcurrentDictionary<(string Folder, Type Type), CSharpCompilation> Prepared = [];
+    private static readonly CSharpParseOptions Syntax = new(LanguageVersion.CSharp14, DocumentationMode.None);
 
     /// <summary>The paths of the framework and of all libraries that this process can load.</summary>
     public static string[] Libraries =>
@@ -41,9 +43,17 @@ internal static class MutantCompiler
     /// <param name="replaced">The libraries whose whole source is embedded.</param>
     public static Type Build(Mutant mutant, Type type, params Assembly[] replaced)
     {
-        var whole = Folders.GetOrAdd(mutant.Patches is [var first, ..] ? FolderOf(first.File) : "", CompileFolder);
-        var compilation = whole.RemoveReferences(whole.References.Where(
-            reference => Array.Exists(replaced, library => library.Location == reference.Display)));
+        var folder = mutant.Patches is [var first, ..] ? FolderOf(first.File) : "";
+        var compilation = Prepared.GetOrAdd((folder, type), _ =>
+        {
+            var whole = Folders.GetOrAdd(folder, CompileFolder);
+
+            // Several simulations share a folder. Callers that name a product's type find further ones beside it.
+            return whole
+                .RemoveSyntaxTrees(type.Assembly == Own ? SourceGraph.ListUnneeded(whole.SyntaxTrees, type.Name) : [])
+                .RemoveReferences(whole.References.Where(
+                    reference => Array.Exists(replaced, library => library.Location == reference.Display)));
+        });
         return Load(mutant, compilation, new AssemblyLoadContext(mutant.Name)).GetType(type.FullName!)!;
     }
 
@@ -72,7 +82,8 @@ internal static class MutantCompiler
             new CSharpCompilationOptions(
                 OutputKind.DynamicallyLinkedLibrary,
                 optimizationLevel: OptimizationLevel.Release,
-                nullableContextOptions: NullableContextOptions.Enable,
+                nullableContextOptions: NullableContextOptions.Annotations, // Nobody reads the warnings.
+                warningLevel: 0,
                 concurrentBuild: false));
 
     /// <exception cref="InvalidOperationException">A patch does not fit, or the result does not compile.</exception>
@@ -98,7 +109,7 @@ internal static class MutantCompiler
     }
 
     public static SyntaxTree Parse(string file, string source) =>
-        CSharpSyntaxTree.ParseText(source, new CSharpParseOptions(LanguageVersion.CSharp14), file, Encoding.UTF8);
+        CSharpSyntaxTree.ParseText(source, Syntax, file, Encoding.UTF8);
 
     private static string FolderOf(string file) => file[..(file.IndexOf('/', StringComparison.Ordinal) + 1)];
 
