@@ -35,6 +35,9 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     /// <summary>True to give each node, or the one PostgreSQL server, a modelled disk.</summary>
     public bool HasCloudDisks { get; init; }
 
+    /// <summary>Transactions add work to each activation, so only the runs that need them have them.</summary>
+    public bool HasTransactions { get; init; }
+
     public List<CloudDisk> Disks { get; } = [];
 
     public GrainSystem System => system;
@@ -107,7 +110,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
                 _folder.PathOf($"silo-{i}.log"),
                 [
                     "dotnet", "exec", typeof(Application).Assembly.Location, ApplicationSilo.Command, $"{system}",
-                    $"{ports[i]}", $"{gateways[i]}", $"{ports[0]}", .. place,
+                    $"{ports[i]}", $"{gateways[i]}", $"{ports[0]}", $"{HasTransactions}", .. place,
                 ],
                 HasNodes && HasCloudDisks ? Disks[i].EnvironmentFor(place[0]) : null));
             _silos[i].Start();

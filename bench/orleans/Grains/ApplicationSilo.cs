@@ -48,8 +48,8 @@ internal static class ApplicationSilo
 
     /// <summary>Runs the silo until the process is killed.</summary>
     /// <param name="arguments">
-    /// The system, the ports of the silo, of its gateway and of the first silo, and then the place of the states: a
-    /// connection string, or the data directory, the own address and the addresses of all nodes.
+    /// The system, the ports of the silo, of its gateway and of the first silo, whether it has transactions, and then
+    /// the place of the states: a connection string, or the data directory, the own address and those of all nodes.
     /// </param>
     public static async Task RunAsync(string[] arguments)
     {
@@ -60,13 +60,18 @@ internal static class ApplicationSilo
                 .SetMinimumLevel(LogLevel.Warning))
             .UseOrleans(silo =>
             {
-                silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]).UseTransactions();
+                silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]);
+                if (bool.Parse(arguments[4]))
+                {
+                    silo.UseTransactions();
+                }
+
                 if (!HasNodes(system))
                 {
                     silo.UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, ports[2]));
                 }
 
-                AddStorage(silo, system, arguments[4..]);
+                AddStorage(silo, system, arguments[5..]);
             })
             .Build();
         await host.StartAsync();

@@ -89,7 +89,10 @@ internal sealed class GrainsBench(JsonLines json)
         var bursts = new List<(double Seconds, double Failed)>();
         foreach (var system in systems)
         {
-            var application = new Application(system);
+            var application = new Application(system)
+            {
+                HasTransactions = Workloads.Any(static name => name.StartsWith("transfer", StringComparison.Ordinal)),
+            };
             _applications.Add(application);
             await application.StartAsync();
             if (Workloads.Contains(Burst))
