@@ -68,7 +68,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
 
             foreach (var some in due.Chunk(ChangesAtOnce))
             {
-                var left = await Task.WhenAll(some.Select(one => ApplyAsync(one.Registers, one.Change, stop)));
+                var left = await Task.WhenAll(some.Select(one => ApplyAsync(one.Plan, one.Change, stop)));
                 problems.AddRange(left.OfType<string>());
             }
 
@@ -81,14 +81,17 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
     /// that arrives late removes no later state.
     /// </summary>
     /// <returns>Why parts of the value are left; null if none are.</returns>
-    private static async Task<string?> ApplyAsync(IRegisterClient registers, ForgetChange due, CancellationToken stop)
+    private static async Task<string?> ApplyAsync(ForgetPlan plan, ForgetChange due, CancellationToken stop)
     {
+        // A changed value means that a silo runs now. So a class that was unknown is asked about again.
+        var registers = plan.Registers;
+        var reader = plan.Transactions.Warnings.Any() ? new TransactionReader(registers) : plan.Transactions;
         for (Outcome? outcome = null; outcome is not Outcome.Applied;)
         {
             outcome = await registers.GetAsync(due.Key, stop);
             var found = outcome as Outcome.Applied ?? throw registers.ToException(due.Key, outcome);
             var isUnchanged = due.Stored is { } seen && seen.Span.SequenceEqual(found.Current.Payload.Span);
-            if (!isUnchanged && await new TransactionReader(registers).HasCommitRecordsAsync(
+            if (!isUnchanged && await reader.HasCommitRecordsAsync(
                 due.Key, await StoredGrains.ReadWholeAsync(registers, due.Key, found.Current, stop), stop))
             {
                 return null; // A transaction has committed since the look. The next look decides.
@@ -143,15 +146,15 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
     private async Task<ForgetRule> ReadRuleAsync(ForgetPlan plan, CancellationToken stop) =>
         await plan.ReadRuleAsync(stop) is var rule && rule.FindRefusal() is { } refusal ? throw refuse(refusal) : rule;
 
-    private async Task<(List<(IRegisterClient Registers, ForgetChange Change)>, List<string> Remains)> ListAsync(
+    private async Task<(List<(ForgetPlan Plan, ForgetChange Change)>, List<string> Remains)> ListAsync(
         CancellationToken stop)
     {
-        var (changes, remains) = (new List<(IRegisterClient Registers, ForgetChange Change)>(), new List<string>());
+        var (changes, remains) = (new List<(ForgetPlan Plan, ForgetChange Change)>(), new List<string>());
         foreach (var plan in plans)
         {
             var rule = await ReadRuleAsync(plan, stop);
             var found = await plan.ListAsync(rule, stop);
-            changes.AddRange(found.Select(change => (plan.Registers, change)));
+            changes.AddRange(found.Select(change => (plan, change)));
             remains.AddRange(rule.Moving.Select(static move =>
                 $"The source of the move of {move.Subject} keeps what it has of the grain. Delete it there."));
             remains.AddRange(found.Where(static change => change.Action == ForgetAction.Keep).Select(static change =>

@@ -56,7 +56,13 @@ internal sealed class FileSettlement(TransactionReader reader)
     {
         await foreach (var (state, outline) in reader.ReadAllAsync(FoundState.ReadAllAsync(lines, stop), stop))
         {
-            _ = outline is not null && Keys.Add(state.Key);
+            // A cleared state has no outline, but can replace one that has. That must be known before any warning.
+            if (outline is not null
+                || (state.Record is { Cleared: true } && await reader.HasOwnSerializerAsync(state, stop)))
+            {
+                Keys.Add(state.Key);
+            }
+
             if (outline is { Prepared: [_, ..] } && !await stays(state))
             {
                 _open.Add((state, outline));

@@ -3,7 +3,9 @@ using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>Takes questions to the silos in batches, and fetches the answers. Safe for concurrent use.</summary>
+/// <summary>
+/// Takes questions to the silos in batches, and fetches the answers (rule U3). Safe for concurrent use.
+/// </summary>
 #pragma warning disable CA1001 // Nobody asks the semaphore for a wait handle, so it needs no disposal.
 internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> record, TimeProvider time)
 #pragma warning restore CA1001
@@ -37,7 +39,7 @@ internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> rec
             TransactionQuestion? answer;
             while (!_answers.Remove(question.Id, out answer))
             {
-                await (_hasFailed || _waiting.IsEmpty ? throw Silence(question) : ExchangeAsync(TakeSome(), stop));
+                await (_hasFailed || _waiting.IsEmpty ? throw Silence(question) : AskSomeAsync(TakeSome(), stop));
             }
 
             return answer;
@@ -64,54 +66,61 @@ internal sealed class TransactionExchange(SystemRecord<TransactionQuestions> rec
             _waiting.TryPeek(out var next) && (room -= SizeOf(next)) >= 0;
             _waiting.TryDequeue(out _))
         {
-            if (Unknown.Contains(next.Subject))
-            {
-                _answers[next.Id] = null;
-            }
-            else
-            {
-                taken.Add(next);
-            }
+            taken.Add(next);
         }
 
         return taken;
     }
 
-    private async Task ExchangeAsync(List<TransactionQuestion> sent, CancellationToken stop)
+    private async Task AskSomeAsync(List<TransactionQuestion> questions, CancellationToken stop)
+    {
+        var probes = questions.DistinctBy(static one => one.Subject).Where(one => !_isKnown.ContainsKey(one.Subject))
+            .Select(static one => new TransactionQuestion(one.Subject, one.Key, one.Name)
+            {
+                Id = Guid.NewGuid(),
+                IsProbe = true,
+            });
+
+        // A probe that has vanished proves nothing. Silos remove those of a command that was paused for long.
+        foreach (var probe in await ExchangeAsync([.. probes], stop))
+        {
+            _isKnown[probe.Subject] = probe.IsAnswered;
+        }
+
+        questions.FindAll(one => Unknown.Contains(one.Subject)).ForEach(one => _answers[one.Id] = null);
+        var found = await ExchangeAsync(questions.FindAll(one => !_answers.ContainsKey(one.Id)), stop);
+        foreach (var answer in found.Where(static one => one.IsAnswered))
+        {
+            (_answers[answer.Id], _isKnown[answer.Subject]) = (answer, true);
+        }
+
+        _hasFailed = !questions.TrueForAll(one => _answers.ContainsKey(one.Id));
+    }
+
+    /// <returns>The questions as the register has them when all are answered, or when the time is up.</returns>
+    private async Task<List<TransactionQuestion>> ExchangeAsync(List<TransactionQuestion> sent, CancellationToken stop)
     {
         if (sent is [])
         {
-            return;
+            return [];
         }
 
         var ids = sent.Select(static one => one.Id).ToHashSet();
         await record.UpdateAsync(found => new(found?.Kinds ?? [], [.. found?.Questions ?? [], .. sent]), stop);
-        var (answered, began) = (new List<TransactionQuestion>(), time.GetTimestamp());
-        while (answered.Count < sent.Count && time.GetElapsedTime(began) < TransactionQuestions.Patience)
+        var (latest, began, isOver) = (sent, time.GetTimestamp(), false);
+        while (!isOver && latest.Exists(static one => !one.IsAnswered))
         {
             await Task.Delay(TransactionQuestions.Pause, time, stop);
-            var questions = (await record.ReadAsync(stop)).Value?.Questions ?? [];
-            var heard = questions.Where(one => (one.IsAnswered || one.IsDelayed) && ids.Contains(one.Id)).ToList();
-            heard.ForEach(one => _isKnown[one.Subject] = true);
-            answered = heard.FindAll(static one => one.IsAnswered);
-        }
 
-        answered.ForEach(answer => _answers[answer.Id] = answer);
-        foreach (var question in sent.Where(one => !_answers.ContainsKey(one.Id)))
-        {
-            if (_isKnown.GetOrAdd(question.Subject, false))
-            {
-                _hasFailed = true;
-            }
-            else
-            {
-                _answers[question.Id] = null;
-            }
+            // The last read begins when the time is up, so a pause of this process hides no answer.
+            isOver = time.GetElapsedTime(began) >= TransactionQuestions.Patience;
+            latest = [.. ((await record.ReadAsync(stop)).Value?.Questions ?? []).Where(one => ids.Contains(one.Id))];
         }
 
         await record.UpdateAsync(
             found => found is null ? null
                 : found with { Questions = [.. found.Questions.Where(one => !ids.Contains(one.Id))] },
             stop);
+        return latest;
     }
 }

@@ -8,8 +8,9 @@ namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The states that a silo can read either all or not at all.</summary>
 /// <param name="Kind">See <see cref="TransactionQuestions.KindOf"/>.</param>
+/// <param name="GrainType">With its type arguments, since a silo may lack the class of one.</param>
 /// <param name="Version">The stored version.</param>
-internal sealed record TransactionSubject(string Kind, int Version);
+internal sealed record TransactionSubject(string Kind, string GrainType, int Version);
 
 /// <summary>Asks any silo to read a transactional state with the application's own serializer.</summary>
 /// <param name="Subject">What the silo must know.</param>
@@ -32,10 +33,13 @@ internal sealed record TransactionQuestion(TransactionSubject Subject, string Ke
     /// <summary>Asks only for a further piece of a settled record.</summary>
     public ValuePiece? Wanted { get; init; }
 
-    /// <summary>True if a silo knows the subject, but has not been able to answer yet.</summary>
-    public bool IsDelayed { get; init; }
+    /// <summary>Asks only whether a silo knows the subject. One that does not know it stays silent.</summary>
+    public bool IsProbe { get; init; }
 
     public bool IsAnswered { get; init; }
+
+    /// <summary>True if the silo's serializer has refused the record.</summary>
+    public bool HasFailed { get; init; }
 
     /// <summary>Null if the silo cannot read the record.</summary>
     public TransactionOutline? Outline { get; init; }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.Storage;
@@ -9,14 +10,22 @@ namespace CasPaxos.Orleans.Admin;
 /// Reads and settles the records of transactional states. It knows JSON and Orleans' binary format, and asks the silos
 /// about any other. Safe for concurrent use.
 /// </summary>
-internal sealed class TransactionReader(IRegisterClient registers)
+/// <param name="connect">Runs at the first question. It returns null if the silos cannot be asked.</param>
+internal sealed class TransactionReader(Func<TransactionExchange?> connect)
 {
     private const int StatesAtOnce = 64;
 
-    private readonly Lazy<TransactionExchange?> _exchange =
-        new(() => TransactionQuestions.In(registers) is { } record ? new(record, registers.Time) : null);
+    private readonly Lazy<TransactionExchange?> _exchange = new(connect);
+
+    /// <summary>For each kind, the first present register that the application's serializer has refused.</summary>
+    private readonly ConcurrentDictionary<string, string> _unreadable = [];
 
     private IReadOnlyList<string>? _kinds;
+
+    public TransactionReader(IRegisterClient registers)
+        : this(() => TransactionQuestions.In(registers) is { } record ? new(record, registers.Time) : null)
+    {
+    }
 
     /// <summary>
     /// Names the states that were taken for ordinary ones, because no running silo can read them. A refusal would
@@ -26,7 +35,10 @@ internal sealed class TransactionReader(IRegisterClient registers)
         .Select(static subject => subject.Kind).Distinct().Order(StringComparer.Ordinal).Select(static kind =>
             $"The transactional states '{ShellText.Escape(kind)}' are not checked for unfinished transactions, " +
             "because no running silo has their class and serializer. Such a transaction can lose its part in one " +
-            "grain. To have them checked, let a silo of the application run.");
+            "grain. To have them checked, let a silo of the application run.")
+        .Concat(_unreadable.Values.Order(StringComparer.Ordinal).Select(static key =>
+            $"The application's serializer cannot read '{ShellText.Escape(key)}', so states like that one are not " +
+            "checked for unfinished transactions. Check the grains of their latest transactions."));
 
     /// <summary>Returns null for any other value, and for a format that only the silos know.</summary>
     public static TransactionOutline? Read(GrainStateRecord record) =>
@@ -67,9 +79,13 @@ internal sealed class TransactionReader(IRegisterClient registers)
 
     /// <summary>True if only silos can read such states, unless none of the running ones has turned out to.</summary>
     public async Task<bool> IsForSilosAsync(FoundState state, CancellationToken stop) =>
-        state.Record is { Cleared: false, IsBinary: false } && _exchange.Value is { } exchange
-        && (_kinds ??= await exchange.ReadKindsAsync(stop)) is [_, ..] kinds
-        && SubjectOf(state) is var subject && kinds.Contains(subject.Kind) && !exchange.Unknown.Contains(subject);
+        state.Record is { Cleared: false, IsBinary: false } && await HasOwnSerializerAsync(state, stop)
+        && !_exchange.Value!.Unknown.Contains(SubjectOf(state));
+
+    /// <summary>True if a silo has said that this is a transactional state with an unusual serializer.</summary>
+    public async Task<bool> HasOwnSerializerAsync(FoundState state, CancellationToken stop) =>
+        _exchange.Value is { } exchange && (_kinds ??= await exchange.ReadKindsAsync(stop)) is [_, ..] kinds
+        && kinds.Contains(SubjectOf(state).Kind);
 
     /// <summary>
     /// Returns the record without prepare records, and with the state of a sequence number as the committed one. Null
@@ -95,6 +111,7 @@ internal sealed class TransactionReader(IRegisterClient registers)
 
     private static TransactionSubject SubjectOf(FoundState state) => new(
         TransactionQuestions.KindOf(state.Name.Prefix, state.Name.Service, state.Name.Grain.Type, state.Name.State),
+        $"{state.Name.Grain.Type}",
         state.Record!.Value.Version);
 
     private static TransactionQuestion QuestionAbout(FoundState state) =>
@@ -110,7 +127,13 @@ internal sealed class TransactionReader(IRegisterClient registers)
         var question = QuestionAbout(state) with { SettleAt = settleAt };
         if (state.IsPresent && settleAt is null)
         {
-            return await _exchange.Value!.AskAsync(question, stop);
+            var present = await _exchange.Value!.AskAsync(question, stop);
+            if (present is { HasFailed: true })
+            {
+                _unreadable.TryAdd(question.Subject.Kind, state.Key);
+            }
+
+            return present;
         }
 
         TransactionQuestion? answer = null;

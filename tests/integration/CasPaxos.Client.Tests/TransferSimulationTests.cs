@@ -43,6 +43,22 @@ public sealed class TransferSimulationTests
             "A transaction that commits after the check loses its commit record.",
             new Patch("ImportTransactions.cs", ", MayReplace = present.MayReplaceAsync", "")),
         new(
+            "import-accepts-loss-unasked",
+            "A needed commit record is replaced without --accept-loss.",
+            new Patch("ImportTransactions.cs", "options.AcceptLoss ? unconfirmed.Text", "true ? unconfirmed.Text")),
+        new(
+            "import-accepts-doubt-unasked",
+            "An undecided prepare record is written without --accept-loss.",
+            new Patch("ImportTransactions.cs", "{ Overwrite: true, AcceptLoss: false }", "{ Overwrite: false }")),
+        new(
+            "import-accepts-loss-silently",
+            "With --accept-loss, no warning tells of the needed commit records.",
+            new Patch("ImportTransactions.cs", "? unconfirmed.Text", "? string.Empty")),
+        new(
+            "import-accepts-any-loss",
+            "With --accept-loss, a register that has passed the check is not checked again.",
+            new Patch("ImportTransactions.cs", "unconfirmed.Keys.Contains(key.Text)", "true")),
+        new(
             "undo-saves-outdated-prepare-record",
             "A saved prepare record is decided by a coordinator that has deleted its commit record since.",
             new Patch("PresentTransactions.cs", ".ETag == before)", ".ETag == before || true)")),
@@ -80,5 +96,6 @@ public sealed class TransferSimulationTests
 
         Assert.InRange(results.Sum(static one => one.Settled), count / 10, int.MaxValue);
         Assert.InRange(results.Sum(static one => one.Refused), 1, count / 2);
+        Assert.InRange(results.Sum(static one => one.Lost), 1, count / 2);
     }
 }

@@ -18,7 +18,14 @@ internal sealed class TransferRun
     private readonly TransferWorld _world;
     private readonly string _targets;
     private readonly bool _isOneMoment;
-    private (int Settled, int Refused) _counts;
+    private readonly bool _acceptsLoss;
+    private (int Settled, int Refused, int Lost) _counts;
+
+    /// <summary>The accounts that were written with an undecided prepare record, and with a warning.</summary>
+    private List<char> _doubted = [];
+
+    /// <summary>The transfers whose loss the import has announced, for the accounts that it does not replace.</summary>
+    private List<int> _risked = [];
 
     private TransferRun(long seed)
     {
@@ -26,15 +33,18 @@ internal sealed class TransferRun
         _random = new SimulationRandom(seed);
         _store = new RegisterStore(events, _random);
         _client = new Process(events, _store, _random);
-        _world = new TransferWorld(_store, _random, hasOutsider: _random.Chance(0.2));
-        (_targets, _isOneMoment) = (_random.Chance(0.3) ? "abcd" : "a", _random.Chance(0.6));
+        _acceptsLoss = _random.Chance(0.3);
+
+        // Only with an outsider can one of several replaced accounts have a needed commit record, and another none.
+        _world = new TransferWorld(_store, _random, hasOutsider: _random.Chance(_acceptsLoss ? 0.6 : 0.2));
+        (_targets, _isOneMoment) = (_random.Chance(_acceptsLoss ? 0.6 : 0.3) ? "abcd" : "a", _random.Chance(0.6));
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
-    public static (string? Violation, int Settled, int Refused) Run(long seed)
+    public static (string? Violation, int Settled, int Refused, int Lost) Run(long seed)
     {
         var run = new TransferRun(seed);
-        return (run._client.Threads.Play(run.RunAsync), run._counts.Settled, run._counts.Refused);
+        return (run._client.Threads.Play(run.RunAsync), run._counts.Settled, run._counts.Refused, run._counts.Lost);
     }
 
     private static char AccountOf(ExportLine line) => line.Key!.Split('/')[3][0];
@@ -63,14 +73,23 @@ internal sealed class TransferRun
             return $"a whole backup was refused: {refusal}";
         }
 
+        return _acceptsLoss && refusal is not null
+            ? $"the loss of a transfer was accepted, but: {refusal}"
+            : Judge(written, began, ended);
+    }
+
+    private string? Judge(List<char> written, Dictionary<char, List<int>> began, Dictionary<char, List<int>> ended)
+    {
         _world.Finish();
-        foreach (var account in _world.Accounts)
+        foreach (var account in _world.Accounts.Except(_doubted.Intersect(written)))
         {
             var found = _world.Read(account).CommittedState;
             var (least, most) = written.Contains(account)
                 ? (began[account], ended[account])
                 : (CommittedIn(account), CommittedIn(account));
-            if (least.Except(found).Concat(found.Except(most)).ToList() is [var wrong, ..])
+            _counts.Lost += least.Except(found).Count();
+            var lost = least.Except(found).Except(written.Contains(account) ? [] : _risked);
+            if (lost.Concat(found.Except(most)).ToList() is [var wrong, ..])
             {
                 return $"account {account} {(found.Contains(wrong) ? "has" : "lacks")} transfer {wrong}";
             }
@@ -116,6 +135,19 @@ internal sealed class TransferRun
             : null;
     }
 
+    /// <summary>A call may activate a coordinator. One participant that is not replaced does not confirm.</summary>
+    private void CommitAfterTheCheck()
+    {
+        var accounts = _targets.Length == 1 ? "abc" : "ax";
+        if (accounts.All(_world.Accounts.Contains) && _random.Chance(0.5))
+        {
+            accounts.ToList().ForEach(_world.Advance);
+            _world.TryCommit(_world.Prepare(accounts));
+            _world.AbortUndecided();
+            _world.Advance('b');
+        }
+    }
+
     /// <returns>The accounts that have got the value of the file.</returns>
     private async Task<(List<char> Written, string? Refusal)> ImportAsync(List<ExportLine> lines)
     {
@@ -127,23 +159,25 @@ internal sealed class TransferRun
         await new ExportContent(header, lines).WriteAsync(file, new Pace(_client.Time), default);
         var prefix = _targets.Length > 1 ? "grains/bank/account/" : TransferWorld.KeyOf('a').Text;
         var options = new ImportOptions("a test", []) { Prefix = prefix, Overwrite = true, Insists = true };
+        string? warning;
         try
         {
-            (options, _) = await ImportTransactions.PrepareAsync(_client, file, options, default);
+            (options, warning) = await ImportTransactions.PrepareAsync(
+                _client, file, options with { AcceptLoss = _acceptsLoss }, default);
         }
         catch (AdminException refusal)
         {
             return ([], refusal.Message);
         }
 
-        // A call may activate the coordinator after the check.
-        if (_targets.Length == 1 && _random.Chance(0.3) && _world.Read('a').PendingStates is [])
-        {
-            _world.TryCommit(_world.Prepare("abc"));
-            _world.AbortUndecided();
-            _world.Advance('b');
-        }
-
+        var accepted = _acceptsLoss ? warning ?? "" : "";
+        _doubted = [.. _targets.Where(account => accepted.Contains("more such", StringComparison.Ordinal)
+            || accepted.Contains($"'{TransferWorld.KeyOf(account)}' was in the middle", StringComparison.Ordinal))];
+        var replaced = lines.Where(static line => line.Value is not null).Select(AccountOf).Intersect(_targets);
+        var coordinators = _targets.Where(account => accepted.Contains("has not confirmed", StringComparison.Ordinal)
+            && _world.DecisionsOf(account).Exists(one => _world.Committed[one].Except(replaced).Any())).ToList();
+        CommitAfterTheCheck();
+        _risked = [.. coordinators.SelectMany(_world.DecisionsOf)];
         var (import, written) = (new RegisterImport(_client, options, true, null, _random.NextGuid), new List<char>());
         foreach (var line in options.Amend(lines).Where(line => options.Wants(line.Owner) && line.Value is not null))
         {

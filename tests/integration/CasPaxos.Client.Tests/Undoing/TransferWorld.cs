@@ -31,6 +31,10 @@ internal sealed class TransferWorld(RegisterStore store, SimulationRandom random
         : store.Registers.GetValueOrDefault(KeyOf(account)) is { Exists: true } found ? Decode(found.Payload)
         : new();
 
+    /// <summary>Returns the transfers of an account's commit records.</summary>
+    public List<int> DecisionsOf(char account) =>
+        [.. Read(account).Metadata.CommitRecords.Keys.Select(id => _numbers[id])];
+
     public void Stir(int steps)
     {
         for (var i = 0; i < steps; i++)
