@@ -132,6 +132,7 @@ public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable
         }
 
         await host.StopAsync();
+        host.Dispose();
         Directory.Delete("data", recursive: true); // Windows refuses this if a file is still open.
 
         public sealed record Row(string Id, int Visits);
