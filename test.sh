@@ -224,6 +224,12 @@ run_suite() {
     local settings=(xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=300) # Names a test that hangs.
     [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
     local binaries=${folders[$1]}/$built
+
+    # These slow tests mostly start silos, which end before optimized code repays its compilation. So .NET waits with
+    # that until no new method has run for 5 s. The number is hexadecimal.
+    if [[ $mode =~ all|slow && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
+        export DOTNET_TC_CallCountingDelayMs=1388
+    fi
     run "$1" "$binaries" dotnet test "$binaries/$1.dll" --filter "$filter" --results-directory "$results" \
         --logger "trx;LogFileName=$1.trx" -- "${settings[@]}"
 }

@@ -2,13 +2,15 @@
 # Replaces the libraries of the built suites and programs with ReadyToRun copies. The suites start hundreds of silos and
 # clients, and each would otherwise compile the same code again. The next build restores the original files.
 #
-#   scripts/precompile.sh [PROJECT...]      the folders of these projects; default: all that tests run
+#   scripts/precompile.sh [PROJECT...]         the folders of these projects; default: all that tests run
+#   scripts/precompile.sh --output FOLDER...   the output folders of programs that a test has built
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 shopt -s nullglob
 
 [ $# -gt 0 ] || set -- silo client samples/* tests/{unit,fault,integration}/* tests/tools/*.{Chaos,Simulation}
 folders=()
+[ "$1" != --output ] || { folders=("${@:2}") && set --; }
 for project; do
     [ ! -d "$project/bin/Release/net10.0" ] || folders+=("$project/bin/Release/net10.0")
 done

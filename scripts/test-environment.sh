@@ -8,3 +8,6 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 
 # No test server has Kerberos. Npgsql would load its library all the same, which can print an error as a command ends.
 export PGGSSENCMODE=disable
+
+# The programs that tests build themselves get the precompiled libraries too.
+export PRECOMPILE_APPLICATIONS=1

@@ -59,6 +59,7 @@ public sealed class AspireTests : IDisposable
                 "--disable-build-servers", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false");
         }
 
+        await Precompiler.ApplyAsync(Path.Combine(Sample, "Shop", "bin", "Release", "net10.0"));
         var (data, port) = (_folder.PathOf("data"), FreePorts.NextTen());
         string[] run =
         [

@@ -50,15 +50,18 @@ internal static class ExpiryMutants
         new(
             "expiry-forgets-the-former-age",
             "After the age was shortened, a sweep assumes that readers have renewed as often as they do now.",
-            new Patch(Rules, "found.AgeSeconds * 1000L", "rule.Milliseconds")),
+            new Patch(Rules, "found.AgeSeconds * 1000L", "rule.Milliseconds")) { From = 38 },
         new(
             "expiry-trusts-a-repeated-write",
             "A write that is applied at a late repetition keeps the stamp of its first request.",
-            new Patch(Storage, "await ConfirmAsync(call, progress, earlier)", "Done(call, progress.Reached)")),
+            new Patch(Storage, "await ConfirmAsync(call, progress, earlier)", "Done(call, progress.Reached)"))
+        {
+            From = 139,
+        },
         new(
             "expiry-deletes-blindly",
             "A deletion that arrives late removes a state that was used since.",
-            new Patch(Changes, "new Change.Delete(found.ETag)", "new Change.Delete(null)")),
+            new Patch(Changes, "new Change.Delete(found.ETag)", "new Change.Delete(null)")) { From = 67 },
         new(
             "expiry-renews-blindly",
             "A renewal that arrives late brings an earlier value back.",
@@ -82,7 +85,7 @@ internal static class ExpiryMutants
         new(
             "expiry-by-one-timer",
             "A silo that is alone trusts its timer.",
-            new Patch(Clock, "Math.Min(byTimer, Math.Max(0, byDay))", "byTimer")),
+            new Patch(Clock, "Math.Min(byTimer, Math.Max(0, byDay))", "byTimer")) { From = 21 },
         new(
             "expiry-counts-outages",
             "States age while nobody can use them.",
@@ -94,11 +97,11 @@ internal static class ExpiryMutants
         new(
             "expiry-during-a-move",
             "States are deleted during a move, and would return from the source.",
-            new Patch(Clock, "{ Settings.IsMoving: true } =>", "{ Now: < 0 } =>")),
+            new Patch(Clock, "{ Settings.IsMoving: true } =>", "{ Now: < 0 } =>")) { From = 17 },
         new(
             "expiry-beside-strangers",
             "States are deleted while a silo runs that renews none.",
-            new Patch(Clock, " || live.Except(record.Agreed).Any()", "")),
+            new Patch(Clock, " || live.Except(record.Agreed).Any()", "")) { From = 32 },
         new(
             "expiry-ignores-jumps",
             "Expiry goes on after all clocks have jumped.",
@@ -110,19 +113,19 @@ internal static class ExpiryMutants
         new(
             "expiry-sweeps-at-rest",
             "A sweep that has begun does not look for a reason to rest.",
-            new Patch("ExpirySweep.cs", "keeper.FindRest(record) is not null", "false")),
+            new Patch("ExpirySweep.cs", "keeper.FindRest(record) is not null", "false")) { From = 54 },
         new(
             "expiry-imports-stamps",
             "An imported state has the age that it would have had without the import.",
-            new Patch("RootImport.cs", ": held.Mark.Unstamped.Attach(", ": held.Mark.Attach(")),
+            new Patch("RootImport.cs", ": held.Mark.Unstamped.Attach(", ": held.Mark.Attach(")) { From = 14 },
         new(
             "expiry-import-skips-equal-states",
             "A state that is as in the file keeps its age.",
-            new Patch("RegisterImport.cs", "wanted.Value is null ? null :", "true ? null :")),
+            new Patch("RegisterImport.cs", "wanted.Value is null ? null :", "true ? null :")) { From = 39 },
         new(
             "expiry-keeps-future-stamps",
             "A state with the stamp of a wrong clock stays until the clock gets there.",
-            new Patch(Rules, "found.Stamp > now + SlackOf(rule.Milliseconds, written)", "false")),
+            new Patch(Rules, "found.Stamp > now + SlackOf(rule.Milliseconds, written)", "false")) { From = 10 },
         new(
             "expiry-counts-silent-teams",
             "States age while their team has no quorum.",
@@ -134,7 +137,7 @@ internal static class ExpiryMutants
         new(
             "expiry-repeats-an-applied-write",
             "A repeated write that was applied is written again, and has a conflict with a later writer.",
-            new Patch(Storage, "isApplied && earlier.Writes(value)", "false")),
+            new Patch(Storage, "isApplied && earlier.Writes(value)", "false")) { From = 15 },
         new(
             "expiry-denies-an-applied-write",
             "A repeated write whose renewal fails reports that nothing was changed.",

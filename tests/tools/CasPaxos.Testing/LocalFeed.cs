@@ -66,6 +66,7 @@ public sealed class LocalFeed : IDisposable
             $"-p:RestoreSources={Feed}", $"-p:RestorePackagesPath={_folder.PathOf("restored")}",
             $"-p:RestoreAdditionalProjectFallbackFolders={others}",
         ]);
+        await Precompiler.ApplyAsync(program);
         return program;
     }
 

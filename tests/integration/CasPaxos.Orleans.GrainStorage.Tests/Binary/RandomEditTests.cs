@@ -19,30 +19,31 @@ public sealed class RandomEditTests
     internal static void CheckAll(BinaryBuild older, int seeds)
     {
         var first = int.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture);
+        var newer = new BinaryBuild();
         for (var seed = first; seed < first + seeds; seed++)
         {
-            new Run<NotedClass<string>, PlainClass<string>>(seed, older)
+            new Run<NotedClass<string>, PlainClass<string>>(seed, older, newer)
             {
                 Newer = (key, note) => new() { Key = TextOf(key % 3), Note = note },
                 Older = key => new() { Key = TextOf(key % 3), Count = key },
                 Edit = item => new() { Key = item.Key, Count = item.Count + 1000 },
                 NoteOf = item => item.Note,
             }.Check();
-            new Run<NotedRecord<string>, PlainRecord<string>>(seed, older)
+            new Run<NotedRecord<string>, PlainRecord<string>>(seed, older, newer)
             {
                 Newer = (key, note) => new(TextOf(key % 3), key, note),
                 Older = key => new(TextOf(key % 3), key),
                 Edit = item => item with { Count = item.Count + 1000 },
                 NoteOf = item => item.Note,
             }.Check();
-            new Run<NotedStruct<string>, PlainStruct<string>>(seed, older)
+            new Run<NotedStruct<string>, PlainStruct<string>>(seed, older, newer)
             {
                 Newer = (key, note) => new(TextOf(key % 3), key, note),
                 Older = key => new(TextOf(key % 3), key),
                 Edit = item => item with { Count = item.Count + 1000 },
                 NoteOf = item => item.Note,
             }.Check();
-            new Run<NotedEntity, PlainEntity>(seed, older)
+            new Run<NotedEntity, PlainEntity>(seed, older, newer)
             {
                 Newer = (key, note) => new(key, 1, note),
                 Older = key => new(key, 1),
@@ -51,7 +52,7 @@ public sealed class RandomEditTests
             }.Check();
 
             // Without a text or an id, a struct is known only by its values.
-            new Run<NotedStruct<int>, PlainStruct<int>>(seed, older)
+            new Run<NotedStruct<int>, PlainStruct<int>>(seed, older, newer)
             {
                 Newer = (key, note) => new(key, key, note),
                 Older = key => new(key, key),
@@ -63,12 +64,11 @@ public sealed class RandomEditTests
 
     private static string TextOf(int key) => new('a', key + 1);
 
-    private sealed class Run<TNewer, TOlder>(int seed, BinaryBuild older)
+    private sealed class Run<TNewer, TOlder>(int seed, BinaryBuild older, BinaryBuild newer)
     {
         private const int ShelfCount = Shelves<int>.Count;
 
         private readonly Random _random = new(seed);
-        private readonly BinaryBuild _newer = new();
         private int _keys;
 
         public required Func<int, int, TNewer> Newer { get; init; }
@@ -87,7 +87,7 @@ public sealed class RandomEditTests
                 stored.Put(shelf, [.. Enumerable.Range(0, _random.Next(6)).Select(_ => Newer(++_keys, _keys))]);
             }
 
-            var record = _newer.Write(stored);
+            var record = newer.Write(stored);
             var state = older.Read<Shelves<TOlder>>(record);
             for (var step = 0; step < 30; step++)
             {
@@ -104,7 +104,7 @@ public sealed class RandomEditTests
                 }
 
                 record = older.Rewrite(state);
-                stored = _newer.Read<Shelves<TNewer>>(record);
+                stored = newer.Read<Shelves<TNewer>>(record);
                 var expected = model.Select(items => string.Join(',', items.Select(one => one.Second)));
                 var found = model.Select((_, shelf) => string.Join(',', stored.Get(shelf).Select(NoteOf)));
                 Assert.True(

@@ -19,6 +19,10 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     /// <summary>How long an operation waits for a silent team.</summary>
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
 
+    /// <summary>All silos read the same record many times between two changes.</summary>
+    [ThreadStatic]
+    private static (ReadOnlyMemory<byte> Payload, ExpiryRecords? Records) _decoded;
+
     private readonly EventQueue _events;
     private readonly ExpiryStore _store;
     private readonly ExpiryJudge _judge;
@@ -121,8 +125,16 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     }
 
     /// <exception cref="JsonException">The record does not survive its encoding.</exception>
-    public static ExpiryRecords? Decode(Snapshot register) =>
-        register.Exists ? Documents.Read<ExpiryRecords>(register.Payload.Span) : null;
+    public static ExpiryRecords? Decode(Snapshot register)
+    {
+        if (!_decoded.Payload.Equals(register.Payload))
+        {
+            var records = register.Exists ? Documents.Read<ExpiryRecords>(register.Payload.Span) : null;
+            _decoded = (register.Payload, records);
+        }
+
+        return _decoded.Records;
+    }
 
     private async Task<T?> CallAsync<T>(Func<T?> serve, bool isLost, TimeSpan patience)
         where T : class

@@ -20,7 +20,7 @@ internal static class MutantReport
             0,
             mutants.Count,
             new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
-            i => results[i] = MutantRunner.Run(mutants[i], first));
+            i => results[i] = MutantRunner.Run(mutants[i], first, prefersChecker: mutants.Count == 1));
         output.WriteLine($"{"mutant",-32}{"seed",8}{"seeds",8}{"seconds",9}  caught by");
         var survivors = 0;
         foreach (var result in results)

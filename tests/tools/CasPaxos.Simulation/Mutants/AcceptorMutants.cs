@@ -135,7 +135,10 @@ internal static class AcceptorMutants
             "checksum-without-ballot",
             "The checksum does not cover the ballot that a value was accepted with.",
             new Patch(
-                "core/ValueChecksum.cs", "Add(BitOperations.Crc32C(_key, (ulong)ballot.Counter), proposer)", "_key")),
+                "core/ValueChecksum.cs", "Add(BitOperations.Crc32C(_key, (ulong)ballot.Counter), proposer)", "_key"))
+        {
+            From = 305,
+        },
         new(
             "damage-is-a-vote",
             "An acceptor with a damaged value counts towards the quorum as if it had accepted nothing.",
@@ -165,7 +168,7 @@ internal static class AcceptorMutants
                 }
 
                 var state = _next.Of(_running[request.Register]);
-                """)) { From = 950 },
+                """)) { From = 4878 },
         new(
             "erase-compares-nothing",
             "An erase removes the row even if another value was accepted since (trap T-G6).",
@@ -181,11 +184,17 @@ internal static class AcceptorMutants
         new(
             "copy-in-new-files-unseen",
             "A copy in new files is taken for the original.",
-            new Patch(Origins, "return isInOtherFiles || ", "return ")),
+            new Patch(Origins, "return isInOtherFiles || ", "return "))
+        {
+            From = 274,
+        },
         new(
             "copy-without-note-unseen",
             "A copy that has left its note behind is taken for a store of an earlier release.",
-            new Patch(Origins, " || hasLeftNoteBehind", "")),
+            new Patch(Origins, " || hasLeftNoteBehind", ""))
+        {
+            From = 210,
+        },
         new(
             "copy-in-place-unseen",
             "A copy over the existing files is taken for the original.",

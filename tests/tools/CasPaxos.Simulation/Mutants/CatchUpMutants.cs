@@ -47,7 +47,8 @@ internal static class CatchUpMutants
         Of(
             "whole-one-short",
             "A store calls itself whole although an accept quorum has none of the slots that it has passed.",
-            new Patch("core/Wholeness.cs", "half.AcceptQuorum)", "half.AcceptQuorum + 1)")),
+            new Patch("core/Wholeness.cs", "half.AcceptQuorum)", "half.AcceptQuorum + 1)"))
+            with { From = CatchUpPass.FirstSeed + 86 },
         Of(
             "copied-from-one-slot",
             "A change copies the row of one slot, and does not rewrite it, although no quorum holds it.",

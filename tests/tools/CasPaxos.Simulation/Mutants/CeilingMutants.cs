@@ -21,7 +21,11 @@ internal static class CeilingMutants
         new(
             "ceiling-not-listed",
             "A listing reports only the floor, so a change of the members forgets the promises in memory.",
-            new Patch(Rules, "floors.Merge(new Floors(GreatestBallot(ceiling), 0))", "floors")) { Reconfigures = true },
+            new Patch(Rules, "floors.Merge(new Floors(GreatestBallot(ceiling), 0))", "floors"))
+        {
+            Reconfigures = true,
+            From = 392,
+        },
         new(
             "memory-hides-floor",
             "A promise in memory counts instead of the floor, like a row that holds only a promise.",
@@ -65,7 +69,10 @@ internal static class CeilingMutants
                 _second ??= SlotMemory.Of(_world, Index);
                 var decision = (_batch!.Host == Hosts[1] ? _second : Memory)?.Decide(
                 """),
-            new Patch(Database, "private int _life;", "private int _life; private SlotMemory? _second;")),
+            new Patch(Database, "private int _life;", "private int _life; private SlotMemory? _second;"))
+        {
+            From = 365,
+        },
         new(
             "exempt-after-prepare",
             "A register that was written stays exempt from its cell after a later prepare.",
@@ -73,6 +80,9 @@ internal static class CeilingMutants
         new(
             "exempt-after-failed-write",
             "A register becomes exempt from its cell although the write of its row has failed.",
-            new Patch(Rules, "_exempt.RollBack();", "_exempt.Commit();")),
+            new Patch(Rules, "_exempt.RollBack();", "_exempt.Commit();"))
+        {
+            From = 890,
+        },
     ];
 }

@@ -23,7 +23,10 @@ internal static class ChainMutants
         new(
             "chain-passes-an-unread-store",
             "The position of a store advances although it was not read to the end.",
-            new Patch(Step, "Sources.Contains(slot) && _positions", "_positions")),
+            new Patch(Step, "Sources.Contains(slot) && _positions", "_positions"))
+        {
+            From = 193,
+        },
         new(
             "chain-ignores-a-trimmed-journal",
             "A journal that no longer reaches back counts as one without changes.",
@@ -63,7 +66,10 @@ internal static class ChainMutants
         new(
             "chain-deletes-a-broken-chain",
             "The recent files of a broken chain are deleted as soon as there is a new base.",
-            new Patch(Folder, "Files[FindFirstKept(Files, kept, gapMax)].Number", "long.MaxValue")),
+            new Patch(Folder, "Files[FindFirstKept(Files, kept, gapMax)].Number", "long.MaxValue"))
+        {
+            From = 261,
+        },
         new(
             "chain-keeps-an-old-base",
             "A base stays, with its deleted values, for as long as any kept moment follows it.",

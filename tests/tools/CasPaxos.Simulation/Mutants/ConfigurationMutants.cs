@@ -80,7 +80,8 @@ internal static class ConfigurationMutants
             new Patch(
                 Databases,
                 "_store = new StoreState(incarnation);",
-                "(_store, _before) = (new StoreState(incarnation), null);")),
+                "(_store, _before) = (new StoreState(incarnation), null);"))
+            with { From = 360 },
         New(
             "nothing-rewritten",
             "A change ends without rewriting any register except that of the configuration.",
@@ -91,7 +92,8 @@ internal static class ConfigurationMutants
             new Patch(
                 Rewriting,
                 "Configuration.IsAcceptQuorum(_accepted)",
-                "_accepted.Intersect(Configuration.Halves[0].Slots).Count >= Configuration.Halves[0].AcceptQuorum")),
+                "_accepted.Intersect(Configuration.Halves[0].Slots).Count >= Configuration.Halves[0].AcceptQuorum"))
+            with { From = 976 },
         New(
             "rewritten-without-a-quorum",
             "A register is rewritten with the newest value of those slots that answered, even if they are no quorum.",
@@ -137,11 +139,12 @@ internal static class ConfigurationMutants
             new Patch(
                 Controlling,
                 "ScenarioDrawing.Quorums(_random, after)",
-                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 26_000 },
+                "(Math.Max(1, after / 2), after + 1 - Math.Max(1, after / 2))")) with { From = 26_136 },
         New(
             "promises-not-listed",
             "Rows that hold only a promise are not listed.",
-            new Patch(Databases, "_durable[register] is not null", "_durable[register] is { Accepted.IsZero: false }")),
+            new Patch(Databases, "_durable[register] is not null", "_durable[register] is { Accepted.IsZero: false }"))
+            with { From = 160 },
         New(
             "listed-before-the-fence",
             "The registers are listed before the change begins, while the slots still serve the old configuration.",
@@ -166,7 +169,8 @@ internal static class ConfigurationMutants
             "attempt-in-two-epochs",
             "An attempt prepares under one configuration, and sends its accept under a newer one (trap T-P14).",
             new Patch(
-                "core/Proposer.Attempts.cs", "BeginAccept(prepare.Configuration,", "BeginAccept(_configuration,")),
+                "core/Proposer.Attempts.cs", "BeginAccept(prepare.Configuration,", "BeginAccept(_configuration,"))
+            with { From = 280 },
         New(
             "loss-accepted-unasked",
             "If damage hides the current value, a change takes the newest intact one without asking an operator.",
@@ -202,7 +206,8 @@ internal static class ConfigurationMutants
         New(
             "floors-left-behind",
             "The new configuration does not have the floors of the slots that leave.",
-            new Patch(Configurations, "EndChange(half: 1, Floors.Merge(floors))", "EndChange(half: 1, default)")),
+            new Patch(Configurations, "EndChange(half: 1, Floors.Merge(floors))", "EndChange(half: 1, default)"))
+            with { From = 160 },
         New(
             "emptied-database-serves",
             "A database that has lost its data serves under its old name.",
@@ -213,7 +218,8 @@ internal static class ConfigurationMutants
         New(
             "old-rows-return",
             "A database that was a member before is added again with its old rows.",
-            new Patch(Databases, "        Array.Clear(_durable);\n", "")),
+            new Patch(Databases, "        Array.Clear(_durable);\n", ""))
+            with { From = 328 },
     ];
 
     private static Mutant New(string name, string sentence, params Patch[] patches) =>

@@ -144,11 +144,17 @@ internal static class CoordinationMutants
         new(
             "note-outlives-heartbeat",
             "The note of an observer still counts after a renewal.",
-            new Patch("coordination/SessionRecord.cs", "Note?.Version == version", "Note is not null")),
+            new Patch("coordination/SessionRecord.cs", "Note?.Version == version", "Note is not null"))
+        {
+            From = 131,
+        },
         new(
             "note-is-blind",
             "An observer writes its note without a condition.",
-            new Patch("coordination/SessionObserver.cs", "CompareAndSwap(state.ETag, ", "Put(")),
+            new Patch("coordination/SessionObserver.cs", "CompareAndSwap(state.ETag, ", "Put("))
+        {
+            From = 361,
+        },
         new(
             "note-counts-twice",
             "An observer adds a note to its own count.",

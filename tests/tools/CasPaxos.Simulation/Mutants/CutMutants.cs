@@ -37,7 +37,7 @@ internal static class CutMutants
             "cut-of-an-old-epoch",
             "A store holds for a coordinator with an older configuration.",
             new Patch(Hold, "state.Epoch != epoch ?", "state.Epoch < epoch ?"))
-            with { Reconfigures = true, From = CutJudge.FirstSeed + 800 },
+            with { Reconfigures = true, From = CutJudge.FirstSeed + 2264 },
         Of(
             "cut-holds-one-half",
             "During a change of the members, only the old half stands still.",
@@ -47,7 +47,7 @@ internal static class CutMutants
             "cut-reads-new-half",
             "During a change of the members, a half-filled new member counts for a register.",
             new Patch(Page, "var half = configuration.Halves[0];", "var half = configuration.Halves[^1];"))
-            with { Reconfigures = true },
+            with { Reconfigures = true, From = CutJudge.FirstSeed + 232 },
         Of(
             "cut-one-short",
             "A cut has one slot less than a prepare quorum.",

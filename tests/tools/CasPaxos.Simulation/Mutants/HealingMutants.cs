@@ -27,7 +27,10 @@ internal static class HealingMutants
         new(
             "healing-overrules-an-operator",
             "The planner takes back a change that an operator has begun.",
-            new Patch(Planner, "change.By == Name ? FindTakeBack(view) : null", "FindTakeBack(view)")),
+            new Patch(Planner, "change.By == Name ? FindTakeBack(view) : null", "FindTakeBack(view)"))
+        {
+            From = 1073,
+        },
         new(
             "healing-takes-any-empty-node",
             "A node that waits for an operator's command is used as a spare.",

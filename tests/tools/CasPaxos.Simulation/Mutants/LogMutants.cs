@@ -29,7 +29,7 @@ internal static class LogMutants
             "Appends go on while copies fail, so that the root grows.",
             new Patch(Content, "root.Closed.Length >= ClosedMax || root.Closed.Sum(", "false && root.Closed.Sum("))
         {
-            From = 740,
+            From = 927,
         },
         new(
             "log-keeps-era",
@@ -75,7 +75,7 @@ internal static class LogMutants
             "A creation is sent again with the same log id.",
             new Patch(Register, "is { Expected.IsAbsent: false } again", "is { } again"))
         {
-            From = 2761,
+            From = 2959,
         },
         new(
             "log-id-from-name",

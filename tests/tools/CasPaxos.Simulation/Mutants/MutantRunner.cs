@@ -24,7 +24,10 @@ internal static class MutantRunner
     private const int SeedsForChecker = 100;
 
     /// <summary>Looks for a seed that catches a mutant.</summary>
-    public static MutantResult Run(Mutant mutant, long first)
+    /// <param name="mutant">The mutant.</param>
+    /// <param name="first">The first seed.</param>
+    /// <param name="prefersChecker">True to try a few more seeds after one that only an invariant catches.</param>
+    public static MutantResult Run(Mutant mutant, long first, bool prefersChecker = true)
     {
         (Mutant[] Mutants, SeedReport Report)[] features =
         [
@@ -48,7 +51,9 @@ internal static class MutantRunner
         first = Math.Max(first, mutant.From);
 
         // A seed with teams takes far longer than the others.
-        var (most, more) = first >= TeamJudge.FirstSeed ? (TeamSeedsMax, 0) : (SeedsMax, SeedsForChecker);
+        var (most, more) = first >= TeamJudge.FirstSeed
+            ? (TeamSeedsMax, 0)
+            : (SeedsMax, prefersChecker ? SeedsForChecker : 0);
         var found = Call<string[]>(mutant, nameof(Campaign.FindViolation), first, most, more, mutant.Reconfigures);
         if (found.Length == 0)
         {

@@ -36,7 +36,10 @@ internal static class QueueMutants
         new(
             "stream-passes-new-subscriber",
             "A new subscriber begins where the queue is when its cursor is made.",
-            new Patch(Cache, "Math.Min(handshake.Began.Index, _next)", "_next")),
+            new Patch(Cache, "Math.Min(handshake.Began.Index, _next)", "_next"))
+        {
+            From = 141,
+        },
         new(
             "stream-absent-client-is-delivered",
             "An absent client's event is skipped although its subscription could not be ended.",
@@ -57,7 +60,10 @@ internal static class QueueMutants
         new(
             "stream-never-passes",
             "A broken consumer keeps the progress of all streams of its queue back.",
-            new Patch(Cache, "isOvertaken || index < _checkpoint.Aged", "false")),
+            new Patch(Cache, "isOvertaken || index < _checkpoint.Aged", "false"))
+        {
+            From = 138,
+        },
         new(
             "stream-cache-outlives-import",
             "An agent keeps its positions after the log was replaced.",
@@ -86,7 +92,10 @@ internal static class QueueMutants
         new(
             "stream-old-subscriber-is-new",
             "A consumer without a token gets all retained events at each registration.",
-            new Patch("streams/Handshake.cs", "(IsNew ? new Answer", "(true ? new Answer")),
+            new Patch("streams/Handshake.cs", "(IsNew ? new Answer", "(true ? new Answer"))
+        {
+            From = 69,
+        },
         new(
             "stream-second-cluster-delivers",
             "A second cluster takes over although the first one answers.",

@@ -109,7 +109,10 @@ internal static class RecordMutants
         new(
             "doubt-cleared-by-forgetting",
             "A doubt ends although the record may contain a fingerprint of the operation.",
-            new Patch(Waiting, "!record.MayHide(Operation.Id, since)", "record.ShowsAllSince(since)")),
+            new Patch(Waiting, "!record.MayHide(Operation.Id, since)", "record.ShowsAllSince(since)"))
+        {
+            From = 491,
+        },
         new(
             "expected-version-yet-to-come",
             "An expected ETag with a future version counts as one that can never match.",

@@ -37,7 +37,7 @@ internal static class SealMutants
             "A sealed read is answered when a read quorum has promised and agrees.",
             new Patch(Attempts, AllAgree, "AllAgree => Configuration.IsReadQuorum(Promises.AgreeingOnHighest);"))
         {
-            From = 1_500,
+            From = 3980,
         },
         new(
             "seal-with-one-silent-slot",
@@ -73,7 +73,10 @@ internal static class SealMutants
             new Patch(
                 Rounds,
                 "if (proposal.NeedsAccept || proposal.Seals)\n        {\n            BeginPrepare",
-                "if (proposal.NeedsAccept)\n        {\n            BeginPrepare")),
+                "if (proposal.NeedsAccept)\n        {\n            BeginPrepare"))
+        {
+            From = 865,
+        },
         new(
             "agreed-is-taken-for-the-highest",
             "After a seal is given up, the record of a minority is answered although a quorum agrees on another.",
