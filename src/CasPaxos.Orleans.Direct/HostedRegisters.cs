@@ -36,6 +36,10 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
     /// <summary>The client. It exists only when the host is open.</summary>
     public RegisterClient Client => Host.IsOpen ? _client.Value : throw new InvalidOperationException(Host.Problem);
 
+    /// <summary>Finds the client that can reach the cluster's own records; null if these registers have none.</summary>
+    public static RegisterClient? ClientOf(IRegisterClient registers) =>
+        registers.Find<HostedRegisters>()?.Client ?? registers.Find<RegisterClient>();
+
     public bool IsOpen => Host.IsOpen;
 
     public JobPlace Caretaker => Host.Caretaker;

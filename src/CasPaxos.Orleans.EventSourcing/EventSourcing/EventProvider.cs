@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -53,7 +54,7 @@ internal sealed class EventProvider(
     {
         var grain = protocol.GrainId;
         var log = _logs.Client.GetLog(GrainLogNames.EventsOf(serviceId, grain));
-        var parts = Assemble<TView, TEvent>(log, hostGrain.GetType(), Apply);
+        var parts = Assemble<TView, TEvent>(log, hostGrain.GetType(), grain.Type, Apply);
         var source = options.TakeOver ? grainStorage ?? FindStorage(hostGrain.GetType()) : null;
         var events = parts.Open(source is null ? null : new(source, grainTypeName, grain, parts.Records));
         return new EventAdaptor<TView, TEvent>(hostGrain, initialState, protocol, events, _reports, _stop.Token);
@@ -78,12 +79,18 @@ internal sealed class EventProvider(
         _logs.Dispose();
     }
 
-    private JournalParts<TView, TEvent> Assemble<TView, TEvent>(Log log, Type grainClass, Action<TView, TEvent> apply)
+    private JournalParts<TView, TEvent> Assemble<TView, TEvent>(
+        Log log, Type grainClass, GrainType grainType, Action<TView, TEvent> apply)
         where TView : class, new()
         where TEvent : class
     {
         var binary = services.GetRequiredService<Serializer>();
-        var build = _builds.GetOrAdd(grainClass, type => new(type, typeof(TView), typeof(TEvent), options, binary));
+        var build = _builds.GetOrAdd(grainClass, type => new(type, typeof(TView), typeof(TEvent), options, binary)
+        {
+            Shared = new(() => HostedRegisters.ClientOf(registers) is { } client
+                ? new(client, SharedEffects.NameOf(serviceId, grainType))
+                : null),
+        });
         var clock = _clock ??= new AgeClock(registers.Time, () => Task.Run(AskClocksAsync));
         return new(log, options, binary, build, apply, clock, _reports, _stop.Token);
     }

@@ -78,8 +78,8 @@ internal sealed class Replayer<TView, TEvent>(
 
     /// <summary>As with the built-in providers, an event counts even if its transition throws.</summary>
     /// <remarks>
-    /// Each new event is watched for an effect, because its kind may rarely have one. If a sample missed that, a later
-    /// build without the case would take the kind for one that is ignored on purpose.
+    /// A build that trims watches each new event, because its kind may rarely have an effect. If a sample missed that,
+    /// a later build without the case would take the kind for one that is ignored on purpose.
     /// </remarks>
     public void Apply(TView view, TEvent raised, Provenance made, bool isNew = false)
     {
@@ -87,7 +87,7 @@ internal sealed class Replayer<TView, TEvent>(
         {
             if (build.Effects is { } effects && raised is not null)
             {
-                effects.Apply(apply, view, raised, made, mustProbe: isNew);
+                effects.Apply(apply, view, raised, made, mustProbe: isNew && build.Trims);
             }
             else
             {

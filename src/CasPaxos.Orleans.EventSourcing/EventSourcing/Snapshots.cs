@@ -1,6 +1,7 @@
 using CasPaxos.Logs;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Logs.Storage;
+using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.EventSourcing;
 
@@ -44,10 +45,16 @@ internal sealed class Snapshots<TView, TEvent>(
 
     /// <summary>
     /// Saves the state in the background, and trims with it. The events since the last snapshot must have half its
-    /// size, so that the cost for each event stays the same as the state grows.
+    /// size, so that the cost for each event stays the same as the state grows. It first shares the effects that the
+    /// last read or append has shown.
     /// </summary>
     public void SaveIfDue(ISnapshotSource<TView> source)
     {
+        if (build.Effects?.Marks is { HasNews: true } marks)
+        {
+            Marking = Task.WhenAll(Marking, ShareEffectsAsync(marks));
+        }
+
         var made = source.Confirmed.State.Made;
         var (events, bytes) = made.Unsaved;
         var isDue = made.LacksLasting || (bytes >= made.BytesMin && (events >= eventsMin || bytes >= BytesEnough));
@@ -63,6 +70,18 @@ internal sealed class Snapshots<TView, TEvent>(
         if (build.Effects is { } effects && effects.AddTo(appended.Metadata, events) != appended.Metadata)
         {
             Marking = Task.WhenAll(Marking, MarkEffectsAsync([.. events]));
+        }
+    }
+
+    private async Task ShareEffectsAsync(EffectMarks marks)
+    {
+        try
+        {
+            await build.Shared.ExchangeAsync(marks, stop);
+        }
+        catch (Exception failure) when (stop.IsCancellationRequested || failure is RegisterException)
+        {
+            // The next read or append tries again.
         }
     }
 
@@ -96,6 +115,7 @@ internal sealed class Snapshots<TView, TEvent>(
             var before = await trims.FindAsync(seen, seenAt, entriesMin: isDue ? 1 : eventsMin);
             var isTrimmed = TrimRules.IsTrimmed(seen.First, seenAt);
             var mustLast = (before is not null || (isDue && isTrimmed)) && await trims.DoAllSilosReadAsync();
+            await (mustLast ? audit.LearnEffectsAsync(source.Confirmed.State.Made) : Task.CompletedTask);
 
             // After a clear or an import, the limit is one of other events.
             if (source.Confirmed is not ({ } state, var now)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.Journals.Tests.Tallies;
 
@@ -56,6 +57,17 @@ public sealed class HeldTrimTests(JournalSilos silos)
 
         await HeldAsync("add \"Viewed\" to AcceptedChanges");
         await TrimsAsync();
+    }
+
+    [Fact]
+    public async Task A_silo_records_for_the_whole_type_which_kinds_it_applies()
+    {
+        var record = new SystemRecord<AppliedKinds>(silos.Registers, SharedEffects.NameOf("s", Grain.GetGrainId().Type));
+
+        await Grain.AddAsync(Range(0, 1));
+
+        await Eventually.HoldsAsync(async () =>
+            (await record.ReadAsync(default)).Value?.Marks.Contains(EffectMarks.MarkOf("Counted=")) == true);
     }
 
     [Fact]

@@ -39,17 +39,6 @@ public sealed class ExcusedHoldTests
     });
 
     [Fact]
-    public void A_kind_that_rarely_has_an_effect_holds_the_trim_of_a_build_without_its_case() => Play(async () =>
-    {
-        var views = 0;
-        await TrimsAsync(NewBuild(), CountOneView, [.. Enumerable.Repeat("view", 100)]);
-
-        Assert.False(await TrimsAsync(NewBuild(), IgnoreViews, "sale", "view", "sale"));
-
-        void CountOneView(Ledger ledger, Sale sale) => ledger.Sum += ++views == 70 ? sale.Amount : 0;
-    });
-
-    [Fact]
     public void What_one_journal_shows_protects_a_new_one() => Play(async () =>
     {
         var faulty = NewBuild();

@@ -96,6 +96,24 @@ public sealed class RolloutTests
         Assert.Null(RolloutRun.Run(seed).Violation);
     }
 
+    [Fact]
+    public void A_kind_that_rarely_has_an_effect_outlasts_a_build_without_its_case() =>
+        Assert.All(SeedLoop.Require(RareEffectRun.Run, first: 0, count: 20), static one => Assert.True(one.Tips >= 2));
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [InlineData("trim-samples-new-events", "Replayer.cs", "isNew && build.Trims", "false")]
+    [InlineData("effects-stay-in-their-journal", "EffectMarks.cs", "HasNews = true;", "")]
+    [InlineData("trim-ignores-shared-effects", "SharedEffects.cs", "marks.Learn(stored);", "")]
+    public void A_mutant_that_misses_an_effect_is_caught(string name, string file, string old, string changed)
+    {
+        var mutant = new Mutant(name, "An applied kind counts as ignored on purpose.", new Patch(file, old, changed));
+
+        var broken = MutantCompiler.Build(mutant, typeof(RareEffectRun), typeof(Log).Assembly);
+
+        Assert.Equal("the right build has lost tips", SeedLoop.Hunt(broken, first: 0, count: 20).Violation);
+    }
+
     private static void Run(long first, int count)
     {
         var results = SeedLoop.Require(RolloutRun.Run, first, count);

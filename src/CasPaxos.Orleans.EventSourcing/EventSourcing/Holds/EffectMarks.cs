@@ -27,10 +27,15 @@ internal sealed class EffectMarks
 
     private const int KindsMax = 512;
 
-    /// <summary>From all journals that this process has seen, so that they protect a new journal too.</summary>
+    /// <summary>From this build, from <see cref="SharedEffects"/>, and from the journals that it has seen.</summary>
     private readonly ConcurrentDictionary<string, bool> _learnt = [];
 
     private ImmutableArray<string> _applied = [];
+
+    /// <summary>True if <see cref="Known"/> has grown since it was last shared.</summary>
+    public bool HasNews { get; set; }
+
+    public IEnumerable<string> Known => _learnt.Keys.Where(static mark => mark != Everything);
 
     /// <summary>A hash is short, and shows no stored value. A collision can only hold a trim back.</summary>
     public static string MarkOf(string kind) =>
@@ -48,8 +53,12 @@ internal sealed class EffectMarks
         marks.ContainsKey(Key) ? marks.SetItem(UnrecordedKey, "true") : marks;
 
     /// <summary>Notes that this build applies a kind.</summary>
-    public void Add(string mark) => ImmutableInterlocked.Update(
-        ref _applied, all => all.Length < SharedMax && !all.Contains(mark) ? all.Add(mark) : all);
+    public void Add(string mark)
+    {
+        Learn([mark]);
+        ImmutableInterlocked.Update(
+            ref _applied, all => all.Length < SharedMax && !all.Contains(mark) ? all.Add(mark) : all);
+    }
 
     /// <summary>Adds the kinds that this build applies. Returns the same object if they are all there.</summary>
     /// <param name="marks">The journal's metadata.</param>
@@ -68,11 +77,17 @@ internal sealed class EffectMarks
         return stored == merged || stored == Everything ? marks : marks.SetItem(Key, merged);
     }
 
-    public void Learn(Metadata marks)
+    public void Learn(Metadata marks) =>
+        Learn(marks.GetValueOrDefault(Key, "").Split(' ', StringSplitOptions.RemoveEmptyEntries));
+
+    public void Learn(IReadOnlyList<string> marks)
     {
-        foreach (var mark in marks.GetValueOrDefault(Key, "").Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var mark in marks)
         {
-            _learnt.TryAdd(mark, true);
+            if (_learnt.TryAdd(mark, true))
+            {
+                HasNews = true;
+            }
         }
     }
 

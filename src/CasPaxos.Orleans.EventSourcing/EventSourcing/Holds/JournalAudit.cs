@@ -30,6 +30,11 @@ internal sealed class JournalAudit<TView, TEvent>(
         .Where(static kind => !kind.IsProven).Select(kind => kind.Hold with { IsExcused = !WasApplied(kind, root) })
         .Distinct().Concat(build.Marks.FindHolds(root.Metadata).Where(hold => !build.IsAccepted(hold)));
 
+    /// <summary>Asks what other builds have applied in any journal, if an event has had no effect here.</summary>
+    public Task LearnEffectsAsync(Provenance made) => made.UnprovenKinds.Keys.Any(static kind => !kind.IsProven)
+        ? build.Shared.ExchangeAsync(build.Effects!.Marks, stop)
+        : Task.CompletedTask;
+
     /// <summary>Looks for lost members in the entries that another activation has written.</summary>
     public async Task CheckEntriesAsync(LogState state, Provenance made)
     {
@@ -80,6 +85,7 @@ internal sealed class JournalAudit<TView, TEvent>(
         }
 
         await CheckEntriesAsync(state, made);
+        await LearnEffectsAsync(made); // The replay may have met further kinds.
     }
 
     private static void AddAll(Provenance made, IEnumerable<TrimHold> holds)

@@ -37,6 +37,10 @@ internal sealed class RunningBuild
     /// <summary>Null if no snapshot is ever saved.</summary>
     public EventEffects? Effects { get; }
 
+    public SharedEffects Shared { get; init; } = new(static () => null);
+
+    public bool Trims => _options is not { KeepEvents: null, KeepEventsFor: null };
+
     public bool IsAccepted(TrimHold hold) => HoldRules.IsAccepted(hold, _options.AcceptedChanges);
 
     /// <summary>Returns what a stored event or state has, and this build would lose without consent.</summary>

@@ -51,7 +51,8 @@ internal sealed record TrimHold(HoldCause Cause, string Type, string Member = ""
 
     private string Remedy => IsExcused
         ? ", and no build is known to have applied them. They count as ignored on purpose, and hold no trim back."
-        : $", but a build may have applied them before. Apply them. If they need no effect, {Accept}";
+        : ", but a build may have applied them before. If this one applies them, the next that has an effect ends " +
+            $"the hold. Otherwise apply them. If they need no effect, {Accept}";
 
     public override string ToString() => Cause switch
     {

@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Logs;
 using CasPaxos.Logs.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Coordinating;
@@ -41,6 +42,10 @@ internal sealed class Process : IRegisterClient, IHasParts
 
     public Log OpenLog(string name) =>
         new LogClient(new LogContext(this, Parts, _options, Threads, _random.NextGuid), coordinator: null).GetLog(name);
+
+    public SystemRecord<T> OpenRecord<T>(string name)
+        where T : class =>
+        new(async (key, change, stop) => this.AnswerOrThrow(key, await this.ExecuteAsync(key, change, stop)), name);
 
     public Task PauseAsync(double secondsMax) =>
         Task.Delay(TimeSpan.FromMilliseconds(1 + _random.NextInt64((long)(secondsMax * 1000))), Time);
