@@ -83,15 +83,13 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
     /// <returns>Why parts of the value are left; null if none are.</returns>
     private static async Task<string?> ApplyAsync(ForgetPlan plan, ForgetChange due, CancellationToken stop)
     {
-        // A changed value means that a silo runs now. So a class that was unknown is asked about again.
         var registers = plan.Registers;
-        var reader = plan.Transactions.Warnings.Any() ? new TransactionReader(registers) : plan.Transactions;
         for (Outcome? outcome = null; outcome is not Outcome.Applied;)
         {
             outcome = await registers.GetAsync(due.Key, stop);
             var found = outcome as Outcome.Applied ?? throw registers.ToException(due.Key, outcome);
             var isUnchanged = due.Stored is { } seen && seen.Span.SequenceEqual(found.Current.Payload.Span);
-            if (!isUnchanged && await reader.HasCommitRecordsAsync(
+            if (!isUnchanged && await plan.RenewTransactions().HasCommitRecordsAsync(
                 due.Key, await StoredGrains.ReadWholeAsync(registers, due.Key, found.Current, stop), stop))
             {
                 return null; // A transaction has committed since the look. The next look decides.
@@ -120,7 +118,7 @@ internal sealed class Forget(IReadOnlyList<ForgetPlan> plans, Func<string, Excep
         "makes it ask them again, and then forget it.";
 
     private ForgetReport Report(List<ForgetChange> changes, List<string> remains) =>
-        new(changes, remains) { Warnings = [.. plans.SelectMany(static plan => plan.Transactions.Warnings)] };
+        new(changes, remains) { Warnings = [.. plans.SelectMany(static plan => plan.Warnings)] };
 
     /// <summary>Only an active grain collects confirmations, so this comes before the deactivation.</summary>
     private async Task AwaitConfirmationsAsync(CancellationToken stop)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
@@ -10,12 +11,29 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
 {
     private const int ReadsAtOnce = 8;
 
-    public TransactionReader Transactions { get; } = new(registers);
+    /// <summary>The latest one comes first. The earlier ones are kept for their warnings.</summary>
+    private readonly ConcurrentStack<TransactionReader> _readers = new([new TransactionReader(registers)]);
+
+    public TransactionReader Transactions => _readers.First();
+
+    /// <inheritdoc cref="TransactionReader.Warnings"/>
+    public IEnumerable<string> Warnings => _readers.SelectMany(static reader => reader.Warnings).Distinct();
 
     public IRegisterClient Registers => registers;
 
     /// <summary>The size of the pages in which it looks for storages.</summary>
     public int PageRows { get; init; } = 250;
+
+    /// <summary>A changed value means that a silo runs now. So a class that was unknown is asked about again.</summary>
+    public TransactionReader RenewTransactions()
+    {
+        if (Transactions.Warnings.Any())
+        {
+            _readers.Push(new(registers));
+        }
+
+        return Transactions;
+    }
 
     /// <summary>Returns the rule for the moves as they are now.</summary>
     public async Task<ForgetRule> ReadRuleAsync(CancellationToken stop) => new(

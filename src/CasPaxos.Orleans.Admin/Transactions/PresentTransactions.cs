@@ -25,6 +25,9 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
 
     private readonly ConcurrentDictionary<string, StoredService> _services = [];
 
+    /// <summary>The transactional states that the first check has read.</summary>
+    private readonly HashSet<string> _checked = [];
+
     /// <summary>The keys that the operation replaces or deletes.</summary>
     public IReadOnlySet<string> Replaced { get; set; } = new HashSet<string>();
 
@@ -42,6 +45,7 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
         var needs = new List<Need>();
         await foreach (var (state, outline) in reader.ReadAllAsync(states, stop))
         {
+            _checked.UnionWith(outline is null ? [] : [state.Key]);
             needs.AddRange(await ListNeedsAsync(state, outline, stop));
         }
 
@@ -84,9 +88,16 @@ internal sealed class PresentTransactions(IRegisterClient registers, Transaction
     /// </summary>
     public async Task<bool> MayReplaceAsync(RegisterKey key, Snapshot current, CancellationToken stop)
     {
-        if (!FoundState.MayBeAt(key.Text)
-            || (await FoundState.ReadAsync(registers, key, current, stop) is var state
-                && await ListNeedsAsync(state, await reader.ReadAsync(state, stop), stop) is []))
+        if (!FoundState.MayBeAt(key.Text))
+        {
+            return true;
+        }
+
+        // If the serializer fails only now, no warning has told of that.
+        var state = await FoundState.ReadAsync(registers, key, current, stop);
+        var outline = await reader.ReadAsync(state, stop);
+        var hasFailed = outline is null && _checked.Contains(key.Text) && await reader.IsForSilosAsync(state, stop);
+        if (!hasFailed && await ListNeedsAsync(state, outline, stop) is [])
         {
             return true;
         }

@@ -64,9 +64,7 @@ internal sealed record TransactionQuestions(IReadOnlyList<string> Kinds, IReadOn
 
     /// <summary>Returns null for a client that cannot reach the cluster's own records.</summary>
     public static SystemRecord<TransactionQuestions>? In(IRegisterClient registers) =>
-        (registers.Find<Direct.HostedRegisters>()?.Client ?? registers.Find<RegisterClient>()) is { } client
-            ? new(client, "transactions")
-            : null;
+        Direct.HostedRegisters.ClientOf(registers) is { } client ? new(client, "transactions") : null;
 
     /// <summary>Names one state of all grains of a type, whatever its type arguments.</summary>
     public static string KindOf(string prefix, string service, GrainType type, string state) =>

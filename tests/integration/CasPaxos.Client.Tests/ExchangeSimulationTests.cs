@@ -56,6 +56,10 @@ public sealed class ExchangeSimulationTests(ITestOutputHelper output)
             "exchange-ignores-type-arguments",
             "One grain of a generic type decides whether a silo knows all of them.",
             new Patch("TransactionReader.cs", "{state.Name.Grain.Type}", ""))),
+        ("unchecked without a warning", new(
+            "exchange-forgives-late-failure",
+            "A state is replaced although the serializer has failed on it after the command's warnings.",
+            new Patch("PresentTransactions.cs", "!hasFailed && ", ""))),
         ("a wrong answer", new(
             "pieces-without-digest",
             "A damaged piece becomes a part of the state.",

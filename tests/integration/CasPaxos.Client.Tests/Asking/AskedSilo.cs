@@ -1,7 +1,6 @@
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client.Tests.Asking;
@@ -22,9 +21,11 @@ internal sealed class AskedSilo(Process process, Process states, bool isNew) : I
     /// <summary>Its serializer lacks a service, for example for its keys.</summary>
     public bool LacksKeys { get; set; }
 
-    public static SystemRecord<TransactionQuestions> RecordIn(IRegisterClient registers) => new(
-        async (key, change, stop) => registers.AnswerOrThrow(key, await registers.ExecuteAsync(key, change, stop)),
-        "transactions");
+    /// <summary>Its serializer throws something that does not look temporary.</summary>
+    public bool Refuses { get; set; }
+
+    public static SystemRecord<TransactionQuestions> RecordIn(Process process) =>
+        process.OpenRecord<TransactionQuestions>("transactions");
 
     public static long NumberOf(ReadOnlyMemory<byte> payload) =>
         Convert.ToInt64(ValuePiece.DigestOf(payload.ToArray())[..12], fromBase: 16);
@@ -40,7 +41,7 @@ internal sealed class AskedSilo(Process process, Process states, bool isNew) : I
     {
         var record = GrainStateRecord.Parse(new(question.Key), value);
         return LacksKeys ? null
-            : !Knows(question) || record.Payload.IsEmpty ? new(HasFailed: true)
+            : Refuses || !Knows(question) || record.Payload.IsEmpty ? new(HasFailed: true)
             : question.SettleAt is { } number ? new(Settled: Settle(record.Payload, number))
             : new(new(NumberOf(record.Payload), Time: null, [], []));
     }

@@ -2,6 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Logs;
@@ -53,6 +54,9 @@ internal sealed class ExchangeRun
     /// <summary>The silos never rest, so a command that hangs would not end the run.</summary>
     private string? FindViolation() => _events.Now > 20 * TimeSpan.TicksPerMinute ? "a command hangs" : _violation;
 
+    private static TransactionReader ReaderOf(Process process) =>
+        new(() => new(AskedSilo.RecordIn(process), process.Time));
+
     private Process NewProcess() => new(_events, _store, _random);
 
     private async Task<string?> RunAsync(Process script)
@@ -73,7 +77,22 @@ internal sealed class ExchangeRun
             await command;
         }
 
-        return null;
+        return _mishap == Mishap.None ? await FailBetweenChecksAsync(script) : null;
+    }
+
+    /// <summary>A command gives its warnings after the first check of rule U2, and writes after the second.</summary>
+    private async Task<string?> FailBetweenChecksAsync(Process process)
+    {
+        var (reader, key) = (ReaderOf(process), new RegisterKey(NewState(isPresent: true).Key));
+        var present = new PresentTransactions(process, reader) { Replaced = new HashSet<string> { key.Text } };
+        var stored = _store.Registers[key];
+        ListedRegister[] listed = [new(key, stored.ETag) { Value = stored.Payload }];
+        await present.FindUnconfirmedAsync(listed.ToAsyncEnumerable(), default);
+        var hasWarned = reader.Warnings.Any();
+        _silos.ForEach(static silo => silo.Refuses = true);
+        return await present.MayReplaceAsync(key, stored, default) == hasWarned ? null
+            : hasWarned ? "refused after a warning"
+            : "unchecked without a warning";
     }
 
     private void StartSilo()
@@ -126,7 +145,7 @@ internal sealed class ExchangeRun
     private async Task RunCommandAsync(Process process, bool isFirst)
     {
         var command = new Command(
-            new TransactionReader(() => new(AskedSilo.RecordIn(process), process.Time)),
+            ReaderOf(process),
             MayFail: _mishap is Mishap.PausedCommand or Mishap.UnreadableStates ? isFirst : _mishap != Mishap.None);
         await process.PauseAsync(secondsMax: isFirst ? 0 : 6);
         for (var batch = 0; batch < 3; batch++)
