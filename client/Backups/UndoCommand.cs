@@ -122,8 +122,12 @@ internal static class UndoCommand
 
         var (file, registers) = await ExportSource.Read(context, "The backup cannot be read.").ReadAsync(
             own: null,
-            async (header, lines) => (header, await PastRegisters.ReadAsync(
-                PastRegisters.Select(lines, target.Take), entriesMax: int.MaxValue, context.Token)),
+            async (header, lines) =>
+            {
+                target.Survey(DeclaredKeys.In(header));
+                return (header, await PastRegisters.ReadAsync(
+                    PastRegisters.Select(lines, target.Take), entriesMax: int.MaxValue, context.Token));
+            },
             context.Token);
         target.Choose(changes: false);
         return registers.Count == 0 ? throw NotFound(target) : context.Finish(

@@ -87,7 +87,7 @@ internal static class UnknownKeys
         }
 
         // Only the key that narrows matters here. DisplayName and TokenOwner resemble settings too, but are notes.
-        var isSimilar = key.Key.Length > 3 && FindSimilar(key.Key, [narrowing]) is not null; // Ref is no Prefix.
+        var isSimilar = FindSimilar(key.Key, [narrowing]) is not null;
         return string.IsNullOrWhiteSpace(rule[narrowing])
             ? isSimilar || RuleKeys.Restricts(key)
             : isSimilar && RuleKeys.Restricts(key);
@@ -133,8 +133,10 @@ internal static class UnknownKeys
         .Where(name => Contains(Letters(name), Letters(key)) || Contains(Letters(key), Letters(name)))
         .MinBy(name => Math.Abs(name.Length - key.Length));
 
-    private static bool Contains(string whole, string part) =>
-        3 * part.Length > whole.Length && whole.Contains(part, StringComparison.Ordinal);
+    /// <summary>Three letters in the middle of a word are chance, as Ref in Prefix is.</summary>
+    private static bool Contains(string whole, string part) => 3 * part.Length > whole.Length
+        && whole.IndexOf(part, StringComparison.Ordinal) is >= 0 and var at
+        && (part.Length > 3 || at == 0 || at == whole.Length - part.Length);
 
     private static string Letters(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToUpperInvariant();
 

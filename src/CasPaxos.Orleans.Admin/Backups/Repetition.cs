@@ -30,6 +30,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     /// <summary>Up to this age of an unfinished run, a relative time may mean either its moment or a new one.</summary>
     private static readonly TimeSpan DoubtAgeMax = TimeSpan.FromHours(12);
 
+    /// <summary>True for an undo that writes. An import may run on a schedule, and then means a new moment.</summary>
+    public bool RefusesDoubt { get; set; }
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<Repetition> ReadAsync(
         RegisterClient registers, MomentRequest request, bool isRestore, CancellationToken stop) => new(
@@ -73,7 +76,8 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
         if (!isRestore && now - first.Event.At > ImportAgeMax)
         {
             // A long undo may have been killed a moment ago, and "20m ago" may lie after the mistake by now.
-            if (at is { } meant && now - first.Event.At < DoubtAgeMax && HasMovedSince(first))
+            if (RefusesDoubt && at is { } meant && now - first.Event.At < DoubtAgeMax
+                && folder.Restorable.Any(file => file.Moment > moment && file.Moment <= meant))
             {
                 throw AdminException.Refuse(
                     $"{begun}, but '{request.Time}' now means {BackupCatalog.Format(meant)}. Give the first of these " +
@@ -110,9 +114,6 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
             ?? (isRestore && runs is [{ Request: null } unknown, ..] ? unknown : null);
     }
 
-    private bool HasMovedSince(ImportEvent first) => MomentText.Read(request.Time, first.Event.At, TimeZoneInfo.Utc)
-        != MomentText.Read(request.Time, now, TimeZoneInfo.Utc);
-
     /// <summary>Releases up to 0.5 have recorded only the checksum of their moment.</summary>
     private async Task<DateTimeOffset?> SearchAsync(
         ChainStore store,
@@ -123,9 +124,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
         CancellationToken stop)
     {
         var then = MomentText.Read(request.Time, first.Event.At, TimeZoneInfo.Utc);
-        if (at is not null && !HasMovedSince(first))
+        if (at is not null && then == MomentText.Read(request.Time, now, TimeZoneInfo.Utc))
         {
-            return null;
+            return null; // The time has not moved.
         }
 
         note($"Looking for the moment of the unfinished restore that has begun at {first.Event.At:u}.");

@@ -36,6 +36,10 @@ internal sealed record DeclaredKeys(IReadOnlyList<DeclaredKey> Keys)
 {
     public static SystemRecord<DeclaredKeys> In(RegisterClient registers) => new(registers, Exporter.GrainKeysRecord);
 
+    /// <summary>Returns null for the backup of a cluster in which no silo had declared any.</summary>
+    public static DeclaredKeys? In(ExportHeader backup) =>
+        backup.GrainKeys is null ? null : Documents.Read<DeclaredKeys>(Documents.Write(backup.GrainKeys));
+
     public static IEnumerable<DeclaredKey> Of(string service, GrainType type, Type grainClass)
     {
         if (Has<IGrainWithIntegerKey>() || Has<IGrainWithIntegerCompoundKey>())

@@ -23,6 +23,9 @@ internal sealed class GrainEvidence
         var declared => declared,
     };
 
+    /// <summary>Learns what silos have recorded, from the cluster or a backup.</summary>
+    public void Declare(DeclaredKeys? keys) => _declared = keys ?? _declared;
+
     /// <summary>Learns from the key of a stored grain.</summary>
     public void Observe(GrainOwner owner)
     {
@@ -57,7 +60,7 @@ internal sealed class GrainEvidence
 
         if (selector.HasNumber && registers.Find<RegisterClient>() is { } client)
         {
-            _declared = (await DeclaredKeys.In(client).ReadAsync(stop)).Value ?? _declared;
+            Declare((await DeclaredKeys.In(client).ReadAsync(stop)).Value);
         }
 
         foreach (var service in services)

@@ -76,8 +76,12 @@ internal sealed class GrowthRun(
     }
 
     /// <summary>Adds this command's rate to new wishes, which silos follow as soon as they are recorded.</summary>
-    public HealingRecord AddRate(HealingRecord healing, HealingView view) =>
-        WithRate(healing, _rate, view.Record.Configuration.Epoch);
+    /// <remarks>The rate of a change that is taken back ends with it, so this one then gets the next epoch.</remarks>
+    public HealingRecord AddRate(HealingRecord healing, HealingView view)
+    {
+        var takesBack = Drains.FindTakeBack(view.Record, healing.ToWishes()) is not null;
+        return WithRate(healing, _rate, view.Record.Configuration.Epoch + (takesBack ? 1 : 0));
+    }
 
     /// <param name="plan">Returns the next step of a cluster without a change under way; null at the end.</param>
     /// <exception cref="AdminException">Nothing has moved for too long.</exception>

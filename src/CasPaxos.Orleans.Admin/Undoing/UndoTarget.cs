@@ -53,6 +53,9 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         }
     }
 
+    /// <summary>Takes the place of <see cref="SurveyAsync"/> if only a backup is read.</summary>
+    public void Survey(DeclaredKeys? ofBackup) => _evidence.Declare(ofBackup);
+
     /// <summary>Returns prefixes that cover its present registers. Other registers may have them too.</summary>
     public IEnumerable<string> ListPrefixes() => Key is not null ? [Key] :
         from stored in Services

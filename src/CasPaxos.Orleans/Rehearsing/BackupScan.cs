@@ -56,7 +56,7 @@ internal sealed class BackupScan(
             warn($"The file has only the keys that begin with '{header.Prefix}'. No other data was checked.");
         }
 
-        var keys = header.GrainKeys is null ? null : Documents.Read<DeclaredKeys>(Documents.Write(header.GrainKeys));
+        var keys = DeclaredKeys.In(header);
         var check = checkOf(new(keys));
         using var spool = new PartSpool();
         await Parallel.ForEachAsync(

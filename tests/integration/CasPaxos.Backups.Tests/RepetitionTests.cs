@@ -117,12 +117,13 @@ public sealed class RepetitionTests : IDisposable
     }
 
     [Fact]
-    public async Task A_relative_time_is_refused_if_it_may_mean_the_moment_of_a_long_run_or_a_new_one()
+    public async Task An_undo_refuses_a_relative_time_that_may_mean_the_moment_of_a_long_run_or_a_new_one()
     {
         var first = await BackUpAsync(minutesAgo: 30);
         await InterruptAsync(isRestore: false);
         var record = await new MembershipChanges(_target, new()).ReadAsync(default);
         var request = MomentRequest.Of("20m ago", FileImport.NewOptions() with { Overwrite = true });
+        List<ChainFile> files = [first, await BackUpAsync(minutesAgo: 10)];
         var begun = RestoreState.ListImports(record).First().Event;
         record = record with { History = [begun with { Reason = RestoreState.ReasonOf(first.Moment, request) }] };
 
@@ -131,13 +132,15 @@ public sealed class RepetitionTests : IDisposable
         Assert.Contains($"{BackupCatalog.Format(first.Moment)}, but '20m ago' now means", refusal.Message);
         Assert.Equal(first.Moment, await ChooseAsync(minutesLater: 14));
         Assert.Equal(record.History[^1].At.AddDays(1), await ChooseAsync(minutesLater: (24 * 60) + 20));
+        files.RemoveAt(1);
+        Assert.Equal(record.History[^1].At, await ChooseAsync(minutesLater: 20));
 
         async Task<DateTimeOffset?> ChooseAsync(int minutesLater)
         {
             using var store = new ChainStore(new MemoryStorage());
             var then = record.History[^1].At.AddMinutes(minutesLater);
-            var repetition = new Repetition(record, request, false, then);
-            return (await repetition.ChooseAsync(store, [first], then.AddMinutes(-20), static _ => { }, default)).At;
+            var repetition = new Repetition(record, request, false, then) { RefusesDoubt = true };
+            return (await repetition.ChooseAsync(store, files, then.AddMinutes(-20), static _ => { }, default)).At;
         }
     }
 

@@ -5,6 +5,8 @@ using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
 
@@ -44,6 +46,26 @@ public sealed class KeyKindTests
         await StoreAsync(stored.Split(' ').Select(static one => $"order/{one}"));
 
         Assert.Equal((undone, deleted), (await UndoAsync($"order/{key}"), await ForgetAsync($"order/{key}")));
+    }
+
+    [Fact]
+    public async Task A_backup_alone_shows_that_keys_are_strings()
+    {
+        using var folder = new TemporaryFolder("caspaxos-keys-");
+        await DeclareAsync("text");
+        await StoreAsync(["order/42", "order/2A"]);
+        var header = await Exporter.DescribeAsync(_registers, ExportKind.Backup, prefix: "", default);
+        var lines = Exporter.LinesOf(await _registers.ListAsync(new ListQuery("grains/") { WithValues = true }));
+        await using (var file = File.Create(folder.PathOf("backup")))
+        {
+            await new ExportContent(header, lines).WriteAsync(file, new Pace(_registers.Time), default);
+        }
+
+        var shown = await CliProcess.RunAsync(["undo", folder.PathOf("backup"), "--grain", "order/42", "--show"]);
+
+        Assert.True(shown.ExitCode == 0, shown.Errors);
+        Assert.Contains("order/42", shown.Text);
+        Assert.DoesNotContain("order/2A", shown.Text);
     }
 
     [Fact]
