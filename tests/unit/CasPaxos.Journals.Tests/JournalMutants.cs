@@ -41,7 +41,10 @@ internal static class JournalMutants
         new(
             "snapshot-outlasts-import",
             "A snapshot of the former history is saved in the log that has replaced it.",
-            new Patch("Trimmer.cs", "!WriterRules.Continues(seen, root, index)", "root is null || root.Next < index")),
+            new Patch("Trimmer.cs", "!WriterRules.Continues(seen, root, index)", "root is null || root.Next < index"))
+        {
+            From = 112,
+        },
         new(
             "clear-outlasts-its-caller",
             "A clear is sent again after it was cancelled.",

@@ -57,15 +57,18 @@ internal static class TrimMutants
         Of(
             "trim-trusts-own-clock",
             "A silo counts ages by its own clock.",
-            new Patch("TrimRules.cs", "others.Append(own).Min()", "own")),
+            new Patch("TrimRules.cs", "others.Append(own).Min()", "own"))
+            with { From = JournalRun.FirstTrimmingSeed + 46 },
         Of(
             "trim-without-witness",
             "A silo counts ages by its own clock if no other silo answers.",
-            new Patch("TrimRules.cs", "? null : others", "? own : others")),
+            new Patch("TrimRules.cs", "? null : others", "? own : others"))
+            with { From = JournalRun.FirstTrimmingSeed + 52 },
         Of(
             "trim-limit-outlasts-import",
             "A limit that was found in one history is applied to the one that has replaced it.",
-            new Patch("Snapshots.cs", " || !WriterRules.Continues(seen.Root, state.Root, seenAt.Next))", ")")),
+            new Patch("Snapshots.cs", " || !WriterRules.Continues(seen.Root, state.Root, seenAt.Next))", ")"))
+            with { From = JournalRun.FirstTrimmingSeed + 495 },
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
