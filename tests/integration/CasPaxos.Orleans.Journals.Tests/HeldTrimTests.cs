@@ -62,7 +62,8 @@ public sealed class HeldTrimTests(JournalSilos silos)
     [Fact]
     public async Task A_silo_records_for_the_whole_type_which_kinds_it_applies()
     {
-        var record = new SystemRecord<AppliedKinds>(silos.Registers, SharedEffects.NameOf("s", Grain.GetGrainId().Type));
+        var record = new SystemRecord<AppliedKinds>(
+            silos.Registers, SharedEffects.NameOf("s", Grain.GetGrainId().Type));
 
         await Grain.AddAsync(Range(0, 1));
 
