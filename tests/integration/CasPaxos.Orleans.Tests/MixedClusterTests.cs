@@ -123,10 +123,12 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
     private async Task<IEnumerable<bool>> ServingAsync() =>
         (await Client.StatusAsync()).Slots.Select(slot => slot.Serves);
 
+    /// <summary>Leaves out the records in which silos describe their grain classes, which stay.</summary>
     private async Task<long> RowsAsync(int slot)
     {
         await using var source = Npgsql.NpgsqlDataSource.Create(Servers[slot].ConnectionString());
-        await using var command = source.CreateCommand("SELECT count(*) FROM caspaxos.register");
+        await using var command = source.CreateCommand(
+            "SELECT count(*) FROM caspaxos.register WHERE position('/grain-'::bytea IN key) = 0");
         return (long)(await command.ExecuteScalarAsync())!;
     }
 

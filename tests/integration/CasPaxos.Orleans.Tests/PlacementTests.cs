@@ -185,12 +185,14 @@ public sealed class PlacementTests(ITestOutputHelper output)
         }
     }
 
+    /// <summary>Leaves out the records in which silos describe their grain classes, which stay.</summary>
     private static async Task<int> RowsAsync(ServiceCluster service)
     {
         var rows = 0;
         foreach (var acceptor in service.Postgres.Cluster.Acceptors)
         {
-            rows += (await acceptor.ScanAsync(new ScanRequest(1, "", null, 10), CancellationToken.None)).Rows.Count;
+            rows += (await acceptor.ScanAsync(new ScanRequest(1, "", null, 10), CancellationToken.None)).Rows
+                .Count(static row => !row.Key.Text.Contains("/grain-", StringComparison.Ordinal));
         }
 
         return rows;
