@@ -46,6 +46,7 @@ internal sealed class ClumsyOperator(Site site, ExpectedData data, Random random
     [
         ("'caspaxos cluster resume'|Finish or abort it first", "cluster resume"),
         ("(?i)repeat (the command|this one)|try again|run (it|the init) again|decide again", null),
+        ("The node deletes it when", null),
     ];
 
     /// <summary>Answers that would mislead an operator. The campaign goes on, and fails at its end.</summary>

@@ -134,7 +134,9 @@ internal sealed class DataTasks(Site site, ExpectedData data, ClumsyOperator ope
         await operating.RunAsync(new("verify --repair --rate 100"));
         await operating.RunAsync(new("parts resume"));
         await operating.RunAsync(new("parts collect"));
-        await operating.RunAsync(new("purge"));
+
+        // A node that was drained keeps its former store for a day. Nothing else may remain.
+        await operating.RunAsync(new("purge") { Done = @"(?s)\A(?!.*REMAINS:(?![^\n]*a former store)).*REMAINS:" });
     }
 
     private async Task RestoreAsync()
