@@ -9,6 +9,6 @@ public sealed class ExpiryStatus
     /// <summary>Why no state expires at present; null if expiry works.</summary>
     public string? PausedBecause { get; init; }
 
-    /// <summary>When the last sweep ended; null if none has.</summary>
+    /// <summary>When the last sweep of any shard ended; null if none has.</summary>
     public DateTimeOffset? LastSweep { get; init; }
 }

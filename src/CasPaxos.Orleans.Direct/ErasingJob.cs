@@ -1,7 +1,7 @@
 using CasPaxos.Partitions;
+using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Erasing;
 using CasPaxos.Registers.Roots;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Direct;
@@ -23,7 +23,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
         return new($"erasing ({host.Options.Name})", host.Options.EraseInterval, job.RunAsync)
         {
             Place = JobPlace.Caretaker(
-                () => host.Caretaker.IsHere() || (host.IsOpen && host.View.Configuration.Teams.Any(job.IsOwn))),
+                () => host.Caretaker.IsHere() || (host.IsOpen && host.View.Configuration.Teams.Any(host.CaresFor))),
             StandBy = job.ForgetBacklog,
             IsDue = () => host.IsOpen && host.View.CanList, // Slots in grain storage cannot list deleted registers.
             LogFailure = static _ => { }, // Each of the two sweeps logs its own event.
@@ -40,11 +40,6 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
             ErasingTelemetry.Record(host.Options.Name, _backlog);
         }
     }
-
-    private bool IsOwn(Configuration team) =>
-        host.View.Configuration.Teams.Length > 1 && host.Options.FindTeamCaretaker?.Invoke(team.All) is { } silo
-            ? silo.Equals(host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress)
-            : host.Caretaker.IsHere();
 
     private async Task RunAsync(CancellationToken stop)
     {
@@ -67,7 +62,9 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     {
         var age = TimeSpan.FromTicks(
             Math.Clamp(host.Options.TombstoneAge.Ticks, UploadAgeMin.Ticks, PartCollector.UploadAgeDefault.Ticks));
-        var counts = await PartStore.Of(host.Registers).Collector.SweepAsync(host.Options.ErasePrefix, age, stop);
+        var users = new UsersFirst(host.Registers.Client.Background) { AlwaysRests = true };
+        var counts = await PartStore.Of(host.Registers).Collector
+            .SweepAsync(host.Options.ErasePrefix, age, stop, worked => users.RestAfterScanAsync(worked, stop));
         if (counts.Rest is { } reason)
         {
             LogRests(reason);
@@ -86,7 +83,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
                 host.Options.ErasePrefix,
                 host.Options.TombstoneAge,
                 Sweeper.PatienceFor(host.Options.EraseInterval),
-                IsOwn,
+                host.CaresFor,
                 stop);
             LogErased(counts.Erased, counts.TooYoung, counts.Incomplete, counts.Promises, counts.Repaired);
             if (counts.Denied is { } reason && !_wasDenied)

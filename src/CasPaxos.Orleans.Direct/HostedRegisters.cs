@@ -48,7 +48,7 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts
 
     public PartStore Parts { get; }
 
-    protected RegisterHost Host { get; }
+    public RegisterHost Host { get; }
 
     private TimeSpan Timeout { get; }
 

@@ -12,7 +12,7 @@ internal static class ImportHistory
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<(ConfigurationEvent? End, bool IsRunning)> FindLastAsync(IRegisterClient registers)
     {
-        if ((registers.Find<HostedRegisters>()?.Client ?? registers.Find<RegisterClient>()) is not { } client)
+        if (HostedRegisters.ClientOf(registers) is not { } client)
         {
             return default; // An application has replaced the service by a client of its own.
         }

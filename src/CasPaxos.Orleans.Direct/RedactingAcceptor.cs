@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.Direct;
 /// gets <see cref="PublicProblems.NotServing"/>. All requests of a silo to acceptors pass through this class.
 /// </summary>
 internal sealed partial class RedactingAcceptor(int slot, IAcceptor acceptor, ILogger logger, TimeProvider time)
-    : IAcceptor, ISnapshotSource, INearAcceptor
+    : IAcceptor, ISnapshotSource, INearAcceptor, IDiskAcceptor
 {
     /// <summary>
     /// The shortest time between two log entries, because a slot that is down fails at every request.
@@ -22,6 +22,10 @@ internal sealed partial class RedactingAcceptor(int slot, IAcceptor acceptor, IL
     private long _scanLoggedAt; // Separate, because a slot in grain storage answers no scan, and everything else.
 
     public bool IsNear => acceptor is INearAcceptor { IsNear: true };
+
+    public bool IsCold => acceptor is IDiskAcceptor { IsCold: true };
+
+    public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(acceptor);
 
     /// <summary>Those of the store itself. Only operators see their failures, so these keep their details.</summary>
     public ISnapshotStore? Snapshots { get; init; }

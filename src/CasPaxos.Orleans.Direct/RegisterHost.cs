@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -197,6 +198,12 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
             LogNotOpen(problem);
         }
     }
+
+    /// <summary>Returns true if this silo sweeps a team. The host must be open.</summary>
+    public bool CaresFor(Configuration team) =>
+        View.Configuration.Teams.Length > 1 && Options.FindTeamCaretaker?.Invoke(team.All) is { } silo
+            ? silo.Equals(Services.GetRequiredService<ILocalSiloDetails>().SiloAddress)
+            : IsCaretaker();
 
     private bool IsCaretaker()
     {

@@ -88,7 +88,9 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts
         _options.Validate();
         _catalog = catalog ?? new ChangeCatalog();
         _time = time ?? TimeProvider.System;
-        (Counter, Background) = (new OperationCounter(_time), new BackgroundBudget(_time));
+        Counter = new OperationCounter(_time);
+        Background = new BackgroundBudget(
+            _time, () => Configurations.Shards[0].Queues.Max(static queue => IDiskAcceptor.DebtOf(queue.Acceptor)));
         (Lister, Slots, Sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _shardOf = shardOf;

@@ -16,13 +16,15 @@ namespace CasPaxos.Sqlite;
 /// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
 /// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
-public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource, IDisposable, IAsyncDisposable
+public sealed class SqliteAcceptor
+    : IAcceptor, ISnapshotSource, IJournalSource, IDiskAcceptor, IDisposable, IAsyncDisposable
 {
     private readonly SqliteAcceptorOptions _options;
     private readonly StoreIdentity _who;
     private readonly SharedStore _shared;
     private readonly SlotMarks _marks;
     private readonly SemaphoreSlim _admission = new(1);
+    private volatile Store? _served;
     private int _disposed;
 
     /// <summary>Makes an acceptor. The first request opens its store.</summary>
@@ -59,6 +61,10 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
 
     /// <summary>The random id that the initialisation wrote into the store.</summary>
     public Guid Incarnation => _who.Incarnation;
+
+    bool IDiskAcceptor.IsCold => _served?.Prefetcher.IsNeeded == true;
+
+    TimeSpan IDiskAcceptor.ScanDebt => _served?.Prefetcher is { IsNeeded: true } cold ? cold.Debt.Left : default;
 
     ISnapshotStore ISnapshotSource.Snapshots => new AdmittedSnapshots(this);
 
@@ -319,7 +325,7 @@ public sealed class SqliteAcceptor : IAcceptor, ISnapshotSource, IJournalSource,
                 && opening.Result.Identity.Incarnation == Incarnation // The file may hold the successor of this slot.
                 ? opening.Result
                 : await AdmitAsync().WaitAsync(cancellationToken);
-            asked = true;
+            (asked, _served) = (true, store);
             return await use(store).WaitAsync(limit, cancellationToken);
         }
         catch (StoreException failure)

@@ -46,7 +46,7 @@ public sealed record SqliteAcceptorOptions
     public long ReserveBytes { get; init; } = 64 * Mebibyte;
 
     /// <summary>
-    /// The maximum size of the writer's page cache, in bytes. Default 1/64 of the memory that the process may use, from
+    /// The maximum size of the store's page cache, in bytes. Default 1/64 of the memory that the process may use, from
     /// 1 to 16 MiB; 1 MiB to 16 GiB.
     /// </summary>
     public long CacheBytes { get; init; } = StoreMemory.OfProcess.Cache;

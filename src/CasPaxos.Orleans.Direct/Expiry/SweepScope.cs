@@ -21,4 +21,11 @@ internal sealed record SweepScope(string Prefix, long ShortestAge, IReadOnlyList
 /// <param name="Next">The reading of the clock at which it is swept again.</param>
 /// <param name="Expiring">See <see cref="SweepCounts"/>.</param>
 /// <param name="Failed">See <see cref="SweepCounts"/>.</param>
-internal sealed record SweptScope(string Prefix, long Next, long Expiring, long Failed);
+internal sealed record SweptScope(string Prefix, long Next, long Expiring, long Failed)
+{
+    /// <summary>Null if the sweep has covered all teams.</summary>
+    public SweptTeam? Team { get; init; }
+}
+
+/// <summary>A team that sweeps its own states. One that has taken partitions counts as not swept yet.</summary>
+internal sealed record SweptTeam(int Number, int Partitions);

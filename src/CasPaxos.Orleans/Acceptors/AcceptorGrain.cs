@@ -67,7 +67,7 @@ internal abstract class AcceptorGrain(
                 Summaries.Shorten(calls[i].Key, calls[i].Request, replies[i], SummarizedBytesMin));
         }
 
-        return new(nonce, messages);
+        return new(nonce, messages, served.IsCold, served.ScanDebt);
     }
 
     public async Task<Answer<ScanPageMessage>> ScanAsync(Guid nonce, ScanRequestMessage request)
@@ -80,7 +80,7 @@ internal abstract class AcceptorGrain(
         try
         {
             var page = await served.Store.Acceptor.ScanAsync(request.ToRequest(), CancellationToken.None);
-            return new(nonce, ScanPageMessage.From(page));
+            return new(nonce, ScanPageMessage.From(page), served.IsCold, served.ScanDebt);
         }
         catch (AcceptorUnavailableException failure)
         {

@@ -21,7 +21,7 @@ internal sealed class AcceptorGrainProxy(
     IAcceptorGrain grain,
     TimeSpan timeout,
     Func<ServedStore?>? findLocal = null,
-    GrainBypass? bypass = null) : IAcceptor, INearAcceptor
+    GrainBypass? bypass = null) : IAcceptor, INearAcceptor, IDiskAcceptor
 {
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), TimeProvider.System);
@@ -30,8 +30,15 @@ internal sealed class AcceptorGrainProxy(
     private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
 
     private volatile bool _isNear;
+    private volatile bool _isCold;
+    private long _debtEnd; // By Environment.TickCount64.
 
     public bool IsNear => _isNear;
+
+    public bool IsCold => _isCold;
+
+    public TimeSpan ScanDebt => findLocal?.Invoke()?.ScanDebt
+        ?? TimeSpan.FromMilliseconds(Math.Max(0, Volatile.Read(ref _debtEnd) - Environment.TickCount64));
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
@@ -39,7 +46,7 @@ internal sealed class AcceptorGrainProxy(
         RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
         if (bypass?.IsPlaced != false && findLocal?.Invoke() is { } local)
         {
-            _isNear = true;
+            (_isNear, _isCold) = (true, local.IsCold);
             return await CallAsync(local.AskAsync(batch), _storeTimeout, cancellationToken);
         }
 
@@ -185,13 +192,19 @@ internal sealed class AcceptorGrainProxy(
             : reply;
 
     /// <summary>Calls with a new nonce, and rejects an answer without it.</summary>
-    private static async Task<T> AnswerAsync<T>(Func<Guid, Task<Answer<T>>> call)
+    private async Task<T> AnswerAsync<T>(Func<Guid, Task<Answer<T>>> call)
     {
         // Orleans would forward the caller's request context to the acceptor, and acts on some of its entries: with
         // "Ping", the silo answers instead of the grain. The batch may also hold the calls of others.
         RequestContext.Clear();
         var nonce = Guid.NewGuid();
         var answer = await call(nonce);
+        if (answer.Nonce == nonce && answer.IsCold is { } isCold)
+        {
+            _isCold = isCold;
+            Volatile.Write(ref _debtEnd, Environment.TickCount64 + (long)answer.ScanDebt.TotalMilliseconds);
+        }
+
         return answer.Nonce == nonce
             ? answer.Value
             : throw new UnauthorizedAccessException("the answer did not come from the acceptor");

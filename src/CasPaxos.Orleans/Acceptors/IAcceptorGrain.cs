@@ -42,9 +42,13 @@ internal interface IAcceptorGrain : IGrainWithStringKey
     Task<Answer<NoticesMessage?>> PollAsync(Guid nonce, NoticeRequest request);
 }
 
-/// <summary>An answer, with the nonce of its call.</summary>
+/// <summary>An answer, with the nonce of its call. Those to batches and scans also tell about the disk.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.Answer`1")]
-internal readonly record struct Answer<T>([property: Id(0)] Guid Nonce, [property: Id(1)] T Value);
+internal readonly record struct Answer<T>(
+    [property: Id(0)] Guid Nonce,
+    [property: Id(1)] T Value,
+    [property: Id(2)] bool? IsCold = null,
+    [property: Id(3)] TimeSpan ScanDebt = default);
 
 /// <summary>The silo of an acceptor grain, or null if there is none, and the state of its slot's store.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.AcceptorDescription")]

@@ -23,6 +23,10 @@ internal sealed class ServedStore
 
     public OpenedSlot Store { get; }
 
+    public bool IsCold => Store.Acceptor is IDiskAcceptor { IsCold: true };
+
+    public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(Store.Acceptor);
+
     public NoticeBoard Notices { get; } = new(TimeProvider.System);
 
     /// <summary>Returns one reply for each call, in the same order. Safe for concurrent use.</summary>

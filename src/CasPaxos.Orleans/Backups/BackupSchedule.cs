@@ -14,6 +14,9 @@ namespace CasPaxos.Orleans.Backups;
 /// </summary>
 internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecycle>
 {
+    /// <summary>The part of its interval for which a backup yields. Without a good backup, it is urgent.</summary>
+    private const double Patience = 0.25, FirstPatience = 0.005;
+
     private readonly SiloRegisters _registers;
     private readonly BackupWatch _watch;
     private readonly ClockWatch _clocks;
@@ -82,7 +85,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         if (record.IsDue(_silo, _options.BackupInterval, now, unchanged) && await Lease.TryClaimAsync(claimed, stop))
         {
             _hasRedated |= redates;
-            await RunAsync(run, stop);
+            await RunAsync(run, _options.BackupInterval * (record.Good is null ? FirstPatience : Patience), stop);
         }
         else if (!_isTidy && record.Running is null)
         {
@@ -109,7 +112,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         return true;
     }
 
-    private Task RunAsync(RunningBackup run, CancellationToken stop)
+    private Task RunAsync(RunningBackup run, TimeSpan patience, CancellationToken stop)
     {
         Func<BackupRecord, BackupRecord> outcome = static record => record;
         return Lease.HoldAsync(WorkAsync, record => outcome(record) with { Running = null }, stop);
@@ -118,7 +121,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         {
             try
             {
-                outcome = await MakeAsync(run, ended);
+                outcome = await MakeAsync(run, patience, ended);
             }
             catch (Exception failure) when (!ended.IsCancellationRequested)
             {
@@ -129,10 +132,12 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     }
 
     /// <returns>What the record must say afterwards.</returns>
-    private async Task<Func<BackupRecord, BackupRecord>> MakeAsync(RunningBackup run, CancellationToken stop)
+    private async Task<Func<BackupRecord, BackupRecord>> MakeAsync(
+        RunningBackup run, TimeSpan patience, CancellationToken stop)
     {
         await TidyAsync(stop);
-        var backup = new Backup(Client, BackupMode.Best, new Pace(Client.Time, _options.BackupRate), LogWarning);
+        var pace = Pace.ForPeriodic(Client, _options.BackupRate, patience);
+        var backup = new Backup(Client, BackupMode.Best, pace, LogWarning);
         var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
         var (path, content) = await Folder.WriteAsync(
             run.Id, writer => backup.WriteAsync(writer, header, earlier: null, stop), stop);

@@ -72,6 +72,8 @@ internal static class ServiceHost
                 team,
                 services.GetRequiredService<AcceptorMap>().Silos(),
                 services.GetRequiredService<SiloVersions>().SweepsItsTeam),
+            DoTeamsExpire = () => services.GetRequiredService<AcceptorMap>().Silos()
+                .All(silo => services.GetRequiredService<SiloVersions>().ExpiresItsTeam(silo.Address)),
         };
     }
 }

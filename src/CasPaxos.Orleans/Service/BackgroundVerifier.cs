@@ -63,7 +63,8 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     {
         _record = MayStore ? await VerificationRecord.ReadAsync(client, stop) : _record;
         var report = _record.Running ?? new VerificationReport();
-        var verifier = new Verifier(client, new Pace(client.Time, _options.VerifyRate), _options.VerifyRepairs);
+        var pace = Pace.ForPeriodic(client, _options.VerifyRate, patience: TimeSpan.MaxValue);
+        var verifier = new Verifier(client, pace, _options.VerifyRepairs);
         var (storedAt, logged) = (client.Time.GetTimestamp(), 0);
         await foreach (var findings in verifier.RunAsync(report, stop))
         {

@@ -15,6 +15,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     private const string RollCallProperty = "caspaxos.roll-call";
     private const string ClockProperty = "caspaxos.clock";
     private const string ReachProperty = "caspaxos.reach";
+    private const string ExpiryProperty = "caspaxos.team-expiry";
     private const int ProtocolWithJobs = 6;
 
     /// <summary>The newest protocol version that every silo has. No silo may use a newer one.</summary>
@@ -60,6 +61,10 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     /// <summary>False if a silo sweeps only as the caretaker of the cluster, as those of release 0.4 do.</summary>
     public bool SweepsItsTeam(SiloAddress silo) => TellsJobs(silo);
 
+    /// <summary>The same for expired states, and release 0.5.</summary>
+    public bool ExpiresItsTeam(SiloAddress silo) =>
+        FindProperties(silo)?.Properties.ContainsKey(ExpiryProperty) == true;
+
     private int ProtocolOf(SiloAddress silo) =>
         !manifests.Current.Silos.ContainsKey(silo) ? Versions.ProtocolMin // It has only just joined.
         : FindProperties(silo) is not { } grain ? Versions.Protocol // It has no register service.
@@ -79,6 +84,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
                 properties[RollCallProperty] = "true";
                 properties[ClockProperty] = "true";
                 properties[ReachProperty] = "true";
+                properties[ExpiryProperty] = "true";
                 properties[ProtocolProperty] = Versions.Protocol.ToString(CultureInfo.InvariantCulture);
             }
         }

@@ -17,6 +17,7 @@ internal sealed class AcceptorQueue
     private readonly LaneQueue _writes;
     private readonly LaneQueue _reads;
     private readonly LaneQueue _erasures;
+    private readonly ColdLanes _cold;
 
     public AcceptorQueue(int slot, IAcceptor acceptor, RegisterClientOptions options, TimeProvider time)
     {
@@ -25,6 +26,7 @@ internal sealed class AcceptorQueue
         Health = new SlotAvailability(slot, options, time);
         _writes = new LaneQueue(slot, "write", acceptor, Health, options, options.BatchesUnderWay);
         _reads = new LaneQueue(slot, "read", acceptor, Health, options, options.BatchesUnderWay);
+        _cold = new(_writes, new LaneQueue(slot, "write", acceptor, Health, options, options.BatchesUnderWay));
 
         // An erasure excludes all writers of its database, so one at a time is enough.
         _erasures = new LaneQueue(slot, "erase", acceptor, Health, options, batchesUnderWay: 1);
@@ -50,6 +52,14 @@ internal sealed class AcceptorQueue
             AcceptorRequest.Erase => _erasures,
             _ => _writes,
         };
-        lane.Enqueue(new LaneQueue.Entry(new AcceptorCall(key, request), attempt, target));
+        var entry = new LaneQueue.Entry(new AcceptorCall(key, request), attempt, target);
+        if (lane == _writes && Acceptor is IDiskAcceptor { IsCold: true })
+        {
+            _cold.Enqueue(entry);
+        }
+        else
+        {
+            lane.Enqueue(entry);
+        }
     }
 }

@@ -10,9 +10,13 @@ namespace CasPaxos.Registers.Acceptors;
 /// <param name="acceptor">The acceptor.</param>
 /// <param name="current">Returns the newest configuration that the client knows.</param>
 internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration> current)
-    : IAcceptor, ISnapshotSource, INearAcceptor
+    : IAcceptor, ISnapshotSource, INearAcceptor, IDiskAcceptor
 {
     public bool IsNear => acceptor is INearAcceptor { IsNear: true };
+
+    public bool IsCold => acceptor is IDiskAcceptor { IsCold: true };
+
+    public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(acceptor);
 
     public IAcceptor Inner => acceptor;
 

@@ -12,6 +12,8 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     /// <summary>A user's request may wait behind a whole batch.</summary>
     private const int BusyPageSize = 100, BusyChanges = 8;
 
+    private const int ManyDeletions = 20;
+
     /// <summary>Heartbeats and sessions alone stay below this.</summary>
     private const int BusyWritesPerSecond = 20;
 
@@ -21,8 +23,9 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     private TimeSpan _patience = TimeSpan.MaxValue;
     private (long Position, long At)? _looked;
     private bool _areBusy;
+    private bool _hasMuchToDelete;
 
-    /// <summary>The time that the batches of <see cref="RunAsync"/> have taken, without the rests.</summary>
+    /// <summary>The time that the batches that it has run have taken, without the rests.</summary>
     public TimeSpan Worked { get; private set; }
 
     /// <summary>Makes a job that is in no hurry pay for its pages even while no user writes.</summary>
@@ -45,15 +48,17 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     public int LimitChanges(int changes) => Yields ? Math.Min(changes, BusyChanges) : changes;
 
     /// <summary>Runs one batch, and rests afterwards.</summary>
-    public async Task<T> RunAsync<T>(Func<Task<T>> batch, CancellationToken stop)
-    {
-        var began = Time.GetTimestamp();
-        var result = await batch();
-        var worked = Time.GetElapsedTime(began);
-        Worked += worked;
-        await RestAsync(worked, stop);
-        return result;
-    }
+    public Task<T> RunAsync<T>(Func<Task<T>> batch, CancellationToken stop) => RunAsync(batch, RestAsync, stop);
+
+    /// <summary>Does the same for a page of a periodic job, which also keeps to its share of the disks.</summary>
+    public Task<T> ScanAsync<T>(Func<Task<T>> page, CancellationToken stop) => RunAsync(page, RestAfterScanAsync, stop);
+
+    /// <summary>If a page has much to delete, users cause the work, and it must keep up on any disk.</summary>
+    public void OnDeleted(long count) => _hasMuchToDelete = count >= ManyDeletions;
+
+    /// <summary>Call it after each page of a periodic job.</summary>
+    public Task RestAfterScanAsync(TimeSpan worked, CancellationToken stop) => Task.WhenAll(
+        RestAsync(worked, stop), Task.Delay(_hasMuchToDelete ? default : budget.FindDiskRest(worked), Time, stop));
 
     /// <summary>Call it after each page.</summary>
     /// <param name="node">A node that gets the users' writes.</param>
@@ -68,6 +73,17 @@ internal sealed class UsersFirst(BackgroundBudget budget)
         }
 
         await RestAsync(worked, stop);
+    }
+
+    private async Task<T> RunAsync<T>(
+        Func<Task<T>> batch, Func<TimeSpan, CancellationToken, Task> rest, CancellationToken stop)
+    {
+        var began = Time.GetTimestamp();
+        var result = await batch();
+        var worked = Time.GetElapsedTime(began);
+        Worked += worked;
+        await rest(worked, stop);
+        return result;
     }
 
     private Task RestAsync(TimeSpan worked, CancellationToken stop) =>

@@ -54,7 +54,8 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
 
             if (attempt == CutsMax || ListNodes(positions, cut).All(step.Sources.Contains))
             {
-                var pace = new Pace(registers.Time, settings.Rate);
+                // No increment can follow before the base has ended.
+                var pace = Pace.ForPeriodic(registers, settings.Rate, patience: 5 * settings.Interval);
                 var pages = new ChainPages(cut, step, pace.PageSize).ReadAllAsync(stop);
                 return await WriteAsync(NameOf(cut, number, parent: null), new(header, pages), step, pace, stop);
             }

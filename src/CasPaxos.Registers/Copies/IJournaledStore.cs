@@ -93,6 +93,9 @@ internal interface IFollowingStore : IJournaledStore
     /// <summary>Lists the rows of the store.</summary>
     Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken);
 
+    /// <summary>Leaves out the rows that the store remembers to have committed. It reads no disk (rule D6).</summary>
+    Task<List<CopiedRow>> ExceptCommittedAsync(long epoch, List<CopiedRow> rows, CancellationToken cancellationToken);
+
     /// <summary>Returns the stored position in the journal of a peer; null if there is none.</summary>
     Task<long?> ReadPositionAsync(Guid peer, CancellationToken cancellationToken);
 }

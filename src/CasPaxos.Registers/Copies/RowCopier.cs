@@ -53,6 +53,7 @@ internal sealed class RowCopier(RegisterClient registers)
     {
         List<CopiedRow> rows =
             [.. named.Where(row => !row.Accepted.IsZero && !route.Configuration.IsLeftover(row.Key, route.Peer.Slot))];
+        rows = await route.Own.ExceptCommittedAsync(route.Configuration.Epoch, rows, cancellationToken);
         var own = await RowHeads.ReadAsync(route.Own, route.Configuration.Epoch, rows, cancellationToken);
 
         // A lost row takes no copy. The verification reports it (rule M15).

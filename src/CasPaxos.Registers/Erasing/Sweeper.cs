@@ -104,7 +104,7 @@ internal sealed class Sweeper(RegisterClient client)
         var query = new ListQuery(prefix) { Team = team.Holder.Team, MayBeSparse = isRegular };
         do
         {
-            var page = await ScanAsync(query, awaited, users, cancellationToken);
+            var page = await ScanAsync(query, awaited, users, isRegular, cancellationToken);
             awaited = page.Answered; // A slot that does not answer delays only one page.
             var deleted = new List<(RegisterKey Key, Position Tombstone)>();
             foreach (var group in page.Rows)
@@ -131,6 +131,7 @@ internal sealed class Sweeper(RegisterClient client)
                 }
             }
 
+            users.OnDeleted(deleted.Count);
             erasing.AllListed(page.Answered == page.Asked);
             counts = await EraseAllAsync(deleted, erasing, users, counts, cancellationToken);
             counts = counts with
@@ -154,10 +155,13 @@ internal sealed class Sweeper(RegisterClient client)
         + rows.Count(found => page.Sparse.Contains(found.Slot));
 
     /// <summary>A sweep lists all rows, which costs more than its erasures where little is deleted.</summary>
-    private Task<FoundPage> ScanAsync(ListQuery query, SlotSet awaited, UsersFirst users, CancellationToken stop)
+    private Task<FoundPage> ScanAsync(
+        ListQuery query, SlotSet awaited, UsersFirst users, bool isRegular, CancellationToken stop)
     {
         query = query with { Limit = users.Limit(query.Limit) };
-        return users.RunAsync(() => client.Lister.ScanAsync(query, awaited, isPatient: false, stop), stop);
+        return isRegular ? users.ScanAsync(ReadAsync, stop) : users.RunAsync(ReadAsync, stop);
+
+        Task<FoundPage> ReadAsync() => client.Lister.ScanAsync(query, awaited, isPatient: false, stop);
     }
 
     private Task<int> ErasePromisesAsync(PromiseSweep sweep, Configuration configuration, CancellationToken stop) =>

@@ -89,10 +89,11 @@ internal static class Exporter
         {
             while (reading is not null)
             {
-                // The nodes read the next page while this one is written.
+                // The nodes read the next page while this one is written, unless the job rests in between.
                 var page = await reading;
-                reading = page.Next is null ? null : cut.ReadAsync(page.Next, pace.LargePageSize, ended.Token);
+                reading = pace.IsResting ? null : ReadNext(page);
                 yield return [.. LinesOf(page).Where(static line => !SystemKeys.IsOwn(line.Key!))];
+                reading ??= ReadNext(page);
             }
         }
         finally
@@ -100,6 +101,9 @@ internal static class Exporter
             await ended.CancelAsync();
             await (reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        Task<RegisterPage>? ReadNext(RegisterPage page) =>
+            page.Next is null ? null : cut.ReadAsync(page.Next, pace.LargePageSize, ended.Token);
     }
 
     public static IEnumerable<ExportLine> LinesOf(RegisterPage page)

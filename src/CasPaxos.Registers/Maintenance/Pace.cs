@@ -38,12 +38,16 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private readonly long _began = time.GetTimestamp();
     private UsersFirst _users = new(new BackgroundBudget(time));
     private RegisterClient? _cluster;
+    private TimeSpan _patience;
     private TimeSpan _pageBegan;
     private TimeSpan _reported;
     private long _done;
     private long _total;
 
     public bool HasRate => rate is not null;
+
+    /// <summary>True if the job must use no store between its pages.</summary>
+    public bool IsResting => Elapsed < _patience;
 
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
     public int PageSize => _users.Limit(Math.Clamp(rate / 10 ?? PageMax, 1, PageMax));
@@ -53,9 +57,16 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
+    /// <summary>For a job that a silo repeats. It pays from the shared budget, and its rate is only a limit.</summary>
+    /// <param name="registers">The cluster.</param>
+    /// <param name="rate">The most registers in a second.</param>
+    /// <param name="patience">After this time only the rate applies, because the job is late.</param>
+    public static Pace ForPeriodic(RegisterClient registers, int rate, TimeSpan patience) =>
+        new(registers.Time, rate) { _users = new(registers.Background) { AlwaysRests = true }, _patience = patience };
+
     /// <summary>Makes a job without a rate take only what the users of a cluster leave. It must write little.</summary>
     public void YieldTo(RegisterClient registers) =>
-        (_cluster, _users) = (rate is null ? registers : null, new(registers.Background));
+        (_cluster, _users) = rate is null ? (registers, new UsersFirst(registers.Background)) : (null, _users);
 
     /// <summary>Sets how many registers the job will handle.</summary>
     public void Expect(long total) => Volatile.Write(ref _total, total);
@@ -68,12 +79,14 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public async Task AddAsync(int registers, long bytes, CancellationToken cancellationToken)
     {
         _done += registers;
+        var resting = IsResting ? _users.RestAfterScanAsync(Elapsed - _pageBegan, cancellationToken) : null;
         var planned = TimeSpan.FromSeconds((double)(registers + (bytes / BytesPerRegister)) / rate ?? 0);
         if (_pageBegan + planned - Elapsed is { Ticks: > 0 } left)
         {
             await Task.Delay(left, time, cancellationToken);
         }
 
+        await (resting ?? Task.CompletedTask);
         if (_cluster?.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
             .Select(static queue => IJournalSource.Of(queue.Acceptor)).OfType<IJournaledStore>().FirstOrDefault()
             is { } node)

@@ -72,11 +72,13 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
     /// <param name="rootPrefix">Empty for all.</param>
     /// <param name="uploadAge">How long earlier sweeps of this collector must have seen an upload unchanged.</param>
     /// <param name="cancellationToken">Stops the pass.</param>
+    /// <param name="rest">Gets the duration of each listing, and returns when the sweep may go on.</param>
     public async Task<CollectionCounts> SweepAsync(
-        string rootPrefix, TimeSpan uploadAge, CancellationToken cancellationToken)
+        string rootPrefix, TimeSpan uploadAge, CancellationToken cancellationToken, Func<TimeSpan, Task>? rest = null)
     {
         var (before, seen) = (_seen, new Dictionary<RegisterKey, long>());
-        var counts = await RunAsync(new Pass(PartKeys.PrefixOf(rootPrefix), [], IsOld), cancellationToken);
+        var pass = new Pass(PartKeys.PrefixOf(rootPrefix), [], IsOld) { RestAsync = rest };
+        var counts = await RunAsync(pass, cancellationToken);
         _seen = seen;
         return counts;
 
@@ -96,7 +98,9 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         var query = new ListQuery(pass.Prefix) { After = pass.After, Through = pass.Through };
         do
         {
+            var began = roots.Time.GetTimestamp();
             var page = await parts.Registers.ListAsync(query, cancellationToken);
+            await (pass.RestAsync?.Invoke(roots.Time.GetElapsedTime(began)) ?? Task.CompletedTask);
             if (page.Registers.Count > 0 && await FindRestAsync(pass, cancellationToken) is { } rest)
             {
                 return counts with { Rest = rest };
@@ -250,6 +254,8 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
         public RegisterKey? Through { get; init; }
 
         public bool IgnoresLoss { get; init; }
+
+        public Func<TimeSpan, Task>? RestAsync { get; init; }
     }
 
     private readonly record struct Found(RegisterKey Key, ETag ETag, PartId Part, RegisterKey? Root);

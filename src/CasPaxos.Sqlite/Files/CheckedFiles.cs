@@ -48,6 +48,19 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
 
     public CheckpointPace Pace { get; } = new();
 
+    /// <summary>Takes pages only while <see cref="FillsCache"/> is set.</summary>
+    public PageCache Cache { get; init; } = new(capacity: 1);
+
+    public bool FillsCache { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>True while the current thread makes a copy, which SQLite opens as a database of this layer.</summary>
+    [field: ThreadStatic]
+    public static bool IsThreadCopying { get; set; }
+
+    /// <summary>Gets the pages that the current thread reads, with their numbers; 0 for those of the log.</summary>
+    [field: ThreadStatic]
+    public static Action<uint, ReadOnlySpan<byte>>? ObserverOfThread { get; set; }
+
     /// <summary>The size of the log that is in use, in bytes.</summary>
     public long LogBytes => Volatile.Read(ref _logEnd);
 
@@ -90,7 +103,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         lock (_overwriting)
         {
             _hasOverwritten = true;
-            return file.Write(page, offset);
+            return WriteThrough(file, page, offset);
         }
     }
 
@@ -101,35 +114,16 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     /// <inheritdoc/>
     protected override int Read(FileBelow file, Span<byte> buffer, long offset)
     {
-        var began = Stopwatch.GetTimestamp();
-        var code = file.Read(buffer, offset);
-        if (file.Kind == FileKind.Main)
+        var (isPage, isMain) = (buffer.Length == LogFormat.PageBytes, IsOwnDatabase(file));
+        var code = isPage && isMain && FillsCache
+            ? ReadCached(file, buffer, offset)
+            : ReadChecked(file, buffer, offset);
+        if (code == Ok && isPage)
         {
-            Latency.Add(offset, Stopwatch.GetElapsedTime(began));
+            ObserverOfThread?.Invoke(isMain ? (uint)(offset / LogFormat.PageBytes) + 1 : 0, buffer);
         }
 
-        // If the file ends within a page, SQLite fills the rest with zeros and goes on. So this page is checked too.
-        var isCut = code == ShortRead && file.Kind == FileKind.Main;
-        if ((code != Ok && !isCut) || buffer.Length < SmallestPage)
-        {
-            return code; // A part of the file's header. SQLite also reads the whole first page, which is then checked.
-        }
-
-        var intact = file.Kind switch
-        {
-            FileKind.Main => buffer.Length == LogFormat.PageBytes
-                && (IsIntact(buffer, offset) || (_hasOverwritten && IsIntactAgain(file, buffer, offset))),
-            FileKind.Log => buffer.Length != LogFormat.PageBytes || IsAsLogged(buffer, offset),
-            _ => true,
-        };
-        if (intact)
-        {
-            return code;
-        }
-
-        _damage ??= $"the {buffer.Length} bytes at {offset} of its {(file.Kind == FileKind.Log ? "log" : "file")} " +
-            "fail their checksum";
-        return DamagedPage;
+        return code;
     }
 
     /// <inheritdoc/>
@@ -143,7 +137,7 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             _written?.Enqueue((uint)(offset / LogFormat.PageBytes) + 1);
         }
 
-        var code = file.Kind == FileKind.Log ? _frames.Write(file, bytes, offset) : file.Write(bytes, offset);
+        var code = file.Kind == FileKind.Log ? _frames.Write(file, bytes, offset) : WriteThrough(file, bytes, offset);
         if (file.Kind == FileKind.Log && code == Ok)
         {
             _writer = file.Id;
@@ -170,7 +164,13 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
             Volatile.Write(ref _logEnd, 0);
         }
 
-        return file.Truncate(size);
+        var code = file.Truncate(size);
+        if (IsOwnDatabase(file))
+        {
+            Cache.RemoveFrom(size);
+        }
+
+        return code;
     }
 
     /// <inheritdoc/>
@@ -209,6 +209,8 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
         return Ok;
     }
 
+    private static bool IsOwnDatabase(FileBelow file) => file.Kind == FileKind.Main && !IsThreadCopying;
+
     private static bool IsIntact(ReadOnlySpan<byte> page, long offset) =>
         HasChecksum(page, offset)
         || !page.ContainsAnyExcept((byte)0); // The page was never written. If SQLite needs it, it reports damage.
@@ -216,6 +218,70 @@ internal sealed class CheckedFiles(StoreLock note, FileLayer? below = null) : Fi
     /// <summary>Includes the offset, so that a page in the wrong place fails the check.</summary>
     private static ulong ChecksumOf(ReadOnlySpan<byte> page, long offset) =>
         XxHash3.HashToUInt64(page[..^ReservedBytes], offset);
+
+    private int ReadCached(FileBelow file, Span<byte> page, long offset)
+    {
+        if (Cache.TryRead(offset, page, out var ticket))
+        {
+            return Ok;
+        }
+
+        var code = ReadChecked(file, page, offset);
+        if (code == Ok)
+        {
+            Cache.Add(offset, page, ticket);
+        }
+
+        return code;
+    }
+
+    private int WriteThrough(FileBelow file, Span<byte> bytes, long offset)
+    {
+        var code = file.Write(bytes, offset);
+        if (IsOwnDatabase(file) && code == Ok && bytes.Length == LogFormat.PageBytes)
+        {
+            Cache.Replace(offset, bytes);
+        }
+        else if (IsOwnDatabase(file))
+        {
+            Cache.RemoveFrom(0);
+        }
+
+        return code;
+    }
+
+    private int ReadChecked(FileBelow file, Span<byte> buffer, long offset)
+    {
+        var began = Stopwatch.GetTimestamp();
+        var code = file.Read(buffer, offset);
+        if (file.Kind == FileKind.Main)
+        {
+            Latency.Add(offset, Stopwatch.GetElapsedTime(began));
+        }
+
+        // If the file ends within a page, SQLite fills the rest with zeros and goes on. So this page is checked too.
+        var isCut = code == ShortRead && file.Kind == FileKind.Main;
+        if ((code != Ok && !isCut) || buffer.Length < SmallestPage)
+        {
+            return code; // A part of the file's header. SQLite also reads the whole first page, which is then checked.
+        }
+
+        var intact = file.Kind switch
+        {
+            FileKind.Main => buffer.Length == LogFormat.PageBytes
+                && (IsIntact(buffer, offset) || (_hasOverwritten && IsIntactAgain(file, buffer, offset))),
+            FileKind.Log => buffer.Length != LogFormat.PageBytes || IsAsLogged(buffer, offset),
+            _ => true,
+        };
+        if (intact)
+        {
+            return code;
+        }
+
+        _damage ??= $"the {buffer.Length} bytes at {offset} of its {(file.Kind == FileKind.Log ? "log" : "file")} " +
+            "fail their checksum";
+        return DamagedPage;
+    }
 
     /// <summary>
     /// Notes how far the log is durable, before the commit is answered. The next opening then detects if a part of the

@@ -56,6 +56,15 @@ internal sealed class FollowingStore(SqliteAcceptor acceptor, Action written, lo
         }
     }
 
+    public Task<List<CopiedRow>> ExceptCommittedAsync(
+        long epoch, List<CopiedRow> rows, CancellationToken cancellationToken) => RunAsync(
+        store =>
+        {
+            CheckEpoch(store.Recent.State, epoch);
+            return Task.FromResult(rows.FindAll(row => !store.Committed.Contains(epoch, row.Key, row.Accepted)));
+        },
+        cancellationToken);
+
     public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
         RunAsync(store => store.ScanAsync(request, cancellationToken), cancellationToken);
 

@@ -19,6 +19,8 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     private const int WaitingMax = 65_536;
 
+    private static readonly TimeSpan ReadsMax = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private readonly ReaderWriterLockSlim _reading = new();
     private StoreReaders? _forUsers;
@@ -27,9 +29,25 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     public bool IsNeeded => isNeeded();
 
+    /// <summary>How long users wait for their rows.</summary>
+    public ReadWaits Waits { get; } = new(TimeProvider.System);
+
+    public ScanDebt Debt { get; } = new(TimeProvider.System);
+
     /// <summary>Fetches rows for which a user waits. Calls back on any thread, also after a failure.</summary>
-    public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched) =>
-        Begin(ref _forUsers, UserThreads, RowsOf(keys, patience, _ => fetched()));
+    public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched)
+    {
+        var began = Stopwatch.GetTimestamp();
+        Begin(ref _forUsers, UserThreads, RowsOf(keys, patience, misses =>
+        {
+            if (misses > 0)
+            {
+                Waits.Add(Stopwatch.GetElapsedTime(began));
+            }
+
+            fetched();
+        }));
+    }
 
     /// <summary>Does the same for bulk work.</summary>
     public void FetchForBulk(IReadOnlyList<RegisterKey> keys, Action fetched) =>
@@ -45,16 +63,25 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     /// <summary>Fetches the first rows for a scan, as many as fit into a time and into one page.</summary>
     /// <returns>How many of them were not cached.</returns>
-    public Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
+    public async Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
     {
-        var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Begin(ref _forScans, ScanThreads, RowsOf(keys, limit, end.SetResult));
-        return end.Task;
+        var began = Stopwatch.GetTimestamp();
+        var misses = await RunForScanAsync(ended => RowsOf(keys, limit, ended));
+        Debt.Add(misses > 0 ? Stopwatch.GetElapsedTime(began) : TimeSpan.Zero);
+        return misses;
     }
 
-    /// <summary>Runs a number of short reads, for which nobody waits.</summary>
-    public void FetchInBackground(int count, Func<StoreSession, int, int> read) =>
-        Begin(ref _forUsers, UserThreads, new Batch(this, count, read, patience, static _ => { }));
+    /// <summary>Runs a number of short reads on the same threads.</summary>
+    public Task ReadAllAsync(int count, Action<StoreSession, int> read)
+    {
+        return RunForScanAsync(ended => new Batch(this, count, ReadOne, ReadsMax, ended));
+
+        int ReadOne(StoreSession session, int index)
+        {
+            read(session, index);
+            return 0;
+        }
+    }
 
     /// <summary>
     /// Runs a checkpoint while no row is being fetched. SQLite can never begin its log again while reads overlap.
@@ -103,6 +130,13 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         {
             batch.Skip();
         }
+    }
+
+    private Task<int> RunForScanAsync(Func<Action<int>, Batch> make)
+    {
+        var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Begin(ref _forScans, ScanThreads, make(end.SetResult));
+        return end.Task;
     }
 
     private Batch RowsOf(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action<int> ended) =>

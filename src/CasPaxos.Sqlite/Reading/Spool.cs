@@ -20,6 +20,9 @@ internal sealed class Spool : IDisposable
     /// <summary>For each of two scans, its bucket and the next one.</summary>
     private const int LoadedMax = 4;
 
+    private const int SamplesAtOnce = 32;
+    private const int PassesMax = 4;
+
     private readonly Store _store;
     private readonly StoreReaders _reader;
     private readonly WrittenKeys _written;
@@ -27,6 +30,7 @@ internal sealed class Spool : IDisposable
     private readonly List<Bucket> _loaded = []; // The one that was used last is the last.
     private SpoolFile? _file;
     private long _usedAt;
+    private long _served;
 
     /// <exception cref="StoreException">There is no thread for it.</exception>
     public Spool(Store store, int memory)
@@ -38,13 +42,18 @@ internal sealed class Spool : IDisposable
     /// <summary>The time since a scan has last found rows here.</summary>
     public TimeSpan Idle => Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt));
 
+    /// <summary>Its copies go out of date, so a scan that is repeated all day must not keep it for good.</summary>
+    public bool IsUsedUp => Volatile.Read(ref _served) > PassesMax * _file!.Rows;
+
     /// <summary>False if the store may soon need the disk space.</summary>
     public bool HasRoom => _store.FreeBytes > 2 * _file!.Bytes;
 
     /// <summary>Copies the rows of a range. Returns false if that does not pay, or if the disk has no room.</summary>
-    public async Task<bool> FillAsync(ScanRequest range, CancellationToken stop)
+    /// <param name="range">The keys.</param>
+    /// <param name="awaitTurn">Is called before each piece of work. It may block, or throw to end the work.</param>
+    public async Task<bool> FillAsync(ScanRequest range, Action awaitTurn)
     {
-        if (await _reader.ReadAsync(session => Plan(session, range, stop)) is not { } plan)
+        if (await _reader.ReadAsync(session => Plan(session, range, awaitTurn)) is not { } plan)
         {
             return false;
         }
@@ -52,7 +61,7 @@ internal sealed class Spool : IDisposable
         // When this job has ended, each change of the table is either committed, or will be among the written keys.
         await _store.WriteAsync(transaction => transaction.Registers.Writing = _written.Add);
         _file = new SpoolFile(ScratchFile.CreateBeside(_store.Path), plan);
-        var isWhole = await _reader.ReadAsync(session => Copy(session, stop));
+        var isWhole = await _reader.ReadAsync(session => Copy(session, awaitTurn));
         _usedAt = Stopwatch.GetTimestamp();
         return isWhole;
     }
@@ -75,6 +84,7 @@ internal sealed class Spool : IDisposable
             {
                 found.Add(key, rows.Result[key]);
                 bucket.Served++;
+                Interlocked.Increment(ref _served);
                 Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
             }
         }
@@ -90,18 +100,19 @@ internal sealed class Spool : IDisposable
         _file?.Dispose();
     }
 
-    private SpoolPlan? Plan(StoreSession session, ScanRequest range, CancellationToken stop)
+    private SpoolPlan? Plan(StoreSession session, ScanRequest range, Action awaitTurn)
     {
         session.RollBack(); // Each read gets a transaction of its own, so that none holds the log for long.
         var (first, last) = session.Registers.Large.FindIds();
         var (sample, fileBytes) = (new List<(RegisterKey Key, int Bytes)>(), new FileInfo(_store.Path).Length);
-        for (var left = SpoolPlan.SamplesFor(fileBytes, _memory); left > 0; left--)
+        for (var left = SpoolPlan.SamplesFor(fileBytes, _memory); left > 0; left -= SamplesAtOnce)
         {
-            stop.ThrowIfCancellationRequested();
-            if (session.Registers.Large.Peek(Random.Shared.NextInt64(first, last + 1)) is { } row)
-            {
-                sample.Add(row);
-            }
+            awaitTurn();
+            var rows = new (RegisterKey, int)?[SamplesAtOnce];
+            _store.Prefetcher.ReadAllAsync(
+                rows.Length,
+                (reader, i) => rows[i] = reader.Registers.Large.Peek(Random.Shared.NextInt64(first, last + 1))).Wait();
+            sample.AddRange(rows.OfType<(RegisterKey, int)>());
         }
 
         return SpoolPlan.Make(range, sample, last - first + 1, fileBytes, _memory, room: _store.FreeBytes / 4);
@@ -111,12 +122,13 @@ internal sealed class Spool : IDisposable
     /// Even the ids of an aged table are far from the order of its pages. So this reads the file itself, which caches
     /// its pages and shows their ids. It trusts nothing of that, and reads each row through SQLite.
     /// </summary>
-    private bool Copy(StoreSession session, CancellationToken stop)
+    private bool Copy(StoreSession session, Action awaitTurn)
     {
+        session.RollBack();
         var (chunk, ids, main) = (new byte[ChunkBytes], new List<long>(), session.Connection.FileOf(FileKind.Main));
         for (long offset = 0, end = new FileInfo(_store.Path).Length; offset < end && HasRoom; offset += ChunkBytes)
         {
-            stop.ThrowIfCancellationRequested();
+            awaitTurn();
             _ = main.Read(chunk, offset);
             for (var page = 0; page < ChunkBytes; page += LogFormat.PageBytes)
             {
@@ -154,7 +166,7 @@ internal sealed class Spool : IDisposable
                 return null;
             }
 
-            bucket ??= new Bucket(number, _reader.ReadAsync(_ => _file!.Read(number)));
+            bucket ??= new(number, _reader.ReadAsync(_ => _store.Prefetcher.Debt.Run(() => _file!.Read(number))));
             _loaded.Remove(bucket);
             _loaded.Add(bucket);
             return bucket;

@@ -28,6 +28,8 @@ internal sealed class SpoolFile(FileStream file, SpoolPlan plan) : IDisposable
 
     public long Bytes { get; private set; }
 
+    public long Rows { get; private set; }
+
     /// <summary>Adds a row, if the plan has a place for it.</summary>
     public void Add(RegisterKey key, long id, AcceptorRow row)
     {
@@ -52,6 +54,7 @@ internal sealed class SpoolFile(FileStream file, SpoolPlan plan) : IDisposable
         Encoding.UTF8.GetBytes(key.Text, bytes[HeadBytes..]);
         row.Value.Span.CopyTo(bytes[(HeadBytes + keyBytes)..]);
         bucket.Used += HeadBytes + keyBytes + row.Value.Length;
+        Rows++;
     }
 
     /// <summary>It need not be durable, but the system would write much at once, and commits would wait.</summary>

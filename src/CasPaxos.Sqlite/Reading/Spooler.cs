@@ -15,17 +15,30 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
 
     private const int MissesMin = 2000;
 
-    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(10);
+    /// <summary>A job that yields to others may rest for nearly so long between two pages.</summary>
+    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(90);
+
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private CancellationTokenSource? _drop;
     private Task _life = Task.CompletedTask;
     private volatile Spool? _ready;
+    private volatile Filling? _filling;
     private (long Count, long At) _misses;
     private bool _isClosed;
 
     public bool IsReady => _ready is not null;
+
+    /// <summary>True while a spool is filled or kept.</summary>
+    public bool IsInUse => _filling is not null || IsReady;
+
+    /// <summary>Returns true for a scan of the whole store at full speed, such as that of a replacement.</summary>
+    public static bool IsFullScan(ScanRequest request) => request is { Prefix: "", Through: null, Limit: > MissesMin };
+
+    /// <summary>Returns the turns of the spool that is being filled for a scan; null if there is none.</summary>
+    public SpoolTurns? FindTurns(ScanRequest request) =>
+        _filling is { } filling && request.Prefix == filling.Prefix && request.Limit >= BulkRows ? filling.Turns : null;
 
     /// <summary>Returns the copies of some large rows; null if there are none.</summary>
     public async Task<SpooledRows?> ReadAsync(ScanRequest request, List<RegisterKey> keys, TimeSpan limit) =>
@@ -43,14 +56,21 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
 
         lock (_gate)
         {
+            if (IsFullScan(request) && _filling is { Prefix: not "" })
+            {
+                _drop?.Cancel(); // The job of that spool rests, and could keep a replacement waiting for hours.
+            }
+
             var earlier = _drop is null && Stopwatch.GetElapsedTime(_misses.At) < IdleMax ? _misses.Count : 0;
             _misses = (earlier + misses, Stopwatch.GetTimestamp());
-            if (_misses.Count >= Math.Max(MissesMin, file.Length / SpoolPlan.BytesPerRead / 4)
-                && _drop is null && !_isClosed)
+            var isLong = (IsFullScan(request) && request.After is null && _misses.Count >= 4 * BulkRows)
+                || _misses.Count >= Math.Max(MissesMin, file.Length / SpoolPlan.BytesPerRead / 4);
+            if (isLong && _drop is null && !_isClosed)
             {
                 using var detached = ExecutionContext.SuppressFlow(); // The spool outlives the request.
-                var stop = (_drop = new()).Token;
-                (_life, _misses) = (Task.Run(() => LiveAsync(request, stop)), default);
+                var (stop, turns) = ((_drop = new()).Token, new SpoolTurns(IdleMax));
+                _filling = new Filling(request.Prefix, turns);
+                (_life, _misses) = (Task.Run(() => LiveAsync(request, turns, stop)), default);
             }
         }
     }
@@ -75,13 +95,15 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
         DropAsync().GetAwaiter().GetResult();
     }
 
-    private async Task LiveAsync(ScanRequest range, CancellationToken stop)
+    private async Task LiveAsync(ScanRequest range, SpoolTurns turns, CancellationToken stop)
     {
         try
         {
             using var spool = new Spool(store, memory);
-            _ready = await spool.FillAsync(range, stop) ? spool : null;
-            while (IsReady && spool.Idle < IdleMax && spool.HasRoom)
+            _ready = await spool.FillAsync(range, () => turns.Wait(stop)) ? spool : null;
+            _filling = null;
+            turns.End();
+            while (IsReady && spool.Idle < IdleMax && spool.HasRoom && !spool.IsUsedUp)
             {
                 await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             }
@@ -90,7 +112,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            if (!stop.IsCancellationRequested)
+            if (failure is not OperationCanceledException && !stop.IsCancellationRequested)
             {
                 StoreTelemetry.SpoolFailed(failure);
             }
@@ -99,7 +121,11 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
         lock (_gate)
         {
             _drop!.Dispose();
-            (_drop, _ready) = (null, null);
+            (_drop, _ready, _filling) = (null, null, null);
         }
+
+        turns.End();
     }
+
+    private sealed record Filling(string Prefix, SpoolTurns Turns);
 }

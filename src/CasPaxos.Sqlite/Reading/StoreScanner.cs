@@ -15,7 +15,16 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 {
     private const int StepRows = 256;
 
+    /// <summary>A spool that is being filled gets so many times as long as a page has taken without it.</summary>
+    private const int SpoolShare = 8;
+
     private static readonly TimeSpan DiskWaitMax = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Only the one thread of the scans uses it.</summary>
+    private readonly KeyReadAhead _ahead = new(pages => _ = store.Prefetcher.ReadAllAsync(
+        pages.Length,
+        (session, i) => store.Prefetcher.Debt.Run(() => session.Connection.FileOf(FileKind.Main)
+            .Read(stackalloc byte[LogFormat.PageBytes], LogFormat.OffsetOfPage(pages[i])))));
 
     public TimeSpan PageTime => pageTime;
 
@@ -37,7 +46,7 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 
         for (request = request with { MayBeSparse = false }; ; stop.ThrowIfCancellationRequested())
         {
-            var isCold = store.Prefetcher.IsNeeded || store.Spooler.IsReady;
+            var isCold = store.Prefetcher.IsNeeded;
             var next = request with
             {
                 After = rows.Count > 0 ? rows[^1].Key : request.After,
@@ -56,9 +65,12 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
                 bytes += rows[^1].Value.Length;
             }
 
+            var (spent, turns) = (Stopwatch.GetElapsedTime(began), store.Spooler.FindTurns(request));
             if (step.Complete || rows.Count == request.Limit || Math.Max(bytes, read) >= ScanRequest.ValueBytesMax
-                || Stopwatch.GetElapsedTime(began) >= (time ?? pageTime))
+                || spent >= (time ?? pageTime) || (turns is not null && Spooler.IsFullScan(request)))
             {
+                await (turns is null || step.Complete ? Task.CompletedTask : FillSpoolAsync(turns, spent, time));
+
                 // The floors of the last step are not older than any of the rows.
                 return step with { Rows = rows, Complete = step.Complete && taken == step.Rows.Count };
             }
@@ -68,11 +80,33 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 
         async Task<ScanPage> ReadColdAsync(ScanRequest step)
         {
-            var (keys, examined) = await store.ScanAsync(session => session.Registers.ListLarge(step, LimitDiskWait()));
+            var (keys, examined) = await store.ScanAsync(session => ListLarge(session, step));
             var spooled = await store.Spooler.ReadAsync(request, keys, pageTime / 4);
             keys.RemoveAll(key => spooled?.Has(key) == true);
             store.Spooler.NoteMisses(request, await store.Prefetcher.FetchForScanAsync(keys, pageTime / 4));
             return await ReadAsync(step with { Limit = Math.Max(1, examined) }, spooled, size => read += size);
+        }
+    }
+
+    /// <summary>A page that has used up its time cannot wait, and the spool then works beside the next one.</summary>
+    private Task FillSpoolAsync(SpoolTurns turns, TimeSpan spent, TimeSpan? time)
+    {
+        var left = (time < pageTime ? time.Value : pageTime) - spent;
+        var turn = new TimeSpan(Math.Min(SpoolShare * spent.Ticks, Math.Max(left.Ticks, spent.Ticks)));
+        store.Prefetcher.Debt.Add(turn);
+        return turns.GiveAsync(turn) is var given && turn <= left ? given : Task.CompletedTask;
+    }
+
+    private (List<RegisterKey> Keys, int Examined) ListLarge(StoreSession session, ScanRequest step)
+    {
+        CheckedFiles.ObserverOfThread = _ahead.Observe;
+        try
+        {
+            return session.Registers.ListLarge(step, LimitDiskWait());
+        }
+        finally
+        {
+            CheckedFiles.ObserverOfThread = null;
         }
     }
 

@@ -12,15 +12,16 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
     private const int LeadStep = 4;
 
     /// <summary>The ids of entries are consecutive only within one opening of the store.</summary>
-    private const int EntriesMax = 8192;
+    private const int EntriesMax = 65_536;
 
-    /// <summary>
-    /// The hashes of the latest keys. An accept usually follows its prepare, and must not wait behind cold rows again.
-    /// </summary>
-    private readonly int[] _latest = new int[2048];
+    /// <summary>The entries of a generation are fetched in so many parts, of a few pages each.</summary>
+    private const int EntryParts = 256;
+
+    /// <summary>An accept usually follows its prepare, and must not wait behind cold rows again.</summary>
+    private readonly LatestKeys _latest = new(2048);
 
     private (long Generation, int End, int Lead) _moves;
-    private long _fetchedEntry;
+    private (long Through, Task Fetched) _entries = (0, Task.CompletedTask);
 
     public bool IsNeeded => prefetcher.IsNeeded;
 
@@ -36,34 +37,33 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
         }
     }
 
-    /// <summary>Fetches the rows that the next moves will replace. Only the writer calls it.</summary>
+    /// <summary>Fetches what the next moves will replace or remove. Only the writer calls it.</summary>
     public void LookAhead(StoreTransaction transaction)
     {
-        if (prefetcher.IsNeeded && transaction.MovesSoon && transaction.Unmoved is { Count: > 0 } rows)
+        var mover = transaction.Mover;
+        var (isCold, rows, (after, through)) = (prefetcher.IsNeeded, mover.Unmoved, mover.OldEntries);
+        if (isCold && mover.MovesSoon && rows.Count > 0)
         {
             var (_, fetched, lead) = _moves.Generation == recent.Generation ? _moves : default;
             lead = Math.Min(lead + LeadStep, MovesAhead);
             var (first, end) = (Math.Max(0, fetched - rows.Offset), Math.Min(rows.Count, lead));
             _moves = (recent.Generation, rows.Offset + end, lead);
             prefetcher.Fetch([.. rows[first..end].Select(static row => row.Key)], static () => { });
-            FetchEntries(transaction.OldEntries, moved: (double)rows.Offset / (rows.Offset + rows.Count));
         }
+        else if (isCold && mover.IsMoving && through > after && through != _entries.Through)
+        {
+            _entries = (through, FetchEntriesAsync(Math.Min(through - after, EntriesMax), through));
+        }
+
+        transaction.IsCold = isCold;
+        mover.KeepsEntries = isCold && !(_entries.Through == through && _entries.Fetched.IsCompleted);
     }
 
-    /// <summary>
-    /// The last move removes the entries of its generation, and SQLite reads all their pages for that. So they are
-    /// fetched bit by bit, from 80 to 98 % of the moves.
-    /// </summary>
-    private void FetchEntries((long After, long Through) entries, double moved)
-    {
-        var count = Math.Min(entries.Through - entries.After, EntriesMax);
-        var first = 1 + Math.Max(_fetchedEntry, entries.Through - count);
-        _fetchedEntry = entries.Through - (long)(count * Math.Clamp((0.98 - moved) / 0.18, 0, 1));
-        prefetcher.FetchInBackground(
-            (int)Math.Max(0, _fetchedEntry - first + 1),
-            (session, index) => session.Recent.Touch(first + index));
-    }
+    /// <summary>SQLite reads all pages of the entries that it removes.</summary>
+    private Task FetchEntriesAsync(long count, long through) => prefetcher.ReadAllAsync(
+        EntryParts,
+        (session, part) => session.Recent.Touch(
+            through - count + (count * part / EntryParts), through - count + (count * (part + 1) / EntryParts)));
 
-    private bool MayBeCold(RegisterKey key) => !recent.TryFind(key, out _) && key.GetHashCode() is var hash
-        && Interlocked.Exchange(ref _latest[(uint)hash % _latest.Length], hash) != hash;
+    private bool MayBeCold(RegisterKey key) => !recent.TryFind(key, out _) && _latest.Add(key);
 }

@@ -14,8 +14,8 @@ internal sealed class PageRow
 
     // The first byte of a page. A table without row ids is an index, and has rows in its inner pages too.
     private const byte InnerIndex = 2;
-    private const byte IndexLeaf = 10;
-    private const byte TableLeaf = 13;
+    private const byte IndexLeaf = (byte)Files.PageKind.IndexLeaf;
+    private const byte TableLeaf = (byte)Files.PageKind.TableLeaf;
 
     // The types of columns. From FirstBlob on, even ones are bytes, odd ones are texts, and both include the length.
     private const int Zero = 8;

@@ -102,6 +102,8 @@ internal sealed class Connection : IDisposable
     /// <summary>Runs SQL statements that return no rows.</summary>
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));
 
+    public void LimitCache(long bytes) => Execute($"PRAGMA cache_size=-{bytes / 1024}");
+
     /// <summary>Moves the log into the database.</summary>
     /// <returns>True if the database now has all commits.</returns>
     /// <exception cref="StoreException">It failed, or a reader blocks it.</exception>
@@ -132,7 +134,18 @@ internal sealed class Connection : IDisposable
     }
 
     /// <summary>Copies all tables into an empty file.</summary>
-    public void Copy(string path) => Prepare("VACUUM INTO ?1").Bind(1, path).Run();
+    public void Copy(string path)
+    {
+        CheckedFiles.IsThreadCopying = true;
+        try
+        {
+            Prepare("VACUUM INTO ?1").Bind(1, path).Run();
+        }
+        finally
+        {
+            CheckedFiles.IsThreadCopying = false;
+        }
+    }
 
     /// <summary>Opens a copy of a store, which no other program uses.</summary>
     public static Connection OpenCopy(string path) => new(Open(path, raw.SQLITE_OPEN_READWRITE, layer: null));
@@ -225,7 +238,8 @@ internal sealed class Connection : IDisposable
     /// <summary>Applies the settings of a connection, and checks that SQLite uses them.</summary>
     private void Set(long cacheBytes)
     {
-        Execute($"PRAGMA cache_size=-{cacheBytes / 1024}; PRAGMA cache_spill=OFF; PRAGMA mmap_size=0");
+        LimitCache(cacheBytes);
+        Execute("PRAGMA cache_spill=OFF; PRAGMA mmap_size=0");
         Set("journal_mode", "wal");
         Set("synchronous", "2"); // FULL: each commit is synced.
         Set("wal_autocheckpoint", "0");

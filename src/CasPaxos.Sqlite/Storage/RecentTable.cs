@@ -43,7 +43,7 @@ internal sealed class RecentTable(Connection connection)
     private readonly Statement _remove = connection.Prepare("DELETE FROM recent WHERE id <= ?1");
     private readonly ArrayBufferWriter<byte> _entry = new();
 
-    private Statement One => field ??= connection.Prepare("SELECT rows FROM recent WHERE id = ?1");
+    private Statement Some => field ??= connection.Prepare("SELECT rows FROM recent WHERE id > ?1 AND id <= ?2");
 
     /// <summary>Adds an entry.</summary>
     /// <param name="id">Greater than those of all earlier entries.</param>
@@ -122,16 +122,19 @@ internal sealed class RecentTable(Connection connection)
         return (rows, last);
     }
 
-    /// <summary>Reads all pages of an entry, and returns its size.</summary>
-    public int Touch(long id)
+    /// <summary>Reads all pages of some entries.</summary>
+    public void Touch(long after, long through)
     {
         try
         {
-            return One.Bind(1, id).Step() ? One.Bytes(0).Length : 0;
+            for (Some.Bind(1, after).Bind(2, through); Some.Step();)
+            {
+                _ = Some.Bytes(0);
+            }
         }
         finally
         {
-            One.Reset();
+            Some.Reset();
         }
     }
 

@@ -37,11 +37,11 @@ internal sealed class Store : IDisposable
         Path = path;
         _lock = held;
         var head = StoreFiles.Check(path, held);
-        _files = new CheckedFiles(held, options.Files);
+        _files = new CheckedFiles(held, options.Files) { Cache = CacheSwitch.NewShared(options.CacheBytes) };
         Health = new StoreHealth(path, _files);
         Prefetcher = new Prefetcher(
             () => new(Connection.Open(path, _files, PrefetchCacheBytes)),
-            () => options.IsCold ?? _files.Latency.IsCold,
+            () => options.IsCold ?? (_files.Latency.IsCold || Spooler is { IsInUse: true }), // Its reads are cached.
             patience: options.AnswerTimeout / 2);
         _log = new StoreLog(path, _files, held, options, OpenSession, Prefetcher);
         Connection? connection = null;
@@ -60,11 +60,11 @@ internal sealed class Store : IDisposable
             StoreFormat.Migrate(connection);
             var transaction = new StoreTransaction(new StoreSession(connection), identity, options);
             (Recent, Journal, Installs) = (transaction.Recent, transaction.Journal, transaction.Installs);
-            _written = transaction.Registers;
+            (_written, Committed) = (transaction.Registers, transaction.Committed);
             _readers = new StoreReaders(OpenSession, ReadersMax, options.WaitingMax);
             _scanners = new StoreReaders(OpenSession, most: 1, options.WaitingMax);
-            _writer = new StoreWriter(
-                transaction, _files, _log, new JobQueue(options.WaitingMax, options.Memory), Health, Prefetcher);
+            var jobs = new JobQueue(options.WaitingMax, options.Memory);
+            _writer = new StoreWriter(transaction, _files, _log, jobs, Health, Prefetcher, options.CacheBytes);
             Heard = new HeardMarks(_writer);
         }
         catch (StoreException failure)
@@ -124,6 +124,8 @@ internal sealed class Store : IDisposable
     /// <summary>Writes the marks of other slots.</summary>
     public HeardMarks Heard { get; }
 
+    public CommittedRows Committed { get; }
+
     public Prefetcher Prefetcher { get; }
 
     public StoreScanner Scanner { get; }
@@ -152,7 +154,7 @@ internal sealed class Store : IDisposable
     public long FreeBytes => StorePlace.FreeBytes(System.IO.Path.GetDirectoryName(Path)!);
 
     /// <summary>True if the reserve exists, which allows the store to empty the log when the disk is full.</summary>
-    public bool HasReserve => _log.HasReserve;
+    public bool HasReserve => _log.Reserve.IsKept;
 
     /// <summary>Opens an existing store.</summary>
     /// <exception cref="StoreException">The store cannot be used. The message says why, and what to do.</exception>
@@ -239,7 +241,13 @@ internal sealed class Store : IDisposable
     public Task<T> ReadAsync<T>(Func<StoreSession, T> read) => ReadAsync(_readers, read);
 
     /// <summary>Does the same on the connection for scans, for a read that may take long.</summary>
-    public Task<T> ScanAsync<T>(Func<StoreSession, T> read) => ReadAsync(_scanners, read);
+    public Task<T> ScanAsync<T>(Func<StoreSession, T> read) => ReadAsync(_scanners, session =>
+    {
+        var waited = ReadLatency.WaitOfThread;
+        var result = read(session);
+        Prefetcher.Debt.Add(ReadLatency.WaitOfThread - waited);
+        return result;
+    });
 
     /// <summary>Reads a page of rows. Only one scan runs at a time, so scans never delay other reads.</summary>
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>

@@ -31,6 +31,7 @@ internal static class StoreCheck
         StoreTelemetry.Measured(store.LogBytes, free);
         return new(file.Exists ? file.Length : 0, store.LogBytes, free, store.LastSync, store.Opening, mark)
         {
+            ReadWait = store.Prefetcher.Waits.Mean,
             Warning = store.Health.RecentFailure is { } failure
                 ? $"Its store has just failed at a request: {failure}. Check its disk."
                 : free < wanted

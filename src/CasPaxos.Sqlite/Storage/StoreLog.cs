@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Sqlite.Reading;
 
@@ -8,8 +7,7 @@ namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
 /// Keeps the write-ahead log short. A background task moves most of it into the database while the writer continues.
-/// The writer waits only when the log has reached its maximum size. A reserve file takes up disk space. If the disk is
-/// full, the file is deleted, so that the log can be emptied.
+/// The writer waits only when the log has reached its maximum size.
 /// </summary>
 /// <remarks>
 /// The last commit before a log ends raises the stamp, a number in the database. When the database has all of the log,
@@ -39,7 +37,6 @@ internal sealed class StoreLog(
     private static readonly TimeSpan ThrottleMax = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _moving = new();
-    private readonly string _reserve = $"{path}.reserve";
     private StoreSession? _session;
     private int _underWay;
     private volatile bool _isBehindByLittle;
@@ -48,8 +45,7 @@ internal sealed class StoreLog(
     private bool _isStampNoted;
     private bool _disposed;
 
-    /// <summary>True if the reserve file exists, or if the options ask for none.</summary>
-    public bool HasReserve { get; private set; } = options.ReserveBytes == 0;
+    public DiskReserve Reserve { get; } = new($"{path}.reserve", options.ReserveBytes);
 
     /// <summary>
     /// Empties the log of an earlier process. It may have data that was written but not synced, which this writes and
@@ -135,10 +131,9 @@ internal sealed class StoreLog(
             {
                 prefetcher.WhilePaused(() => connection.Checkpoint(kind));
             }
-            catch (StoreException failure) when (failure.IsFull && File.Exists(_reserve))
+            catch (StoreException failure) when (failure.IsFull && Reserve.CanRelease)
             {
-                HasReserve = false;
-                DeleteReserve(failure);
+                Reserve.Release(failure);
                 prefetcher.WhilePaused(() => connection.Checkpoint(Checkpoint.Truncate));
             }
             catch (StoreException failure) when (failure.IsBusy)
@@ -151,35 +146,6 @@ internal sealed class StoreLog(
         }
 
         NoteStamp();
-    }
-
-    /// <summary>Makes the reserve file if it does not exist.</summary>
-    /// <exception cref="StoreException">The disk has no space for it.</exception>
-    public void KeepReserve()
-    {
-        if (HasReserve)
-        {
-            return;
-        }
-
-        try
-        {
-            var file = new FileInfo(_reserve);
-            if (!file.Exists || file.Length != options.ReserveBytes)
-            {
-                file.Delete();
-                PrivateFile.Create(_reserve, options.ReserveBytes);
-            }
-
-            HasReserve = true;
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new StoreException(
-                $"the disk has no space for the reserve of {options.ReserveBytes} bytes ({failure.Message}). " +
-                "The store accepts writes again when there is space.",
-                failure);
-        }
     }
 
     /// <inheritdoc/>
@@ -201,23 +167,6 @@ internal sealed class StoreLog(
         if (files.FailedSync is { } failure)
         {
             throw new StoreException($"{failure}.");
-        }
-    }
-
-    /// <summary>On Windows, this fails while another program, such as a virus scanner, has the file open.</summary>
-    private void DeleteReserve(StoreException full)
-    {
-        try
-        {
-            File.Delete(_reserve);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new StoreException(
-                $"the disk is full, and the reserve cannot be deleted ({failure.Message}). Free some space.", failure)
-            {
-                Code = full.Code,
-            };
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using CasPaxos.Acceptors;
+using CasPaxos.Registers.Background;
 using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;
@@ -26,7 +27,8 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(3);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
+
+    private readonly UsersFirst _users = new(new BackgroundBudget(TimeProvider.System)) { AlwaysRests = true };
 
 #pragma warning disable CA2213 // It has no timer, and the loop still uses it.
     private readonly CancellationTokenSource _end = new();
@@ -177,9 +179,6 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         }
     }
 
-    private async Task<T> StepAsync<T>(Func<StoreTransaction, T> step)
-    {
-        await Task.Delay(Pause, _end.Token);
-        return await store.WriteAsync(step);
-    }
+    private Task<T> StepAsync<T>(Func<StoreTransaction, T> step) =>
+        _users.RunAsync(() => store.WriteAsync(step), _end.Token);
 }

@@ -13,6 +13,9 @@ internal static class StoreTelemetry
     private static readonly Histogram<double> Miss = Telemetry.CreateDuration(
         "caspaxos.store.read.duration", "One read of a page that took over 0.2 ms, and so was probably not cached.");
 
+    private static readonly Histogram<double> Wait = Telemetry.CreateDuration(
+        "caspaxos.store.wait.duration", "The wait of a batch for uncached rows, with its time in the queue.");
+
     private static readonly Histogram<int> Group =
         Meter.CreateHistogram<int>("caspaxos.store.commit.batches", null, "Batches that shared one commit.");
 
@@ -42,6 +45,8 @@ internal static class StoreTelemetry
     public static void Synced(TimeSpan took) => Sync.Record(took.TotalSeconds);
 
     public static void Missed(TimeSpan took) => Miss.Record(took.TotalSeconds);
+
+    public static void Waited(TimeSpan took) => Wait.Record(took.TotalSeconds);
 
     public static void Committed(int batches) => Group.Record(batches);
 

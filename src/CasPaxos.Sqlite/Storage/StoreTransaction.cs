@@ -32,22 +32,16 @@ internal sealed class StoreTransaction : IDisposable
     private readonly RecentTable _recent;
     private readonly FloorsTable _floors;
     private readonly PromiseMemory _promises;
-    private readonly int _generationBytes;
     private readonly Dictionary<RegisterKey, AcceptorRow?> _changes = [];
     private readonly List<(RegisterKey Key, AcceptorRow Row)> _direct = [];
-    private readonly HashSet<RegisterKey> _bulk = []; // Come in the order of their keys, and so share pages.
+    private readonly HashSet<RegisterKey> _atOnce = []; // Gain nothing from a wait among the recent rows.
+    private readonly LatestKeys _written = new(8192);
     private readonly List<FileSnapshot> _snapshots = [];
     private StoredIdentity _identity;
     private AcceptorState _state;
     private bool _raisesFloors;
     private bool _isWriting;
     private long _entry; // The id of the last entry of recent rows.
-    private long _oldEntry; // The id of the last entry of the old generation.
-    private long _removedEntry; // The entries up to this id are gone.
-    private long _removingEntry; // The same, with this transaction.
-    private long _bytes; // The size of the entries of the young generation.
-    private KeyValuePair<RegisterKey, AcceptorRow?>[] _old = []; // The rows of the old generation, to be moved.
-    private int _moved; // How many of them are in the table.
 
     /// <summary>Takes over a session, and reads the recent rows that an earlier process has left.</summary>
     /// <param name="session">The connection of the writer.</param>
@@ -56,7 +50,7 @@ internal sealed class StoreTransaction : IDisposable
     /// <exception cref="StoreException">The rows or the floors are damaged.</exception>
     public StoreTransaction(StoreSession session, StoredIdentity identity, SqliteAcceptorOptions options)
     {
-        (_session, _generationBytes, _identity) = (session, options.GenerationBytes, identity);
+        (_session, _identity) = (session, identity);
         (_recent, _floors) = (session.Recent, new FloorsTable(session.Connection));
         var (floors, ceiling) = _floors.Read();
         _state = new StoreState(identity.Incarnation, identity.Configuration, floors).Of(row: null);
@@ -66,7 +60,8 @@ internal sealed class StoreTransaction : IDisposable
         Journal = new StoreJournal(session.Journal.ReadEnd(), options.JournalBytesMin);
         (var rows, _entry) = _recent.ReadAll(Journal.Add);
         Recent.Add(rows, _identity, _state, ceiling);
-        BeginGeneration();
+        Mover = new RecentMover(session, Recent, options.GenerationBytes);
+        Mover.Commit(_entry, isHurried: true);
 
         // The ids are the positions of the journal. With the clock, even a store that was put back repeats none.
         _entry = Math.Max(Journal.LastCommit, Ballot.CounterAt(TimeProvider.System.GetUtcNow()));
@@ -74,6 +69,8 @@ internal sealed class StoreTransaction : IDisposable
 
     /// <summary>Names the changed keys. It changes with each commit.</summary>
     public StoreJournal Journal { get; }
+
+    public CommittedRows Committed { get; } = new();
 
     public JournalTable JournalTable => _session.Journal;
 
@@ -91,14 +88,10 @@ internal sealed class StoreTransaction : IDisposable
 
     public RegisterTable Registers => _session.Registers;
 
-    /// <summary>The rows of the old generation that are not in the table yet, in the order of their moves.</summary>
-    public ArraySegment<KeyValuePair<RegisterKey, AcceptorRow?>> Unmoved => new(_old, _moved, _old.Length - _moved);
+    public RecentMover Mover { get; }
 
-    /// <summary>True from shortly before the first of these moves.</summary>
-    public bool MovesSoon => _bytes >= _generationBytes * 0.4 || _moved > 0;
-
-    /// <summary>The ids of the entries that the last of these moves removes.</summary>
-    public (long After, long Through) OldEntries => (_removedEntry, _oldEntry);
+    /// <summary>True if a row's page will probably have left the cache before a move.</summary>
+    public bool IsCold { get; set; }
 
     public Connection Connection => _session.Connection;
 
@@ -152,7 +145,9 @@ internal sealed class StoreTransaction : IDisposable
         var (reply, persist) = _promises.Decide(key, _state.For(key, row), request, now);
         if (persist is { } next)
         {
-            Change(key, row, next.Row, isBulk: next.Accepted == FirstLoad.LowestBallot);
+            // Restored rows share pages. A cold row that rarely changes would have to be read again for its move.
+            var isRare = IsCold && _written.Add(key) && Recent.FindGenerations(key) is (false, false);
+            Change(key, row, next.Row, atOnce: isRare || next.Accepted == FirstLoad.LowestBallot);
             Write(new Floors(next.Floor, next.VersionFloor));
         }
 
@@ -168,7 +163,7 @@ internal sealed class StoreTransaction : IDisposable
             return false;
         }
 
-        Change(copy.Key, row, installed, isBulk: row is null);
+        Change(copy.Key, row, installed, atOnce: row is null || IsCold);
         return true;
     }
 
@@ -196,8 +191,16 @@ internal sealed class StoreTransaction : IDisposable
     /// <summary>Makes all changes durable, and shows them to the readers.</summary>
     public void Commit()
     {
-        var (moved, bytes) = HasChanges ? WriteChanges() : (HurriedRows > 0 ? Move(HurriedRows) : _moved, 0);
         var isHurried = HurriedRows > 0;
+        if (HasChanges)
+        {
+            WriteChanges();
+        }
+        else if (isHurried)
+        {
+            Mover.Move(HurriedRows, isHurried);
+        }
+
         if (_isWriting)
         {
             CommitSession();
@@ -209,16 +212,17 @@ internal sealed class StoreTransaction : IDisposable
                 Journal.Add(_entry, ListChanges());
                 StoreTelemetry.Written(_changes.Count + _direct.Count);
             }
+
+            if (IsCold)
+            {
+                _direct.ForEach(one => Committed.Add(_state.Epoch, one.Key, one.Row.Accepted));
+            }
         }
 
         _promises.Commit();
         Mark.Commit();
         End();
-        (_moved, _bytes) = (moved, _bytes + bytes);
-        if ((isHurried || _bytes >= _generationBytes) && _moved == _old.Length)
-        {
-            BeginGeneration();
-        }
+        Mover.Commit(_entry, isHurried);
     }
 
     /// <summary>Undoes all changes of the transaction.</summary>
@@ -227,7 +231,7 @@ internal sealed class StoreTransaction : IDisposable
         (_identity, _state) = (Recent.Identity, Recent.State);
         _promises.RollBack();
         Journal.RollBack();
-        _removingEntry = _removedEntry;
+        Mover.RollBack();
         Mark.RollBack();
         End();
     }
@@ -238,9 +242,9 @@ internal sealed class StoreTransaction : IDisposable
         for (var generation = 0; generation < 2; generation++)
         {
             _session.Begin();
-            _moved = Move(int.MaxValue);
+            Mover.Move(int.MaxValue, isHurried: true);
             CommitSession();
-            BeginGeneration();
+            Mover.Commit(_entry, isHurried: true);
         }
     }
 
@@ -261,7 +265,7 @@ internal sealed class StoreTransaction : IDisposable
         return _session.Registers.Read(key, valueOnlyOf);
     }
 
-    private void Change(RegisterKey key, AcceptorRow? before, AcceptorRow? after, bool isBulk)
+    private void Change(RegisterKey key, AcceptorRow? before, AcceptorRow? after, bool atOnce)
     {
         for (var i = _snapshots.Count - 1; i >= 0 && Hold.MustSave(before, after); i--)
         {
@@ -271,7 +275,7 @@ internal sealed class StoreTransaction : IDisposable
             }
         }
 
-        _ = isBulk && _bulk.Add(key);
+        _ = atOnce && _atOnce.Add(key);
         _changes[key] = after is null || IsDirect(key, after) ? after : Copy(after);
         if (after is null)
         {
@@ -279,7 +283,8 @@ internal sealed class StoreTransaction : IDisposable
         }
     }
 
-    private bool IsDirect(RegisterKey key, AcceptorRow row) => row.Value.Length >= DirectBytes || _bulk.Contains(key);
+    private bool IsDirect(RegisterKey key, AcceptorRow row) =>
+        row.Value.Length >= DirectBytes || _atOnce.Contains(key);
 
     private IEnumerable<CopiedRow> ListChanges() => _changes
         .Where(static change => !ReferenceEquals(change.Value, RecentRows.InTable))
@@ -288,23 +293,21 @@ internal sealed class StoreTransaction : IDisposable
 
     private void CommitSession()
     {
-        Journal.Store(_session.Journal, leaving: _removingEntry);
+        Journal.Store(_session.Journal, leaving: Mover.OldEntries.After);
         _session.Commit();
         Journal.Commit();
-        _removedEntry = _removingEntry;
     }
 
     private void End()
     {
         _changes.Clear();
         _direct.Clear();
-        _bulk.Clear();
+        _atOnce.Clear();
         (_isWriting, _raisesFloors, HurriedRows) = (false, false, 0);
         _session.RollBack();
     }
 
-    /// <returns>The result of <see cref="Move"/>, and the bytes that count for the young generation.</returns>
-    private (int Moved, int Bytes) WriteChanges()
+    private void WriteChanges()
     {
         BeginWriting();
         Mark.Change();
@@ -315,29 +318,28 @@ internal sealed class StoreTransaction : IDisposable
 
         TakeDirectRows();
         var hasRows = _changes.Count + _direct.Count > 0;
-        var (moved, bytes) = (_moved, hasRows ? _recent.Add(++_entry, _changes, _direct, Recent) : 0);
+        var bytes = hasRows ? _recent.Add(++_entry, _changes, _direct, Recent) : 0;
         bytes += _direct.Sum(static large => large.Row.Value.Length / DirectShare);
 
-        // Rows that change again need not move. So the move begins when the young generation is half full. With twice
-        // as many rows as were written, it ends when that generation is full.
-        if (_bytes + bytes >= _generationBytes / 2 || HurriedRows > 0)
+        // With twice as many rows as were written, the move ends when the young generation is full.
+        Mover.Grow(bytes);
+        if (Mover.IsMoving || HurriedRows > 0)
         {
-            moved = Move(HurriedRows + Math.Max(2 * (_changes.Count + _direct.Count), bytes / BytesPerMove));
+            var rows = Math.Max(2 * (_changes.Count + _direct.Count), bytes / BytesPerMove);
+            Mover.Move(HurriedRows + rows, isHurried: HurriedRows > 0);
         }
 
         foreach (var (key, row) in _direct)
         {
             _session.Registers.Write(key, row); // After the move, which may write an older row of the key.
         }
-
-        return (moved, bytes);
     }
 
     /// <summary>Separates the rows that go into their table at once.</summary>
     /// <remarks>
     /// Readers see the table a moment before <see cref="Recent"/> learns of the commit. No reader may show the new row
     /// while a later one could still get an older row or epoch from there. So the row must have no recent version, or
-    /// one in the old generation, which all current readers have found.
+    /// one in the old generation, which all current readers have found. A bare promise needs the newest floors.
     /// </remarks>
     private void TakeDirectRows()
     {
@@ -352,7 +354,7 @@ internal sealed class StoreTransaction : IDisposable
         _direct.RemoveAll(large =>
         {
             var (isYoung, isOld) = Recent.FindGenerations(large.Key);
-            var isLogged = (isYoung && !isOld) || _state.Epoch != Recent.State.Epoch;
+            var isLogged = (isYoung && !isOld) || _state.Epoch != Recent.State.Epoch || large.Row.Accepted.IsZero;
             _changes.Remove(large.Key);
             if (isLogged || isOld)
             {
@@ -361,35 +363,5 @@ internal sealed class StoreTransaction : IDisposable
 
             return isLogged;
         });
-    }
-
-    private void BeginGeneration()
-    {
-        _old = Recent.BeginGeneration();
-        (_moved, _oldEntry, _bytes) = (0, _entry, 0);
-    }
-
-    /// <summary>Writes rows of the old generation into the table. Removes its entries after the last row.</summary>
-    /// <returns>How many rows of the generation are in the table after the commit.</returns>
-    private int Move(int most)
-    {
-        var moved = _moved;
-        for (; moved < _old.Length && most > 0; moved++)
-        {
-            var (key, row) = _old[moved];
-            if (Recent.FindGenerations(key) is (var isYoung, IsOld: true) && (!isYoung || Recent.MovesAll))
-            {
-                _session.Registers.Write(key, row);
-                most--;
-            }
-        }
-
-        // A generation of only large rows has entries, but nothing to move.
-        if (moved == _old.Length && _oldEntry > _removedEntry)
-        {
-            _recent.RemoveThrough(_removingEntry = _oldEntry);
-        }
-
-        return moved;
     }
 }

@@ -16,6 +16,7 @@ internal sealed class StoreWriter : IDisposable
     private readonly StoreHealth _health;
     private readonly JobQueue _jobs;
     private readonly WriterPrefetch _prefetch;
+    private readonly CacheSwitch _cache;
     private readonly Thread _thread;
 
     /// <summary>Starts the thread.</summary>
@@ -25,6 +26,7 @@ internal sealed class StoreWriter : IDisposable
     /// <param name="jobs">An empty queue.</param>
     /// <param name="health">Whether the store may be used.</param>
     /// <param name="prefetcher">Fetches the rows of jobs from a slow disk.</param>
+    /// <param name="cacheBytes">The memory for pages.</param>
     /// <exception cref="StoreException">There is no thread for it.</exception>
     public StoreWriter(
         StoreTransaction transaction,
@@ -32,10 +34,12 @@ internal sealed class StoreWriter : IDisposable
         StoreLog log,
         JobQueue jobs,
         StoreHealth health,
-        Prefetcher prefetcher)
+        Prefetcher prefetcher,
+        long cacheBytes)
     {
         (_transaction, _files, _log, _health, _jobs) = (transaction, files, log, health, jobs);
         _prefetch = new WriterPrefetch(prefetcher, transaction.Recent, jobs);
+        _cache = new CacheSwitch(files, transaction.Connection, cacheBytes);
         _thread = StoreThread.Start("CasPaxos store", Run);
     }
 
@@ -113,7 +117,8 @@ internal sealed class StoreWriter : IDisposable
         try
         {
             _health.Check();
-            _log.KeepReserve();
+            _cache.Update(_prefetch.IsNeeded);
+            _log.Reserve.Keep();
             _log.MakeRoom(_transaction.Connection);
             syncs = _files.CommitSyncs;
             var waiting = 0;

@@ -29,6 +29,10 @@ public sealed class StoreWatchTests
         Assert.Contains("took 250 ms", Find(Well with { LastSync = TimeSpan.FromMilliseconds(250) }));
 
     [Fact]
+    public void An_overloaded_disk_is_named() =>
+        Assert.Contains("Reads wait 250 ms", Find(Well with { ReadWait = TimeSpan.FromMilliseconds(250) }));
+
+    [Fact]
     public async Task A_store_that_does_not_serve_makes_its_node_unready_but_is_no_matter_of_the_quorum()
     {
         await using var watch = Watch(new SlotStatus("it is damaged", null, null, null, null));

@@ -1,15 +1,18 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
-/// <summary>Each team sweeps its own tombstones.</summary>
+/// <summary>Each team sweeps its own tombstones and expired states.</summary>
 [Trait("Category", "Slow")]
 public sealed class TeamErasingTests
 {
@@ -39,6 +42,31 @@ public sealed class TeamErasingTests
 
         Task WaitForTombstonesAsync(int silo, long count) => Eventually.ReachedAsync(
             () => Task.FromResult(clients[silo].Sweeper.Backlog.Tombstones), found => found == count);
+    }
+
+    [Fact]
+    public async Task Each_team_lets_its_own_states_expire()
+    {
+        await using var cluster = new InProcessCluster(nodes: 6);
+        cluster.InitializeAsync = () => MakeTwoTeamsAsync(cluster);
+        cluster.Configure = static silo => silo.AddCasPaxosGrainStorageAsDefault(
+            static (CasPaxosGrainStorageOptions options) => options.ExpireAfter = TimeSpan.FromSeconds(15));
+        await cluster.StartAsync(0, 1, 2, 3, 4, 5);
+        var client = cluster[1].GetRequiredService<RegisterHost>().Registers.Client;
+        var (storage, grains) =
+            (cluster[1].GetRequiredService<IGrainStorage>(), cluster[1].GetRequiredService<IGrainFactory>());
+        var notes = cluster[1].GetRequiredService<IGrainStateLister>();
+
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(number => storage.WriteStateAsync(
+            "note", grains.GetGrain<INoteGrain>($"{number}").GetGrainId(), new GrainState<Note>(new()))));
+        var written = DateTimeOffset.UtcNow;
+
+        await Eventually.HoldsAsync(
+            async () => !await notes.ListIdsAsync(new GrainStateQuery(typeof(INoteGrain), "note")).AnyAsync());
+        var record = Assert.Single((await ExpiryRecords.ReadAsync(client, default)).Storages);
+        Assert.Equal([0, 1], record.Swept.Select(static one => one.Team!.Number).Distinct().Order());
+        Assert.Equal([0, 3], Enumerable.Range(0, 6).Where(silo => JobRunner.Of(cluster[silo]).Describe()
+            .Any(job => job.Name.StartsWith("expiry sweep", StringComparison.Ordinal) && job.LastSuccess > written)));
     }
 
     private static async Task<Configuration> MakeTwoTeamsAsync(InProcessCluster cluster)

@@ -8,7 +8,7 @@ using CasPaxos.Sqlite.Storage;
 namespace CasPaxos.Sqlite.Tests;
 
 /// <summary>
-/// One seed of the store's writer, on a real file and one thread. Restored, copied and large rows go straight into the
+/// One seed of the store's writer, on a real file and one thread. Restored, copied, cold and large rows go into the
 /// table, while other changes of the same keys wait among the recent rows. Transactions fail, and the writer loses its
 /// memory. The store must always have the last committed row of each key, and its journal must name each change.
 /// </summary>
@@ -65,6 +65,7 @@ internal sealed class DirectRowRun : IDisposable
     private string? Step(int number)
     {
         var position = _store.Journal.LastCommit;
+        (_store.IsCold, _store.Mover.KeepsEntries) = (_random.Next(3) == 0, _random.Next(2) == 0);
         for (var changes = _random.Next(1, 6); changes > 0; changes--)
         {
             Change(_keys[_random.Next(_keys.Length)], isRestoring: number < 5);
@@ -73,6 +74,12 @@ internal sealed class DirectRowRun : IDisposable
         if (_random.Next(10) == 0)
         {
             _store.RollBack();
+            if (_pending.Values.Any(row => row.Accepted != FirstLoad.LowestBallot
+                && _store.Committed.Contains(epoch: 1, row.Key, row.Accepted)))
+            {
+                return $"a row of transaction {number} counts as committed";
+            }
+
             _pending.Clear();
         }
         else

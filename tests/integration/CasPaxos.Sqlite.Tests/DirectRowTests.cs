@@ -6,6 +6,7 @@ namespace CasPaxos.Sqlite.Tests;
 public sealed class DirectRowTests
 {
     private const string Writer = "StoreTransaction.cs";
+    private const string Mover = "RecentMover.cs";
 
     private static readonly Mutant[] All =
     [
@@ -28,7 +29,7 @@ public sealed class DirectRowTests
         new(
             "direct-row-moved-over",
             "The move of a later commit overwrites it with an older row.",
-            new Patch(Writer, "IsOld: true)", "IsOld: _)")),
+            new Patch(Mover, "IsOld: true)", "IsOld: _)")),
         new(
             "direct-row-leaves-no-key",
             "After a crash, nothing shows that the table has the newer row.",
@@ -41,6 +42,14 @@ public sealed class DirectRowTests
             "direct-row-keeps-buffer",
             "It must become a recent row after all, and keeps the bytes of its request.",
             new Patch(Writer, "Copy(large.Row)", "large.Row")),
+        new(
+            "row-counts-before-its-commit",
+            "Catching up skips a row whose transaction has failed.",
+            new Patch(Writer, "_ = atOnce &&", "Committed.Add(1, key, after?.Accepted ?? default); _ = atOnce &&")),
+        new(
+            "entries-leave-before-their-rows",
+            "A removal that was put off does not wait for the last move.",
+            new Patch(Mover, "if (_next.Moved == _old.Length && _oldEntry", "if (_oldEntry")),
     ];
 
     public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];

@@ -53,8 +53,7 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
 
     /// <summary>Returns the team that has a register. The clock must have been read, which opens the host.</summary>
     public static int TeamOf(IRegisterClient registers, RegisterKey key) =>
-        (registers.Find<HostedRegisters>()?.Client ?? registers.Find<RegisterClient>())
-            ?.Configuration.For(key).Holder.Team ?? 0;
+        HostedRegisters.ClientOf(registers)?.Configuration.For(key).Holder.Team ?? 0;
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -88,7 +87,9 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             var caretaker = parts.Registers.Find<HostedRegisters>()?.Caretaker;
             watch.AddJobs(
                 job => JobRunner.Of(services).Add(lifecycle, job),
-                JobPlace.Caretaker(() => IsSweeper(_expiry.Keeper.Silo, gate.IsOpen == true ? caretaker : null)));
+                JobPlace.Caretaker(() => SweepShare.Find(parts.Registers) is { } share
+                    ? share.Own.Count > 0
+                    : IsSweeper(_expiry.Keeper.Silo, gate.IsOpen == true ? caretaker : null)));
         }
     }
 

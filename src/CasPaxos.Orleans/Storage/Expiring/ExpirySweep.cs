@@ -7,8 +7,8 @@ using CasPaxos.Roots;
 namespace CasPaxos.Orleans.Storage.Expiring;
 
 /// <summary>
-/// Lists the states of a storage, and deletes those that are due (rules E3 and E5). One silo does it, but several at a
-/// time are harmless. Times are milliseconds.
+/// Lists the states of a storage, and deletes those that are due (rules E3 and E5). One silo does it for each team, but
+/// several at a time are harmless. Times are milliseconds.
 /// </summary>
 internal sealed class ExpirySweep(
     ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes, ExemptStates exempt)
@@ -24,35 +24,24 @@ internal sealed class ExpirySweep(
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
 
     /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
-    private List<Pass>? _passes;
-
-    /// <summary>When that sweep was due. If the record has another time, another silo has swept meanwhile.</summary>
-    private long _due;
+    private List<Pass> _passes = [];
 
     private BackgroundBudget Budget => registers.Find<HostedRegisters>()?.Client.Background ?? new(registers.Time);
 
     /// <summary>Sweeps if it is time.</summary>
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
-    public async Task<SweepCounts?> RunAsync(CancellationToken cancellationToken)
+    public Task<SweepCounts?> RunAsync(CancellationToken cancellationToken) =>
+        RunAsync(SweepShare.Find(registers) ?? SweepShare.Whole, cancellationToken);
+
+    /// <inheritdoc cref="RunAsync(CancellationToken)"/>
+    public async Task<SweepCounts?> RunAsync(SweepShare share, CancellationToken cancellationToken)
     {
-        if (keeper.Last is not { } last || last.Now < last.NextSweep || keeper.FindRest(last) is not null)
+        var passes = _passes = keeper.Last is { } last && keeper.FindRest(last) is null ? ListDue(last, share) : [];
+        if (passes.Count == 0)
         {
-            _passes = null;
             return null;
         }
 
-        if (_due != last.NextSweep)
-        {
-            (_passes, _due) = (null, last.NextSweep);
-        }
-
-        var waiting = last.Swept.Where(one => last.NextSweep > 0 && one.Next > last.Now).ToList();
-        var passes = _passes ??=
-        [
-            .. from scope in keeper.Settings.ListScopes()
-               where !waiting.Exists(one => one.Prefix == scope.Prefix)
-               select new Pass(scope, Budget),
-        ];
         foreach (var pass in passes)
         {
             if (!await FinishAsync(pass, cancellationToken))
@@ -61,9 +50,10 @@ internal sealed class ExpirySweep(
             }
         }
 
-        _passes = null;
+        _passes = [];
         var ended = await keeper.ChangeAsync(
-            record => record.Settings.IsSameAs(keeper.Settings) ? Enter(record, passes) : record, cancellationToken);
+            record => record.Settings.IsSameAs(keeper.Settings) ? Enter(record, passes, share) : record,
+            cancellationToken);
         return ended.Settings.IsSameAs(keeper.Settings) ? ended.LastSweep : null;
     }
 
@@ -75,11 +65,28 @@ internal sealed class ExpirySweep(
         return now + Math.Max(idle, Math.Min(ExpiryRules.RenewalAge(age), IntervalMax));
     }
 
-    private ExpiryRecord Enter(ExpiryRecord record, List<Pass> passes)
+    private static IEnumerable<SweptScope> ListSwept(ExpiryRecord record) => record.NextSweep > 0 ? record.Swept : [];
+
+    /// <summary>An interrupted pass goes on, unless another silo has swept its states meanwhile.</summary>
+    private List<Pass> ListDue(ExpiryRecord record, SweepShare share) =>
+    [
+        .. from team in share.Own
+           from scope in keeper.Settings.ListScopes()
+           let before = ListSwept(record).FirstOrDefault(one => (one.Prefix, one.Team) == (scope.Prefix, team))
+               ?? new(scope.Prefix, Next: 0, Expiring: 0, Failed: 0) { Team = team }
+           where before.Next <= record.Now
+           select _passes.Find(pass => pass.Before == before) ?? new Pass(scope, before, Budget),
+    ];
+
+    private ExpiryRecord Enter(ExpiryRecord record, List<Pass> passes, SweepShare share)
     {
         var swept = passes
-            .Select(pass => new SweptScope(pass.Scope.Prefix, FindNext(pass, record.Now), pass.Expiring, pass.Failed))
-            .UnionBy(record.NextSweep > 0 ? record.Swept : [], static one => one.Prefix).ToList();
+            .Select(pass =>
+                pass.Before with { Next = FindNext(pass, record.Now), Expiring = pass.Expiring, Failed = pass.Failed })
+            .UnionBy(
+                ListSwept(record).Where(one => share.All.Any(team => team?.Number == one.Team?.Number)),
+                static one => (one.Prefix, one.Team?.Number))
+            .ToList();
         return record with
         {
             Swept = swept,
@@ -97,8 +104,9 @@ internal sealed class ExpirySweep(
     {
         while (pass.Query is { } query)
         {
-            var page = await pass.Listing.RunAsync(
+            var page = await pass.Listing.ScanAsync(
                 () => registers.ListAsync(query, cancellationToken), cancellationToken);
+            var deleted = pass.Deleted;
             var record = await keeper.ReadAsync(cancellationToken);
             if (keeper.FindRest(record) is not null)
             {
@@ -106,6 +114,7 @@ internal sealed class ExpirySweep(
             }
 
             await SweepAsync(pass, page, record, cancellationToken);
+            pass.Listing.OnDeleted(pass.Deleted - deleted);
             pass.Query = page.Next is { } next ? query with { After = pass.Scope.Skip(next) } : null;
         }
 
@@ -172,17 +181,21 @@ internal sealed class ExpirySweep(
         }
     }
 
-    private sealed class Pass(SweepScope scope, BackgroundBudget budget)
+    private sealed class Pass(SweepScope scope, SweptScope before, BackgroundBudget budget)
     {
         public SweepScope Scope => scope;
 
-        /// <summary>The next page; null at the end. A silent team keeps only its own states.</summary>
+        /// <summary>What the record said when the pass began.</summary>
+        public SweptScope Before => before;
+
+        /// <summary>The next page; null at the end. The pass of one team waits while it is silent.</summary>
         public ListQuery? Query { get; set; } = new ListQuery(scope.Prefix)
         {
             WithValues = true,
             KeepsPacked = true,
             Limit = PageRows,
-            OnSilentTeam = static _ => { },
+            Team = before.Team?.Number,
+            OnSilentTeam = before.Team is null ? static _ => { } : null,
         };
 
         public long FirstDue { get; private set; } = long.MaxValue;

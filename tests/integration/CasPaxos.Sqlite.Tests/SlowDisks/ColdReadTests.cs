@@ -130,7 +130,8 @@ public sealed class ColdReadTests
     public async Task A_cold_store_keeps_its_recent_rows_over_a_stop()
     {
         await using var stores = await CreateAsync(rows: 20);
-        await stores.Acceptor.AcceptAsync(KeyOf(0), B(2), "new");
+        await stores.Acceptor.AcceptAsync(KeyOf(0), B(2), "in the table");
+        await stores.Acceptor.AcceptAsync(KeyOf(0), B(3), "new");
 
         await stores.ReopenAsync();
 

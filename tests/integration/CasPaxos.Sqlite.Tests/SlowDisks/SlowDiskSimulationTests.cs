@@ -2,10 +2,11 @@ using CasPaxos.Simulation;
 
 namespace CasPaxos.Sqlite.Tests.SlowDisks;
 
-/// <summary>Neither a spool nor a job that waits for its rows changes an answer (rules D1 and D3).</summary>
+/// <summary>Nothing that a store does for a slow disk changes an answer (rules D1 to D5).</summary>
 public sealed class SlowDiskSimulationTests
 {
     private const string Jobs = "jobs/JobQueue.cs";
+    private const string Cache = "disks/PageCache.cs";
 
     private static readonly Mutant[] All =
     [
@@ -33,6 +34,34 @@ public sealed class SlowDiskSimulationTests
             "spool-loses-promises",
             "A copy has the accepted ballot as its promise.",
             new Patch("spools/SpoolFile.cs", "Write(row.Promised,", "Write(row.Accepted,")),
+        new(
+            "cache-takes-overtaken-read",
+            "A page that was read before a write enters the cache after it.",
+            new Patch(Cache, "ChangesOf(offset)++;", "")),
+        new(
+            "cache-misses-write",
+            "A cached page stays as it was.",
+            new Patch(Cache, "page.CopyTo(old.Bytes);", "")),
+        new(
+            "cache-takes-cut-page",
+            "A page that was read before the file was cut enters the cache afterwards.",
+            new Patch(Cache, "changes++;", "")),
+        new(
+            "cache-keeps-evicted-name",
+            "An evicted page is still found, with the bytes of its successor.",
+            new Patch(Cache, "_pages.Remove(_frames[_hand].Offset);", "")),
+        new(
+            "log-ends-after-failed-sync",
+            "The writer ends the log, although the database may lack its pages.",
+            new Patch("disks/StoreLog.cs", "files.FailedSync is { } failure", "files.FailedSync is [] failure")),
+        new(
+            "sparse-page-misses-tombstone",
+            "A large row that becomes a tombstone gets no flag.",
+            new Patch("disks/RegisterTable.cs", "(id, flag) != known", "id != known?.Id")),
+        new(
+            "sparse-page-lacks-its-end",
+            "A sparse page leaves its last row out too.",
+            new Patch("disks/TableScan.cs", "isLast || !_request", "!_request")),
     ];
 
     public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
@@ -44,6 +73,18 @@ public sealed class SlowDiskSimulationTests
     [Fact]
     public void Jobs_pass_held_ones_only_without_a_common_key() =>
         Assert.All(SeedLoop.Require(QueueRun.Run, first: 0, count: 50), static run => Assert.True(run.Passed > 20));
+
+    [Fact]
+    public void A_cached_page_is_that_of_the_file() =>
+        Assert.All(SeedLoop.Require(CacheRun.Run, first: 0, count: 100), static run => Assert.True(run.Hits > 20));
+
+    [Fact]
+    public void Sparse_pages_name_all_tombstones() =>
+        Assert.All(SeedLoop.Require(SparseRun.Run, first: 0, count: 20), static run => Assert.True(run.Omitted > 10));
+
+    [Fact]
+    public void The_log_outlasts_a_failed_checkpoint() => Assert.All(
+        SeedLoop.Require(CheckpointRun.Run, first: 0, count: 5), static run => Assert.True(run.LogBytes > 0));
 
     [Fact]
     public void Every_patch_fits() => Assert.All(All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
@@ -58,7 +99,14 @@ public sealed class SlowDiskSimulationTests
     public void A_mutant_is_caught(string name)
     {
         var mutant = All.Single(one => one.Name == name);
-        var broken = MutantCompiler.Build(mutant, mutant.Patches[0].File == Jobs ? typeof(QueueRun) : typeof(SpoolRun));
+        var broken = MutantCompiler.Build(mutant, name.Split('-')[0] switch
+        {
+            "job" => typeof(QueueRun),
+            "cache" => typeof(CacheRun),
+            "log" => typeof(CheckpointRun),
+            "sparse" => typeof(SparseRun),
+            _ => typeof(SpoolRun),
+        });
 
         Assert.NotNull(SeedLoop.Hunt(broken, first: 0, count: 60).Violation);
     }

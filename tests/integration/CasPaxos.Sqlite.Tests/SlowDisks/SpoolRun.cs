@@ -46,7 +46,8 @@ internal sealed class SpoolRun(Store store, Random random)
 
     private async Task<(string?, int)> RunAsync()
     {
-        await ChangeAsync(2 * Keys);
+        // The row behind a large gap would stand for many in the spool's sample, and a huge one prevents the spool.
+        await ChangeAsync(2 * Keys, packs: false);
         using (var session = store.OpenSession())
         {
             session.Connection.Checkpoint(Checkpoint.Beside);
@@ -56,7 +57,7 @@ internal sealed class SpoolRun(Store store, Random random)
         var (violation, taken) = (default(string), default(SpooledRows));
         using (var spool = new Spool(store, memory: 1 << 20))
         {
-            var filled = spool.FillAsync(all, default);
+            var filled = spool.FillAsync(all, awaitTurn: static () => { });
             await ChangeAsync(20);
             violation = await filled ? null : "No spool was made.";
             for (var step = 0; step < 5 && violation is null; step++)
@@ -72,7 +73,7 @@ internal sealed class SpoolRun(Store store, Random random)
         return (violation ?? await CompareAsync(all, taken!), _served);
     }
 
-    private Task<bool> ChangeAsync(int count) => store.WriteAsync(transaction =>
+    private Task<bool> ChangeAsync(int count, bool packs = true) => store.WriteAsync(transaction =>
     {
         for (var i = 0; i < count; i++)
         {
@@ -83,7 +84,7 @@ internal sealed class SpoolRun(Store store, Random random)
         }
 
         var last = LargeTablePacker.FindLastId(transaction.Connection);
-        return LargeTablePacker.Step(transaction.Connection, random.NextInt64(last), last) > 0;
+        return packs && LargeTablePacker.Step(transaction.Connection, random.NextInt64(last), last) > 0;
     });
 
     /// <summary>Lets a key point to no row, so that it counts as lost.</summary>

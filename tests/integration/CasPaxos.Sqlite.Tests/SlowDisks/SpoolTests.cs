@@ -20,6 +20,7 @@ public sealed class SpoolTests
         const int Rows = 3000;
         using var files = new FaultyFiles();
         await using var stores = await CreateAsync(Rows, files);
+        await stores.ReopenAsync(usual => usual with { IsCold = true, Files = files, CacheBytes = 1 << 20 });
         var (store, reads) = (await stores.OpenedAsync(), 0);
         files.Fail = step =>
         {
@@ -29,12 +30,13 @@ public sealed class SpoolTests
         var (request, direct) = (All with { Limit = 500 }, new string('a', 9000));
 
         store.Spooler.NoteMisses(All, misses: Rows);
-        await Eventually.HoldsAsync(() => Task.FromResult(store.Spooler.IsReady));
+        await Eventually.HoldsAsync(async () =>
+            await stores.Acceptor.ScanAsync(request, default) is { Complete: false } && store.Spooler.IsReady);
         await stores.Acceptor.AcceptAsync(KeyOf(0), B(2), direct);
         reads = 0;
         var page = await stores.Acceptor.ScanAsync(request, default);
 
-        Assert.InRange(reads, 1, 500);
+        Assert.InRange(reads, 1, 200);
         Assert.Equal(Enumerable.Range(1, 499).Select(ValueOf).Prepend(direct), page.Rows.Values());
         Assert.Empty(Directory.GetFiles(stores.Folder, "*scratch*", SearchOption.AllDirectories));
         await PurgeTests.PurgeAsync(stores);
