@@ -81,26 +81,10 @@ internal static class BackupBench
     }
 
     /// <summary>Runs the command, and discards its file.</summary>
-    public static async Task BackUpAsync(IEnumerable<string> slots, params string[] options)
+    private static async Task BackUpAsync(IEnumerable<string> slots, params string[] options)
     {
         using var folder = new TemporaryFolder("caspaxos-backup-");
-        await using var command = new LoggedProcess(
-            folder.PathOf("log"),
-            [
-                "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"), "backup",
-                folder.PathOf("backup.jsonl"), "--one-moment", "--timeout", "60", "--allow-shared-server",
-                .. slots.SelectMany(static slot => (string[])["--direct", slot]), .. options,
-            ],
-            new Dictionary<string, string>
-            {
-                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
-                ["DOTNET_TieredCompilation"] = "1", // As users run it, also from a benchmark with full compilation.
-                ["DOTNET_ReadyToRun"] = "1",
-            });
-        command.Start();
-        if (await command.WaitForExitAsync(TimeSpan.FromHours(1)) != 0)
-        {
-            throw new InvalidOperationException($"The backup has failed: {command.ReadLog()}");
-        }
+        await CommandLine.RunAsync(
+            slots, ["backup", folder.PathOf("backup.jsonl"), "--one-moment", "--timeout", "60", .. options]);
     }
 }

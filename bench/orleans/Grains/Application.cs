@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.NetworkInformation;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Disks;
@@ -30,7 +31,6 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     private LoggedProcess? _redis;
     private IHost? _client;
     private string _server = "";
-    private string[] _nodes = [];
 
     /// <summary>True to give each node, or the one PostgreSQL server, a modelled disk.</summary>
     public bool HasCloudDisks { get; init; }
@@ -39,6 +39,10 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     public bool HasTransactions { get; init; }
 
     public List<CloudDisk> Disks { get; } = [];
+
+    public string[] Nodes { get; } = [NewNode(), NewNode(), NewNode()];
+
+    public PostgresServer? Postgres => _postgres;
 
     public GrainSystem System => system;
 
@@ -96,29 +100,16 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     public async Task StartAsync()
     {
         var (ports, gateways) = (NewPorts(), NewPorts());
-        var nodes = _nodes = [.. NewPorts().Select(port => $"http://127.0.0.1:{port}")];
         while (HasCloudDisks && Disks.Count < (HasNodes ? Silos : 1))
         {
             Disks.Add(await CloudDisk.CreateAsync());
         }
 
         _server = await StartServerAsync();
-        for (var i = 0; i < Silos; i++)
-        {
-            string[] place = HasNodes ? [_folder.PathOf($"node-{i}"), nodes[i], .. nodes] : [_server];
-            _silos.Add(new LoggedProcess(
-                _folder.PathOf($"silo-{i}.log"),
-                [
-                    "dotnet", "exec", typeof(Application).Assembly.Location, ApplicationSilo.Command, $"{system}",
-                    $"{ports[i]}", $"{gateways[i]}", $"{ports[0]}", $"{HasTransactions}", .. place,
-                ],
-                HasNodes && HasCloudDisks ? Disks[i].EnvironmentFor(place[0]) : null));
-            _silos[i].Start();
-        }
-
+        _silos.AddRange(ports.Select((port, i) => StartSilo(i, port, gateways[i], ports[0])));
         if (HasNodes)
         {
-            await TestNodes.InitializeAsync([.. nodes.Select(node => new Uri(node))]);
+            await TestNodes.InitializeAsync([.. Nodes.Select(node => new Uri(node))]);
         }
 
         await Task.WhenAll(_silos.Select(silo => WaitForAsync(silo, ApplicationSilo.Started)));
@@ -133,10 +124,21 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
         new ParallelOptions { MaxDegreeOfParallelism = 6 },
         async (keys, _) => await Grains.GetGrain<IPlainGrain>(keys[0]).FillAsync(keys, Workload.StoredBytes));
 
-    /// <summary>Makes a backup of the nodes or of the one PostgreSQL server, at full speed.</summary>
-    public Task BackUpAsync() => HasNodes
-        ? BackupBench.BackUpAsync(_nodes, "--rate", "10000000")
-        : _postgres!.DumpAsync(new NpgsqlConnectionStringBuilder(_server).Database!);
+    /// <summary>Kills silos, and starts empty nodes with new addresses on their disks.</summary>
+    public async Task LoseNodesAsync(params int[] lost)
+    {
+        foreach (var i in lost)
+        {
+            await _silos[i].DisposeAsync();
+            Directory.Delete(_folder.PathOf($"node-{i}"), recursive: true);
+            Nodes[i] = NewNode();
+        }
+
+        Array.ForEach(lost, i => _silos[i] = StartSilo(i, FreePorts.Next(), FreePorts.Next(), primary: 0));
+        await Task.WhenAll(lost.Select(i => Eventually.HoldsAsync(() => Task.FromResult(
+            IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+                .Any(listener => listener.Port == new Uri(Nodes[i]).Port)))));
+    }
 
     public void CopyLogs(DirectoryInfo folder)
     {
@@ -163,10 +165,26 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
 
     private static int[] NewPorts() => [.. Enumerable.Range(0, Silos).Select(_ => FreePorts.Next())];
 
+    private static string NewNode() => $"http://127.0.0.1:{FreePorts.Next()}";
+
     private static Task WaitForAsync(LoggedProcess process, string line) => Eventually.HoldsAsync(() =>
         process.Id is null
             ? throw new InvalidOperationException($"A process has ended before it was ready: {process.ReadLog()}")
             : Task.FromResult(process.ReadLog().Contains(line, StringComparison.Ordinal)));
+
+    private LoggedProcess StartSilo(int i, int port, int gateway, int primary)
+    {
+        string[] place = HasNodes ? [_folder.PathOf($"node-{i}"), Nodes[i], .. Nodes] : [_server];
+        var silo = new LoggedProcess(
+            _folder.PathOf($"silo-{i}.log"),
+            [
+                "dotnet", "exec", typeof(Application).Assembly.Location, ApplicationSilo.Command, $"{system}",
+                $"{port}", $"{gateway}", $"{primary}", $"{HasTransactions}", .. place,
+            ],
+            HasNodes && HasCloudDisks ? Disks[i].EnvironmentFor(place[0]) : null);
+        silo.Start();
+        return silo;
+    }
 
     /// <summary>Starts the server of the system, and returns its connection string; empty if there is none.</summary>
     private async Task<string> StartServerAsync()

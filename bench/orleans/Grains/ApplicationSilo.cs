@@ -91,11 +91,11 @@ internal static class ApplicationSilo
                     options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                     options.AllowSharedServer = options.AllowAnyFileSystem = true;
                 });
-                silo.AddCasPaxosGrainStorageAsDefault(options =>
+                silo.AddCasPaxosGrainStorageAsDefault(system switch
                 {
-                    options.GuardTransactions = system != GrainSystem.Unguarded;
-                    options.Serializer =
-                        system == GrainSystem.Binary ? StateSerializer.Binary : StateSerializer.Default;
+                    GrainSystem.Unguarded => static options => options.GuardTransactions = false,
+                    GrainSystem.Binary => static options => options.Serializer = StateSerializer.Binary,
+                    _ => (Action<CasPaxosGrainStorageOptions>)(static _ => { }),
                 });
                 silo.AddCasPaxosLogConsistencyProviderAsDefault();
                 break;

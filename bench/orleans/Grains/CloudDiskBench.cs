@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 
 namespace CasPaxos.Bench;
 
@@ -15,15 +14,22 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
 
     private int _failed;
 
+    private enum Part
+    {
+        Calls,
+        Stores,
+    }
+
     public static Command CreateCommand()
     {
         var stored = NumberOption.Create("--stored", "Grains with a state of 1 KiB.", standard: 100_000, least: 1000);
         var seconds = NumberOption.Create("--seconds", $"Length of each of the {Turns} turns.", standard: 8);
         var slowness = NumberOption.Create(
             "--slowness", "Makes all disks so many times slower, if the cores would limit the run.", standard: 1);
+        var only = new Option<Part?>("--only") { Description = "Measures only calls, or only work on whole stores." };
         var command = new Command("cloud-disk", "Compares nodes with ADO.NET on a model of a network disk. Needs gcc.")
         {
-            stored, seconds, slowness,
+            stored, seconds, slowness, only,
         };
         command.SetAction(async parsed =>
         {
@@ -36,7 +42,7 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
             await using var adoNet = new Application(GrainSystem.AdoNet) { HasCloudDisks = true };
             var turn = TimeSpan.FromSeconds(parsed.GetValue(seconds));
             return await new CloudDiskBench([nodes, adoNet], parsed.GetValue(stored), turn, parsed.GetValue(slowness))
-                .RunAsync();
+                .RunAsync(parsed.GetValue(only));
         });
         return command;
     }
@@ -49,23 +55,43 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         application.Disks.Average(static disk => disk.Work.Operations),
         application.Disks.Average(static disk => disk.Work.Bytes));
 
+    /// <summary>PostgreSQL's tools do not care which grains the rows belong to, and this is much faster.</summary>
+    private static async Task FillByCopiesAsync(Application application, int[] numbers)
+    {
+        const int Copies = 100;
+        await application.FillAsync(numbers.Take(numbers.Length / Copies));
+        await application.Postgres!.ExecuteAsync(
+            "CREATE TABLE model AS TABLE orleansstorage", WholeStoreBench.Database);
+        for (var copy = 1; copy < Copies; copy++)
+        {
+            await application.Postgres.ExecuteAsync(
+                "CREATE TEMP TABLE twin AS TABLE model; UPDATE twin SET grainidhash = random() * 2e9; " +
+                "INSERT INTO orleansstorage TABLE twin",
+                WholeStoreBench.Database);
+        }
+
+        await application.Postgres.ExecuteAsync("DROP TABLE model", WholeStoreBench.Database);
+    }
+
     private static double Median(IEnumerable<double> figures) => figures.Order().ElementAt(Turns / 2);
 
-    private async Task<int> RunAsync()
+    private async Task<int> RunAsync(Part? only)
     {
         int[] numbers = [.. Enumerable.Range(0, stored)];
         Random.Shared.Shuffle(numbers);
         foreach (var application in applications)
         {
             await application.StartAsync();
-            await application.FillAsync(numbers);
+            await (only == Part.Stores && application.Postgres is not null
+                ? FillByCopiesAsync(application, numbers)
+                : application.FillAsync(numbers));
             await Parallel.ForAsync(0, ActiveGrains, async (number, _) => await WriteActiveAsync(application, number));
             application.Disks.ForEach(disk => disk.TurnOn(cacheBytes: null, slowness));
         }
 
         Console.WriteLine("| nodes; ADO.NET | calls a second | ratio | p99, ms | ratio | disk operations | disk kB |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
-        await MeasureAsync("update, cached", Callers, UpdateAsync);
+        await (only == Part.Stores ? Task.CompletedTask : MeasureAsync("update, cached", Callers, UpdateAsync));
         foreach (var application in applications)
         {
             var tenth = (long)await application.MeasureStoredBytesAsync() / 10;
@@ -73,20 +99,20 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         }
 
         await MeasureAsync("update, cold", Callers, UpdateAsync);
-        await MeasureAsync("wake, cold", Callers, WakeAsync);
-        await MeasureAsync(
-            "active grains beside wakes",
-            callers: 4,
-            static application => WriteActiveAsync(application, Random.Shared.Next(ActiveGrains)),
-            WakesBeside / slowness);
-        foreach (var application in applications)
+        if (only != Part.Stores)
         {
-            var (clock, before) = (Stopwatch.StartNew(), WorkOf(application));
-            await application.BackUpAsync();
-            Console.WriteLine(
-                $"{application.Name}: a cold backup takes {clock.Elapsed.TotalSeconds:N1} s and " +
-                $"{WorkOf(application).Operations - before.Operations:N0} operations of each disk. A silo has " +
-                $"{application.WorkingSetBytes / 1e6:N0} MB.");
+            await MeasureAsync("wake, cold", Callers, WakeAsync);
+            await MeasureAsync(
+                "active grains beside wakes",
+                callers: 4,
+                static application => WriteActiveAsync(application, Random.Shared.Next(ActiveGrains)),
+                WakesBeside / slowness);
+        }
+
+        Console.WriteLine($"A silo with a node has {applications[0].WorkingSetBytes / 1e6:N0} MB.");
+        if (only != Part.Calls)
+        {
+            await new WholeStoreBench(applications[0], applications[1], slowness).RunAsync();
         }
 
         Console.WriteLine($"{_failed} calls have failed.");

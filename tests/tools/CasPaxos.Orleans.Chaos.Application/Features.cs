@@ -25,6 +25,7 @@ public static class Features
     public const string Baskets = "baskets";
     public const string Visits = "visits";
     public const string Gauges = "gauges";
+    public const string Archive = "archive";
 
     public static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);
 
@@ -43,6 +44,7 @@ public static class Features
 #if SOAK
         Visits => new Visits(),
         Gauges => new Gauges(),
+        Archive => new Archive(),
 #endif
         _ => throw new ArgumentException($"There is no workload '{name}'.", nameof(name)),
     };

@@ -144,25 +144,25 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
     public Task ResumeAsync() => SignalAll(Processes.SigCont);
 
     /// <summary>Makes a physical backup of the running server with pg_basebackup.</summary>
+    /// <param name="target">The disk to which the backup is synced; null not to sync it.</param>
     /// <returns>The folder of the backup. It is removed together with the server.</returns>
-    public async Task<string> BackUpAsync()
+    public async Task<string> BackUpAsync(Disks.CloudDisk? target = null)
     {
         var folder = Path.Combine(_folder.Path, $"backup-{Guid.NewGuid():n}");
-        var start = Processes.AsPostgres(
-            "pg_basebackup", "-h", "127.0.0.1", "-p", $"{Port}", "-U", "postgres", "-D", folder,
-            "--checkpoint=fast", "--no-sync");
-        start.Environment["PGPASSWORD"] = Password;
-        await Processes.RunAsync(start);
+        string[] sync = target is null ? ["--no-sync"] : [];
+        await RunClientAsync(
+            "pg_basebackup", ["-D", folder, "--checkpoint=fast", .. sync], target?.EnvironmentFor(folder));
         return folder;
     }
 
     /// <summary>Runs pg_dump. Its file is removed together with the server.</summary>
-    public Task DumpAsync(string database)
+    public Task DumpAsync(string database) => RunClientAsync("pg_dump", ["-f", $"{_folder.Path}/dump", database]);
+
+    /// <summary>Loads that file into a new database.</summary>
+    public async Task LoadDumpAsync(string database)
     {
-        var start = Processes.AsPostgres(
-            "pg_dump", "-h", "127.0.0.1", "-p", $"{Port}", "-U", "postgres", "-f", $"{_folder.Path}/dump", database);
-        start.Environment["PGPASSWORD"] = Password;
-        return Processes.RunAsync(start);
+        await CreateDatabaseAsync(database);
+        await RunClientAsync("psql", ["-v", "ON_ERROR_STOP=1", "-f", $"{_folder.Path}/dump", database]);
     }
 
     /// <summary>Replaces the data of the server, which must be stopped.</summary>
@@ -325,5 +325,16 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
         }
 
         return Task.CompletedTask;
+    }
+
+    private Task RunClientAsync(string program, string[] arguments, Dictionary<string, string>? environment = null)
+    {
+        var start = Processes.AsPostgres(program, ["-h", "127.0.0.1", "-p", $"{Port}", "-U", "postgres", .. arguments]);
+        foreach (var (name, value) in (environment ?? []).Append(new("PGPASSWORD", Password)))
+        {
+            start.Environment[name] = value;
+        }
+
+        return Processes.RunAsync(start);
     }
 }

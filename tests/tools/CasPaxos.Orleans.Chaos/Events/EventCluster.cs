@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing.Disks;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -43,6 +44,12 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
     /// <summary>The disk of each node, if they are to fill up or hang.</summary>
     public List<NodeDisk> Disks { get; } = [];
+
+    /// <summary>The modelled network disk of each node, if they have such.</summary>
+    public List<CloudDisk> CloudDisks { get; } = [];
+
+    /// <summary>Gets the reason of each request that fails.</summary>
+    public Action<string>? CallFailed { get; set; }
 
     /// <summary>The clock of the first node, if it is to jump.</summary>
     public FakeClock? Clock { get; private set; }
@@ -154,6 +161,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         await Task.WhenAll(Disks.Select(static disk => disk.DisposeAsync().AsTask()));
         await (network?.JoinAllAsync() ?? Task.CompletedTask);
         _faked.ToList().ForEach(FakeClock.CleanUpAfter);
+        CloudDisks.ForEach(static disk => disk.Dispose());
         _cutting.Dispose();
     }
 
@@ -173,7 +181,8 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         var named = isSpare ? Nodes : Nodes.Except(_spares); // Nobody changes the settings of the first nodes.
         var ofNodes = TestNodes.SettingsOf(
             [.. named.Select(static node => node.Node)], isNode ? machine.Place : null, machine.DataDirectory);
-        var settings = new Dictionary<string, string>(application.Concat(ofNodes))
+        var ofDisk = CloudDisks.ElementAtOrDefault(machine.Place)?.EnvironmentFor(machine.DataDirectory) ?? [];
+        var settings = new Dictionary<string, string>(application.Concat(ofNodes).Concat(ofDisk))
         {
             ["Silo:AdvertisedIPAddress"] = machine.HttpUrl.Host,
             ["Silo:SiloPort"] = $"{machine.SiloPort}",

@@ -23,6 +23,9 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     private int _restores;
     private volatile bool _isDisposed;
 
+    /// <summary>How long a command may take; null for a few minutes.</summary>
+    public TimeSpan? CommandTime { get; init; }
+
     private string Backup => Path.Combine(cluster.Folder.FullName, $"backup-{_backup.Began}.jsonl");
 
     private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
@@ -139,6 +142,14 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         await InsistAsync(() => RunLaterAsync("verify --repair"), Problems);
     }
 
+    /// <summary>Runs a command that must succeed at its first attempt.</summary>
+    public async Task RunOnceAsync(string command)
+    {
+        var (exitCode, output) = await RunAsync(command);
+        EventRun.Report($"  {output.Trim().Split('\n')[^1]}");
+        Expect.That(exitCode == 0, $"'{command}' ends with {exitCode}: {output}");
+    }
+
     public async ValueTask DisposeAsync()
     {
         _isDisposed = true;
@@ -224,7 +235,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         _commands.Enqueue(process);
         try
         {
-            return (await process.WaitForExitAsync(), process.ReadLog());
+            return (await process.WaitForExitAsync(CommandTime), process.ReadLog());
         }
         finally
         {

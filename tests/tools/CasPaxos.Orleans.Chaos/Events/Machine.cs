@@ -29,6 +29,9 @@ internal sealed class Machine(int place, IPAddress address, string directory, Fu
 
     public int SiloPort { get; set; } = FreePorts.Next();
 
+    /// <summary>False while a load balancer would send it no requests.</summary>
+    public bool TakesCalls { get; set; } = true;
+
     /// <summary>The folder with the application, for the next start.</summary>
     public required string Programs { get; set; }
 

@@ -18,8 +18,8 @@ internal sealed class Silos(EventCluster cluster, HttpClient http, string worklo
         try
         {
             using var content = new StringContent(request);
-            using var answer = await http.PostAsync(
-                new Uri(cluster.Nodes[Random.Shared.Next(cluster.Nodes.Count)].HttpUrl, workload), content);
+            var silo = cluster.Nodes.Where(static node => node.TakesCalls).Shuffle().First();
+            using var answer = await http.PostAsync(new Uri(silo.HttpUrl, workload), content);
             var text = await answer.Content.ReadAsStringAsync();
             if (answer.IsSuccessStatusCode)
             {
@@ -33,6 +33,7 @@ internal sealed class Silos(EventCluster cluster, HttpClient http, string worklo
             LastFailure = failure.Message;
         }
 
+        cluster.CallFailed?.Invoke($"{workload}: {LastFailure}");
         return null;
     }
 

@@ -12,14 +12,13 @@ internal static class SoakRun
     private const int Restarts = 8;
 
     /// <returns>The problems.</returns>
-    public static async Task<List<string>> RunAsync(TimeSpan duration, int rate, FileInfo plot)
+    public static async Task<List<string>> RunAsync(TimeSpan duration, int rate, int stored, FileInfo plot)
     {
         var settings = SettingsFor(duration);
         var cluster = new EventCluster(network: null, settings) { Patience = TimeSpan.FromMinutes(3) };
-        settings["Service:BackupDirectory"] = Path.Combine(cluster.Folder.FullName, "backups");
-        settings["Service:ContinuousBackup"] = Path.Combine(cluster.Folder.FullName, "continuous");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var (load, samples) = (new SoakLoad(cluster, http, rate), new SoakSamples(cluster, http));
+        var cold = stored > 0 ? new ColdSoak(cluster, http, stored) : null;
         await using var witness = WitnessServer.Create(settings["Witness"], load.Observe);
         await witness.StartAsync();
         plot.Directory!.Create();
@@ -27,14 +26,15 @@ internal static class SoakRun
         List<string> problems = [];
         try
         {
-            await cluster.StartAsync(AppContext.BaseDirectory, teams: 1, hasDisks: false, hasClock: false);
-            await TestNodes.InitializeAsync([.. cluster.Nodes.Select(static node => node.Node)]);
-            await cluster.WaitUntilReadyAsync(cluster.Nodes);
+            await StartAsync(cluster, settings, cold);
             using var end = new CancellationTokenSource(duration);
-            var restarting = RestartAsync(cluster, duration / Restarts, end.Token);
-            await Task.WhenAll(load.RunAsync(end.Token), SampleAsync(end.Token), restarting);
+            var starts = cluster.Starts;
+            var restarting = cold?.ActAsync(duration / 20) ?? RestartAsync(cluster, duration / Restarts, end.Token);
+            var waking = cold?.LoadAsync(rate, end.Token) ?? Task.CompletedTask;
+            await Task.WhenAll(load.RunAsync(end.Token), waking, SampleAsync(end.Token), restarting);
             problems.AddRange(await load.CheckAsync());
-            if (cluster.Starts - cluster.Nodes.Count - await restarting is > 0 and var unplanned)
+            problems.AddRange(cold is null ? [] : await cold.CheckAsync());
+            if (cluster.Starts - starts - await restarting is > 0 and var unplanned)
             {
                 problems.Add($"Silos have ended by themselves, as after a false eviction: {unplanned} times.");
             }
@@ -61,12 +61,44 @@ internal static class SoakRun
         }
     }
 
+    private static async Task StartAsync(EventCluster cluster, Dictionary<string, string> settings, ColdSoak? cold)
+    {
+        if (cold is null)
+        {
+            AddBackups();
+            await InitializeAsync();
+            return;
+        }
+
+        // The backups begin after the states are stored, so they must read them from the disk.
+        await cold.AddDisksAsync();
+        await InitializeAsync();
+        await cold.FillAsync();
+        AddBackups();
+        cluster.Nodes.ToList().ForEach(static node => node.Release());
+        await cluster.WaitUntilReadyAsync(cluster.Nodes);
+        await cold.WatchIdleDisksAsync();
+
+        void AddBackups()
+        {
+            settings["Service:BackupDirectory"] = Path.Combine(cluster.Folder.FullName, "backups");
+            settings["Service:ContinuousBackup"] = Path.Combine(cluster.Folder.FullName, "continuous");
+        }
+
+        async Task InitializeAsync()
+        {
+            await cluster.StartAsync(AppContext.BaseDirectory, teams: 1, hasDisks: false, hasClock: false);
+            await TestNodes.InitializeAsync([.. cluster.Nodes.Select(static node => node.Node)]);
+            await cluster.WaitUntilReadyAsync(cluster.Nodes);
+        }
+    }
+
     /// <summary>Tombstones and backups must reach their steady state within the first quarter.</summary>
     private static Dictionary<string, string> SettingsFor(TimeSpan duration) => CampaignDefaults.Drop(
         new()
         {
             ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}",
-            ["Workloads"] = string.Join(' ', SoakLoad.Workloads),
+            ["Workloads"] = string.Join(' ', SoakLoad.Workloads.Append(Application.Features.Archive)),
             ["Silo:KeepsTimeouts"] = "true",
             ["Service:TombstoneAge"] = $"{duration / 20}",
             ["Service:EraseInterval"] = $"{duration / 120}",

@@ -31,8 +31,18 @@ internal sealed class SoakSamples(EventCluster cluster, HttpClient http)
         double Gauge(string name) => silos.Max(silo => silo.GetValueOrDefault(name));
     }
 
-    private static long SizeOf(string folder, string pattern) => new DirectoryInfo(folder)
-        .EnumerateFiles(pattern, SearchOption.AllDirectories).Sum(static file => file.Exists ? file.Length : 0);
+    private static long SizeOf(string folder, string pattern)
+    {
+        try
+        {
+            return new DirectoryInfo(folder).EnumerateFiles(pattern, SearchOption.AllDirectories)
+                .Sum(static file => file.Exists ? file.Length : 0);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return 0; // The node is being replaced.
+        }
+    }
 
     private double Files(string pattern) => cluster.Nodes.Max(node => SizeOf(node.DataDirectory, pattern)) / MiB;
 

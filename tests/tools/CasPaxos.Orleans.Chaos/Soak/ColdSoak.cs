@@ -1,0 +1,145 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using CasPaxos.Testing.Disks;
+
+namespace CasPaxos.Orleans.Chaos;
+
+/// <summary>
+/// What a soak test adds on modelled network disks: ten times as many states as are cached, an overload, a restart, a
+/// replacement and a backup. No command may fail, and no call unless a silo is stopping or starting.
+/// </summary>
+internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored)
+{
+    private const int OverloadCallers = 500, OverloadSlowness = 5;
+
+    private static readonly TimeSpan Overload = TimeSpan.FromSeconds(40);
+
+    private readonly ArchiveLoad _archive = new(cluster, http, stored);
+    private readonly ConcurrentQueue<string> _failures = [];
+    private volatile bool _isRestarting;
+    private bool _hasShownOverload;
+    private int _excused;
+    private long _cacheBytes;
+
+    public async Task AddDisksAsync()
+    {
+        while (cluster.CloudDisks.Count < EventCluster.TeamSize)
+        {
+            cluster.CloudDisks.Add(await CloudDisk.CreateAsync());
+        }
+    }
+
+    /// <summary>Stores the states, and stops all silos. They start again with empty caches.</summary>
+    public async Task FillAsync()
+    {
+        await TimeAsync($"To store {stored:N0} states", _archive.FillAsync);
+        await Task.WhenAll(cluster.Nodes.Select(static node => node.HoldDownAsync(isOrderly: true)));
+        _cacheBytes = new FileInfo(Path.Combine(cluster.Nodes[0].DataDirectory, "registers.db")).Length / 10;
+        SetSlowness(1);
+        cluster.CallFailed = NoteFailure;
+    }
+
+    /// <summary>Reports how much of the busiest disk the periodic jobs take. Call it while there is no load.</summary>
+    public async Task WatchIdleDisksAsync()
+    {
+        var (before, clock) = (cluster.CloudDisks.ConvertAll(static disk => disk.Work), Stopwatch.StartNew());
+        await Task.Delay(TimeSpan.FromSeconds(40));
+        var operations = cluster.CloudDisks.Zip(before, static (disk, old) => disk.Work.Operations - old.Operations);
+        var bytes = cluster.CloudDisks.Zip(before, static (disk, old) => disk.Work.Bytes - old.Bytes);
+        EventRun.Report(
+            $"Without load, a disk has up to {operations.Max() / clock.Elapsed.TotalSeconds:N0} operations and " +
+            $"{bytes.Max() / 1e6 / clock.Elapsed.TotalSeconds:N1} MB a second.");
+    }
+
+    public Task LoadAsync(int rate, CancellationToken end) => _archive.RunAsync(rate, TimeSpan.FromSeconds(1), end);
+
+    /// <returns>The number of restarts.</returns>
+    public async Task<int> ActAsync(TimeSpan pause)
+    {
+        await using var admin = new EventOperator(cluster, new Timeline()) { CommandTime = TimeSpan.FromHours(2) };
+        var (silo, slot) = (cluster.Nodes[^1], await admin.FindSlotAsync(cluster.Nodes[^1]));
+        await Task.Delay(pause);
+        await OverloadAsync();
+        await Task.Delay(pause);
+        await RestartAsync(silo, losesData: false);
+        await Task.Delay(pause);
+        await RestartAsync(silo, losesData: true);
+        await TimeAsync("The replacement", () => admin.RunOnceAsync(
+            $"cluster replace --slot {slot} --with {silo.Node.GetLeftPart(UriPartial.Authority)}"));
+        await cluster.WaitUntilReadyAsync([silo]);
+        silo.TakesCalls = true;
+        await TimeAsync("A backup", () => admin.RunOnceAsync($"backup {cluster.Folder}/by-hand.jsonl --one-moment"));
+        return 2;
+    }
+
+    /// <summary>Call it after the load. Returns the problems.</summary>
+    public async Task<IEnumerable<string>> CheckAsync()
+    {
+        await WatchIdleDisksAsync();
+        await TimeAsync("To list all states", _archive.CheckAsync);
+        EventRun.Report($"{_archive.Changes:N0} states were changed. Calls that failed in a restart: {_excused}.");
+
+        // The health also says whether both kinds of backups have been written.
+        var health = await _archive.AskHealthAsync();
+        var isWell = health.StartsWith("Healthy", StringComparison.Ordinal)
+            && !health.Contains("no good backup", StringComparison.Ordinal);
+        return _failures.Take(10).Select(one => $"One of {_failures.Count} calls has failed at {one}")
+            .Concat(_hasShownOverload ? [] : ["The health has not shown the overload."])
+            .Concat(isWell ? [] : [$"The health is {health}"]);
+    }
+
+    private static async Task TimeAsync(string work, Func<Task> runAsync)
+    {
+        var clock = Stopwatch.StartNew();
+        await runAsync();
+        EventRun.Report($"{work} has taken {clock.Elapsed.TotalSeconds:N0} s.");
+    }
+
+    private void SetSlowness(int slowness) => cluster.CloudDisks.ForEach(disk => disk.TurnOn(_cacheBytes, slowness));
+
+    private void NoteFailure(string failure)
+    {
+        if (_isRestarting)
+        {
+            Interlocked.Increment(ref _excused);
+        }
+        else
+        {
+            _failures.Enqueue($"{DateTime.Now:T}: {failure}");
+        }
+    }
+
+    private async Task OverloadAsync()
+    {
+        using var end = new CancellationTokenSource(Overload);
+        var before = _archive.Changes;
+        SetSlowness(OverloadSlowness);
+        var load = _archive.RunAsync(OverloadCallers, TimeSpan.Zero, end.Token);
+        for (; !load.IsCompleted && !_hasShownOverload; await Task.Delay(TimeSpan.FromSeconds(2)))
+        {
+            _hasShownOverload = (await _archive.AskHealthAsync()).Contains("is overloaded", StringComparison.Ordinal);
+        }
+
+        await load;
+        SetSlowness(1);
+        EventRun.Report(
+            $"Overloaded disks have taken {_archive.Changes - before:N0} changes. So far, {_failures.Count} calls " +
+            $"have failed. The health has shown it: {_hasShownOverload}.");
+    }
+
+    private async Task RestartAsync(Machine silo, bool losesData)
+    {
+        EventRun.Report($"Silo {silo.Place} is stopped, and started again{(losesData ? " without its data" : "")}.");
+        (_isRestarting, silo.TakesCalls) = (true, false);
+        await silo.HoldDownAsync(isOrderly: true);
+        if (losesData)
+        {
+            silo.Wipe(takesNewAddress: true);
+        }
+
+        silo.Release();
+        await Task.Delay(TimeSpan.FromSeconds(30)); // Orleans' response timeout.
+        await cluster.WaitUntilReadyAsync(losesData ? [] : [silo]);
+        (_isRestarting, silo.TakesCalls) = (false, !losesData);
+    }
+}
