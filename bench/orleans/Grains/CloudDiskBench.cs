@@ -18,6 +18,7 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
     {
         Calls,
         Stores,
+        Replacement,
     }
 
     public static Command CreateCommand()
@@ -26,7 +27,7 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         var seconds = NumberOption.Create("--seconds", $"Length of each of the {Turns} turns.", standard: 8);
         var slowness = NumberOption.Create(
             "--slowness", "Makes all disks so many times slower, if the cores would limit the run.", standard: 1);
-        var only = new Option<Part?>("--only") { Description = "Measures only calls, or only work on whole stores." };
+        var only = new Option<Part?>("--only") { Description = "Measures only this part." };
         var command = new Command("cloud-disk", "Compares nodes with ADO.NET on a model of a network disk. Needs gcc.")
         {
             stored, seconds, slowness, only,
@@ -82,41 +83,57 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         foreach (var application in applications)
         {
             await application.StartAsync();
-            await (only == Part.Stores && application.Postgres is not null
+            await (only >= Part.Stores && application.Postgres is not null
                 ? FillByCopiesAsync(application, numbers)
                 : application.FillAsync(numbers));
             await Parallel.ForAsync(0, ActiveGrains, async (number, _) => await WriteActiveAsync(application, number));
             application.Disks.ForEach(disk => disk.TurnOn(cacheBytes: null, slowness));
         }
 
+        await (only >= Part.Stores ? AgeAsync() : MeasureCallsAsync());
+        Console.WriteLine($"A silo with a node has {applications[0].WorkingSetBytes / 1e6:N0} MB.");
+        if (only != Part.Calls)
+        {
+            await new WholeStoreBench(applications[0], applications[1], slowness).RunAsync(only == Part.Replacement);
+        }
+
+        Console.WriteLine($"{_failed} calls have failed.");
+        return _failed == 0 ? 0 : 1;
+    }
+
+    private async Task MeasureCallsAsync()
+    {
         Console.WriteLine("| nodes; ADO.NET | calls a second | ratio | p99, ms | ratio | disk operations | disk kB |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
-        await (only == Part.Stores ? Task.CompletedTask : MeasureAsync("update, cached", Callers, UpdateAsync));
+        await MeasureAsync("update, cached", Callers, UpdateAsync);
+        await CacheATenthAsync();
+        await MeasureAsync("update, cold", Callers, UpdateAsync);
+        await MeasureAsync("wake, cold", Callers, WakeAsync);
+        await MeasureAsync(
+            "active grains beside wakes",
+            callers: 4,
+            static application => WriteActiveAsync(application, Random.Shared.Next(ActiveGrains)),
+            WakesBeside / slowness);
+    }
+
+    /// <summary>Changes random states on the cold disks.</summary>
+    private async Task AgeAsync()
+    {
+        await CacheATenthAsync();
+        foreach (var application in applications)
+        {
+            var run = await Measurement.OfAsync(Callers, Turns * turn, (_, _) => UpdateAsync(application));
+            _failed += run.Errors + run.Unknown;
+        }
+    }
+
+    private async Task CacheATenthAsync()
+    {
         foreach (var application in applications)
         {
             var tenth = (long)await application.MeasureStoredBytesAsync() / 10;
             application.Disks.ForEach(disk => disk.TurnOn(tenth, slowness));
         }
-
-        await MeasureAsync("update, cold", Callers, UpdateAsync);
-        if (only != Part.Stores)
-        {
-            await MeasureAsync("wake, cold", Callers, WakeAsync);
-            await MeasureAsync(
-                "active grains beside wakes",
-                callers: 4,
-                static application => WriteActiveAsync(application, Random.Shared.Next(ActiveGrains)),
-                WakesBeside / slowness);
-        }
-
-        Console.WriteLine($"A silo with a node has {applications[0].WorkingSetBytes / 1e6:N0} MB.");
-        if (only != Part.Calls)
-        {
-            await new WholeStoreBench(applications[0], applications[1], slowness).RunAsync();
-        }
-
-        Console.WriteLine($"{_failed} calls have failed.");
-        return _failed == 0 ? 0 : 1;
     }
 
     private string AnyKey() => Workload.StoredKey(Random.Shared.Next(stored));

@@ -13,27 +13,26 @@ internal sealed class WholeStoreBench(Application nodes, Application adoNet, int
     private static readonly TimeSpan ScratchAge = TimeSpan.FromSeconds(95);
 
     /// <summary>Afterwards, the applications are of no further use.</summary>
-    public async Task RunAsync()
+    public async Task RunAsync(bool onlyReplaces)
     {
-        using var folder = new TemporaryFolder("caspaxos-backup-");
-        using var standby = await CloudDisk.CreateAsync();
-        standby.TurnOn(cacheBytes: null, slowness);
-        var (file, server) = (folder.PathOf("backup.jsonl"), adoNet.Postgres!);
         Console.WriteLine("| nodes; PostgreSQL | seconds | ratio | disk operations | disk MB | MB of a silo |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- |");
+        if (onlyReplaces)
+        {
+            await ReplaceAsync();
+            return;
+        }
+
+        using var folder = new TemporaryFolder("caspaxos-backup-");
+        var (file, server) = (folder.PathOf("backup.jsonl"), adoNet.Postgres!);
         var backup = await CommandAsync("backup", file, "--one-moment", "--rate", "10000000");
         var aged = Task.Delay(ScratchAge);
         Print("backup; pg_dump", backup, await TimeAsync(adoNet, () => server.DumpAsync(Database)));
-        await server.ExecuteAsync("CHECKPOINT");
-        var cloned = await TimeAsync(adoNet, () => server.BackUpAsync(standby));
-        var loaded = await TimeAsync(adoNet, () => server.LoadDumpAsync("restored"));
         await aged;
-
-        await nodes.LoseNodesAsync(2);
-        var replacement = await CommandAsync("cluster", "replace", "--slot", "2", "--with", nodes.Nodes[2]);
-        Print("replacement; pg_basebackup", replacement, cloned);
+        await ReplaceAsync();
         await nodes.LoseNodesAsync(0, 1, 2);
-        Print("restore; psql", await CommandAsync("restore", file, "--init"), loaded);
+        var restore = await CommandAsync("restore", file, "--init");
+        Print("restore; psql", restore, await TimeAsync(adoNet, () => server.LoadDumpAsync("restored")));
     }
 
     /// <summary>The figures are those of the busiest disk.</summary>
@@ -51,6 +50,17 @@ internal sealed class WholeStoreBench(Application nodes, Application adoNet, int
     private static void Print(string title, Run ours, Run peer) => Console.WriteLine(
         $"| {title} | {ours.Seconds:N1}; {peer.Seconds:N1} | {ours.Seconds / peer.Seconds:N2} | " +
         $"{ours.Operations:N0}; {peer.Operations:N0} | {ours.Megabytes:N0}; {peer.Megabytes:N0} | {ours.Memory:N0} |");
+
+    private async Task ReplaceAsync()
+    {
+        using var standby = await CloudDisk.CreateAsync();
+        standby.TurnOn(cacheBytes: null, slowness);
+        await adoNet.Postgres!.ExecuteAsync("CHECKPOINT");
+        var cloned = await TimeAsync(adoNet, () => adoNet.Postgres.BackUpAsync(standby));
+        await nodes.LoseNodesAsync(2);
+        var replaced = await CommandAsync("cluster", "replace", "--slot", "2", "--with", nodes.Nodes[2]);
+        Print("replacement; pg_basebackup", replaced, cloned);
+    }
 
     private Task<Run> CommandAsync(params string[] words) =>
         TimeAsync(nodes, () => CommandLine.RunAsync(nodes.Nodes, words));

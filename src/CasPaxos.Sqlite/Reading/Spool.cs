@@ -20,6 +20,7 @@ internal sealed class Spool : IDisposable
     /// <summary>For each of two scans, its bucket and the next one.</summary>
     private const int LoadedMax = 4;
 
+    private const int ChunksAhead = 16;
     private const int SamplesAtOnce = 32;
     private const int PassesMax = 4;
 
@@ -126,9 +127,16 @@ internal sealed class Spool : IDisposable
     {
         session.RollBack();
         var (chunk, ids, main) = (new byte[ChunkBytes], new List<long>(), session.Connection.FileOf(FileKind.Main));
+        var (ahead, discarded) = (Task.CompletedTask, new byte[ChunkBytes]);
         for (long offset = 0, end = new FileInfo(_store.Path).Length; offset < end && HasRoom; offset += ChunkBytes)
         {
             awaitTurn();
+            if (offset % (ChunksAhead * ChunkBytes) == 0)
+            {
+                ahead.Wait();
+                ahead = ReadAheadAsync(offset + (ChunksAhead * ChunkBytes), discarded);
+            }
+
             _ = main.Read(chunk, offset);
             for (var page = 0; page < ChunkBytes; page += LogFormat.PageBytes)
             {
@@ -154,6 +162,17 @@ internal sealed class Spool : IDisposable
         _file!.Finish();
         return HasRoom;
     }
+
+    /// <summary>Keeps the disk at work while the rows before are being copied.</summary>
+    private Task ReadAheadAsync(long offset, byte[] discarded) => _store.Prefetcher.ReadAllAsync(
+        count: 1,
+        (session, _) =>
+        {
+            for (var chunk = 0; chunk < ChunksAhead; chunk++)
+            {
+                session.Connection.FileOf(FileKind.Main).Read(discarded, offset + (chunk * ChunkBytes));
+            }
+        });
 
     /// <summary>Returns null while other scans need all buckets that fit into memory.</summary>
     private Bucket? Load(int number)

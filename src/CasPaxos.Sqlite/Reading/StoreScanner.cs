@@ -13,7 +13,7 @@ namespace CasPaxos.Sqlite.Reading;
 /// <param name="pageTime">After this time, a page gets no further step.</param>
 internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 {
-    private const int StepRows = 256;
+    private const int StepRows = 256, WaitingRows = 16;
 
     /// <summary>A spool that is being filled gets so many times as long as a page has taken without it.</summary>
     private const int SpoolShare = 8;
@@ -44,6 +44,16 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
             return await RecentScan.ReadAsync(store.Recent, request, ReadPlainAsync) with { IsSparse = true };
         }
 
+        if (Spooler.IsFullScan(request) && store.Spooler.FindTurns(request) is { } filling)
+        {
+            // Such a scan does not rest, so the spool goes on until its next page. Each row before then is dear.
+            store.Prefetcher.Debt.Add(pageTime);
+            var wait = new TimeSpan(Math.Clamp((time ?? pageTime).Ticks, 0, pageTime.Ticks));
+            await filling.GiveAsync(2 * pageTime).WaitAsync(wait, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            request = request with { Limit = WaitingRows };
+        }
+
         for (request = request with { MayBeSparse = false }; ; stop.ThrowIfCancellationRequested())
         {
             var isCold = store.Prefetcher.IsNeeded;
@@ -67,7 +77,7 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 
             var (spent, turns) = (Stopwatch.GetElapsedTime(began), store.Spooler.FindTurns(request));
             if (step.Complete || rows.Count == request.Limit || Math.Max(bytes, read) >= ScanRequest.ValueBytesMax
-                || spent >= (time ?? pageTime) || (turns is not null && Spooler.IsFullScan(request)))
+                || spent >= (time ?? pageTime))
             {
                 await (turns is null || step.Complete ? Task.CompletedTask : FillSpoolAsync(turns, spent, time));
 

@@ -44,6 +44,24 @@ public sealed class SpoolTests
     }
 
     [Fact]
+    public async Task A_scan_of_the_whole_store_has_all_rows_although_it_waits_for_its_spool()
+    {
+        const int Rows = 3000;
+        await using var stores = await CreateAsync(Rows);
+        (await stores.OpenedAsync()).Spooler.NoteMisses(All, misses: 500);
+        var pages = new List<Registers.Acceptors.ScanPage>();
+
+        while (pages is not [.., { Complete: true }])
+        {
+            var after = pages.LastOrDefault()?.Rows[^1].Key;
+            pages.Add(await stores.Acceptor.ScanAsync(All with { After = after }, default));
+        }
+
+        Assert.InRange(pages[0].Rows.Count, 1, 16);
+        Assert.Equal(Enumerable.Range(0, Rows).Select(ValueOf), pages.SelectMany(static page => page.Rows).Values());
+    }
+
+    [Fact]
     public void A_damaged_block_gives_no_rows()
     {
         var stream = Registers.Maintenance.ScratchFile.Create();
