@@ -314,6 +314,10 @@ public sealed class SqliteAcceptor
     internal Task<T> RunAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken) =>
         RunAsync(use, _options.AnswerTimeout, cancellationToken);
 
+    /// <summary>Does the same for a backup, which should rather wait for a busy disk than fail.</summary>
+    internal Task<T> RunPatientlyAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken) =>
+        RunAsync(use, 4 * _options.AnswerTimeout, cancellationToken);
+
     private async Task<T> RunAsync<T>(Func<Store, Task<T>> use, TimeSpan limit, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);

@@ -13,11 +13,13 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     private const int BusyPageSize = 100, BusyChanges = 8;
 
     private const int ManyDeletions = 20;
+    private const int UrgentPages = 10;
 
     /// <summary>Heartbeats and sessions alone stay below this.</summary>
     private const int BusyWritesPerSecond = 20;
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SmallPagesMax = TimeSpan.FromMinutes(2);
 
     private readonly long _began = budget.Time.GetTimestamp();
     private TimeSpan _patience = TimeSpan.MaxValue;
@@ -25,7 +27,7 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     private bool _areBusy;
     private bool _hasMuchToDelete;
 
-    /// <summary>The time that the batches that it has run have taken, without the rests.</summary>
+    /// <summary>The time that its batches have taken, without the rests.</summary>
     public TimeSpan Worked { get; private set; }
 
     /// <summary>Makes a job that is in no hurry pay for its pages even while no user writes.</summary>
@@ -43,6 +45,13 @@ internal sealed class UsersFirst(BackgroundBudget budget)
 
     /// <summary>Returns the size of the next page.</summary>
     public int Limit(int pageSize) => Yields ? Math.Min(pageSize, BusyPageSize) : pageSize;
+
+    /// <summary>
+    /// Does the same for a job that restores redundancy. A small page spends most of its time on round trips, so a
+    /// large store would take days.
+    /// </summary>
+    public int LimitUrgent(int pageSize) =>
+        Math.Min(pageSize, Limit(pageSize) * (Time.GetElapsedTime(_began) < SmallPagesMax ? 1 : UrgentPages));
 
     /// <summary>Returns how many registers to change at once.</summary>
     public int LimitChanges(int changes) => Yields ? Math.Min(changes, BusyChanges) : changes;

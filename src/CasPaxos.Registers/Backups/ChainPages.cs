@@ -13,6 +13,8 @@ namespace CasPaxos.Registers.Backups;
 /// </summary>
 internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
 {
+    private const int AttemptsMax = 5;
+
     /// <summary>The wait for a page, and after enough other slots have answered.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1), Grace = TimeSpan.FromSeconds(10);
 
@@ -56,12 +58,25 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
     {
         using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var pages = new Dictionary<int, CutPage>();
-        await Task.WhenAll(cut.Counted.Where(slot => step.Sources.Contains(slot.Slot)).Select(slot => slot.TryAsync(
-            async (store, token) => Add(slot, await read(store, slot.Snapshot, token)), Patience, late.Token)));
+        await Task.WhenAll(cut.Counted.Where(slot => step.Sources.Contains(slot.Slot)).Select(AskAsync));
         stop.ThrowIfCancellationRequested();
         var (rows, damaged, next) = step.Decide(pages);
         return step.IsPossible ? Cut.ToPage(rows, damaged, next) : throw new CutException(
             CutProblem.TooFewStores, $"Too few slots have answered to the end. {CutSlot.Explain(cut.Counted)}");
+
+        // A slot that misses a page is no source any more, so one late answer of a busy disk must not count.
+        async Task AskAsync(CutSlot slot)
+        {
+            for (var attempt = 1; attempt <= AttemptsMax; attempt++)
+            {
+                var hasAnswered = await slot.TryAsync(
+                    async (store, token) => Add(slot, await read(store, slot.Snapshot, token)), Patience, late.Token);
+                if (hasAnswered || late.IsCancellationRequested || !await slot.ReleaseAsync(Grace, late.Token))
+                {
+                    return;
+                }
+            }
+        }
 
         void Add(CutSlot slot, CutPage page)
         {

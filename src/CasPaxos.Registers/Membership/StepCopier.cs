@@ -48,7 +48,9 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         // A step takes a second or two at most. Otherwise a slow change would look like one that rests.
         var (began, limit) = (Time.GetTimestamp(), Math.Min(options.PageSize, rate ?? int.MaxValue));
         var full = Math.Min(PagesInStep * limit, RegisterPage.Max);
-        var bulk = rate is { } chosen ? Math.Clamp(chosen / StepsInSecond, limit, full) : _users.Limit(full);
+        var bulk = rate is { } chosen ? Math.Clamp(chosen / StepsInSecond, limit, full)
+            : step.Configuration.IsHandingOver ? _users.Limit(full)
+            : _users.LimitUrgent(full);
         if (step.Configuration.IsHandingOver)
         {
             var handOver = new HandOverCopier(step, slot => _reader.NodeOf(step.Configuration, slot), Time);

@@ -6,7 +6,7 @@ namespace CasPaxos.Sqlite.Reading;
 internal sealed class ReadWaits(TimeProvider time)
 {
     /// <summary>About so many waits make the mean, so one large batch is no overload.</summary>
-    private const int Count = 32;
+    private const int Count = 128;
 
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(10);
 

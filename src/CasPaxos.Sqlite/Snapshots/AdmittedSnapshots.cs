@@ -20,19 +20,23 @@ internal sealed class AdmittedSnapshots(SqliteAcceptor acceptor) : INodeSnapshot
         RunAsync(snapshots => snapshots.ReleaseAsync(snapshot, cancellationToken), cancellationToken);
 
     public Task<CutPage> ReadAsync(Guid snapshot, RegisterKey? after, int limit, CancellationToken cancellationToken) =>
-        RunAsync(snapshots => snapshots.ReadAsync(snapshot, after, limit, cancellationToken), cancellationToken);
+        ReadAsync(snapshots => snapshots.ReadAsync(snapshot, after, limit, cancellationToken), cancellationToken);
 
     public Task<IReadOnlyList<CutRow>> ReadKeysAsync(
         Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken) =>
-        RunAsync(snapshots => ((FileSnapshot)snapshots.Find(snapshot)).ReadAsync(keys), cancellationToken);
+        ReadAsync(snapshots => ((FileSnapshot)snapshots.Find(snapshot)).ReadAsync(keys), cancellationToken);
 
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) =>
         RunAsync(snapshots => snapshots.DropAsync(snapshot, cancellationToken), cancellationToken);
 
+    private static SnapshotSet Admit(Store store) =>
+        store.Serves ? store.Snapshots : throw new StoreException("it is no member yet.");
+
     private Task<T> RunAsync<T>(Func<SnapshotSet, Task<T>> use, CancellationToken cancellationToken) =>
-        acceptor.RunAsync(
-            store => store.Serves ? use(store.Snapshots) : throw new StoreException("it is no member yet."),
-            cancellationToken);
+        acceptor.RunAsync(store => use(Admit(store)), cancellationToken);
+
+    private Task<T> ReadAsync<T>(Func<SnapshotSet, Task<T>> read, CancellationToken cancellationToken) =>
+        acceptor.RunPatientlyAsync(store => read(Admit(store)), cancellationToken);
 
     private Task<bool> RunAsync(Func<SnapshotSet, Task> use, CancellationToken cancellationToken) => RunAsync<bool>(
         async snapshots =>

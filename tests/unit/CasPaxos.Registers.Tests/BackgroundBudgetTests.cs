@@ -31,6 +31,16 @@ public sealed class BackgroundBudgetTests
     }
 
     [Fact]
+    public void A_long_replacement_gets_larger_pages()
+    {
+        var users = UsersFirst.ForWriter(new BackgroundBudget(_time), patience: TimeSpan.MaxValue);
+
+        Assert.Equal(100, users.LimitUrgent(4000));
+        _time.Advance(TimeSpan.FromMinutes(2));
+        Assert.Equal((1000, 40, 100), (users.LimitUrgent(4000), users.LimitUrgent(40), users.Limit(4000)));
+    }
+
+    [Fact]
     public void A_hung_batch_costs_one_second_and_an_idle_hour_gives_no_credit()
     {
         var budget = new BackgroundBudget(_time);

@@ -30,12 +30,9 @@ internal sealed class ExpirySweep(
 
     /// <summary>Sweeps if it is time.</summary>
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
-    public Task<SweepCounts?> RunAsync(CancellationToken cancellationToken) =>
-        RunAsync(SweepShare.Find(registers) ?? SweepShare.Whole, cancellationToken);
-
-    /// <inheritdoc cref="RunAsync(CancellationToken)"/>
-    public async Task<SweepCounts?> RunAsync(SweepShare share, CancellationToken cancellationToken)
+    public async Task<SweepCounts?> RunAsync(CancellationToken cancellationToken)
     {
+        var share = SweepShare.Find(registers) ?? SweepShare.Whole;
         var passes = _passes = keeper.Last is { } last && keeper.FindRest(last) is null ? ListDue(last, share) : [];
         if (passes.Count == 0)
         {

@@ -20,7 +20,7 @@ internal sealed record SweepShare(IReadOnlyList<SweptTeam?> All, IReadOnlyList<S
             ? Of(configuration, host.CaresFor)
             : null;
 
-    public static SweepShare Of(Configuration configuration, Func<Configuration, bool> isOwn)
+    private static SweepShare Of(Configuration configuration, Func<Configuration, bool> isOwn)
     {
         return new(List(configuration.Teams), List(configuration.Teams.Where(isOwn)));
 

@@ -1,5 +1,9 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Increments;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Backups;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Sqlite.Files;
 using CasPaxos.Testing;
 using static CasPaxos.Sqlite.Tests.SlowDisks.ColdStores;
@@ -70,6 +74,24 @@ public sealed class ColdReadTests
         var promise = Assert.IsType<AcceptorReply.Promised>(await stores.Acceptor.PrepareAsync(KeyOf(7), B(2)));
 
         Assert.Equal(Bytes(ValueOf(7)).ToArray(), promise.Value.ToArray());
+    }
+
+    [Fact]
+    public async Task One_failed_page_does_not_end_a_continuous_backup()
+    {
+        using var files = new FaultyFiles();
+        await using var stores = await CreateAsync(Rows);
+        await stores.ReopenAsync(usual => usual with { IsCold = false, Files = files });
+        var client = new RegisterClient(stores.Configuration, [stores.Acceptor], options: PatientOptions.Client);
+        await using var cut = await Cut.TakeAsync(client, default);
+        var (step, reads) = (new ChainStep(cut.Configuration, parent: []), 0);
+        step.AddToBase(slot: 0, 0);
+        files.Fail = _ => IsReader && Interlocked.Increment(ref reads) == 50 ? FileFault.ReadError : null;
+
+        var pages = await new ChainPages(cut, step, pageSize: 300).ReadAllAsync(default).ToListAsync();
+
+        Assert.InRange(reads, 51, int.MaxValue);
+        Assert.Equal(Rows, pages.Sum(static page => page.Count));
     }
 
     [Fact]

@@ -38,8 +38,8 @@ public sealed class DiskShareTests
         var waits = new ReadWaits(_time);
 
         waits.Add(TimeSpan.FromSeconds(1));
-        Assert.InRange(waits.Mean.TotalMilliseconds, 1, 50);
-        Enumerable.Repeat(TimeSpan.FromMilliseconds(300), 50).ToList().ForEach(waits.Add);
+        Assert.InRange(waits.Mean.TotalMilliseconds, 1, 10);
+        Enumerable.Repeat(TimeSpan.FromMilliseconds(300), 200).ToList().ForEach(waits.Add);
         Assert.InRange(waits.Mean.TotalMilliseconds, 200, 300);
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(TimeSpan.Zero, waits.Mean);
