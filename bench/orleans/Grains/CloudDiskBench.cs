@@ -72,6 +72,9 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         }
 
         await application.Postgres.ExecuteAsync("DROP TABLE model", WholeStoreBench.Database);
+
+        // Otherwise the autovacuum would rewrite the new table while a tool is being timed.
+        await application.Postgres.ExecuteAsync("VACUUM ANALYZE", WholeStoreBench.Database);
     }
 
     private static double Median(IEnumerable<double> figures) => figures.Order().ElementAt(Turns / 2);
