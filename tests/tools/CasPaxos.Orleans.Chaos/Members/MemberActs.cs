@@ -113,7 +113,7 @@ internal sealed class MemberActs(
             await command.KillAsync();
         }
 
-        await ExpectExitAsync(cluster.StartCommand(line, joins), 2);
+        await ExpectExitAsync(cluster.StartCommand(line, joins), 0);
         await EndAsync(leaves, joins, $"by a command that was killed {kills} times");
         await leaves.StopAsync();
 
