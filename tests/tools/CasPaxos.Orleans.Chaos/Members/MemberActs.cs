@@ -31,9 +31,9 @@ internal enum Act
 /// <param name="load">Its users.</param>
 /// <param name="admin">Its operator.</param>
 /// <param name="seed">Chooses the faults.</param>
-/// <param name="report">Judges the time since its last call, which has this name.</param>
+/// <param name="report">Judges the time since its last call. It gets a name, and whether a silo has failed.</param>
 internal sealed class MemberActs(
-    MemberCluster cluster, MemberLoad load, MemberOperator admin, int seed, Action<string> report)
+    MemberCluster cluster, MemberLoad load, MemberOperator admin, int seed, Action<string, bool> report)
 {
     private readonly Random _random = new(seed);
     private int _harms = seed & 0xFFFF;
@@ -73,7 +73,7 @@ internal sealed class MemberActs(
         await load.WriteColdAsync();
         await stays.HealAsync(Harm.Killed);
         await stays.WaitUntilReadyAsync();
-        report("cold registers written without one store");
+        report("cold registers written without one store", stays is NodeStore);
         foreach (var later in cluster.Members.Except([stays]).ToList())
         {
             await ChangeAsync(leaves: null, await cluster.NewStoreAsync(later), victim: later);
@@ -97,7 +97,7 @@ internal sealed class MemberActs(
         await lost.WipeAsync();
         await load.ReadSomeColdAsync(admin.Changes);
         Expect.That(await admin.ReadEpochAsync() == epoch, "the members have changed without an operator");
-        report($"{Name(lost)} lost, and started empty");
+        report($"{Name(lost)} lost, and started empty", lost is NodeStore);
         await ChangeAsync(lost, lost is StorageStore ? await cluster.NewStoreAsync(lost) : lost);
     }
 
@@ -153,7 +153,7 @@ internal sealed class MemberActs(
         await sleeper.KillAsync();
         var again = await admin.PostAsync("cluster/change", new { add = left[0].Address });
         Expect.That(again.Status == HttpStatusCode.UnprocessableEntity, $"a store returned with its rows: {again}");
-        report("a proposer has slept through two changes");
+        report("a proposer has slept through two changes", false);
 
         // The settings of this silo name a dead store and one that has left.
         await left[1].StopAsync();
@@ -162,7 +162,7 @@ internal sealed class MemberActs(
         var (last, joins) = (Oldest, await cluster.NewStoreAsync(Oldest));
         await admin.BeginAsync(last, joins, at: late);
         await late.KillAsync();
-        await EndAsync(last, joins, "begun by a silo that was then killed");
+        await EndAsync(last, joins, "begun by a silo that was then killed", siloHasFailed: true);
         await last.StopAsync();
     }
 
@@ -185,15 +185,15 @@ internal sealed class MemberActs(
         await victim.WaitUntilReadyAsync();
         await admin.PostAsync("cluster/change/resume", new { });
         var role = victim == leaves ? "leaves" : victim == joins ? "joins" : "stays";
-        await EndAsync(leaves, joins, $"{harm}: a {Name(victim)} that {role}");
+        await EndAsync(leaves, joins, $"{harm}: a {Name(victim)} that {role}", victim is NodeStore);
     }
 
-    private async Task EndAsync(MemberStore? leaves, MemberStore? joins, string how)
+    private async Task EndAsync(MemberStore? leaves, MemberStore? joins, string how, bool siloHasFailed = false)
     {
         await admin.EndAsync(leaves, joins);
         await Task.WhenAll(cluster.Members.Select(member => member.WaitUntilReadyAsync()));
         await load.ReadSomeColdAsync(admin.Changes);
-        report($"{Name(leaves)} -> {Name(joins)} {how}");
+        report($"{Name(leaves)} -> {Name(joins)} {how}", siloHasFailed);
     }
 
     private static async Task ExpectExitAsync(SiloProcess command, int expected)

@@ -176,11 +176,12 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
             ["Logging:Console:FormatterOptions:TimestampFormat"] = "HH:mm:ss.fff ",
             ["Silo:ServiceId"] = SiloProcessCluster.ClusterId,
             ["Silo:ProbeTimeout"] = "00:00:02",
+            ["CasPaxos:Cluster:GrainDirectory"] = "Registers",
             ["CasPaxos:Access:0:Name"] = "campaign",
             ["CasPaxos:Access:0:Token"] = Token,
             ["CasPaxos:Access:0:Rights"] = "Write, Admin",
         },
-        "Silo:ProbeTimeout");
+        "Silo:ProbeTimeout", "CasPaxos:Cluster:GrainDirectory");
 }
 
 /// <summary>Ends a run that has found a problem.</summary>

@@ -7,6 +7,7 @@ using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Runtime.Messaging;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -28,6 +29,7 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
     private readonly LoadMeter _cold = new();
     private readonly LoadMeter _grainCalls = new();
     private readonly long[] _tallies = new long[20];
+    private readonly int[] _inDoubt = new int[20];
     private MixedLoad _busy = null!;
     private FreshLoad _fresh = null!;
     private IGrainFactory _grains = null!;
@@ -35,7 +37,7 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
     private Task _running = Task.CompletedTask;
 
     /// <summary>The number of successful operations and grain calls.</summary>
-    public long Succeeded => _meters.Sum(meter => meter.Figures.Succeeded);
+    public long Succeeded => _meters.Append(_grainCalls).Sum(meter => meter.Figures.Succeeded);
 
     /// <summary>About how many registers there are.</summary>
     public int Registers => Cold + (int)(_fresh.Meter.Figures.Succeeded / 2);
@@ -55,7 +57,7 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
         {
             Pause = TimeSpan.FromMilliseconds(5),
         };
-        _meters = [_busy.Meter, _fresh.Meter, hot.Meter, _grainCalls];
+        _meters = [_busy.Meter, _fresh.Meter, hot.Meter];
         _histories.AddRange([_busy.Meter, _fresh.Meter, hot.Meter, _cold]);
         _running = Task.WhenAll(
             _busy.RunAsync(_stop.Token), _fresh.RunAsync(_stop.Token), hot.RunAsync(_stop.Token), CallGrainsAsync());
@@ -71,12 +73,19 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
         return victims;
     }
 
-    /// <summary>Returns the longest gap and the failures since the last call.</summary>
+    /// <summary>Returns the longest gap and the failures of the registers since the last call.</summary>
     public GapsTaken Take()
     {
         List<string> failures = [.. _meters.Append(_cold).SelectMany(meter => meter.TakeFailures())];
         return _meters.Aggregate(
             new GapsTaken(TimeSpan.Zero, failures.Count, failures), (sum, meter) => sum.With(meter.TakeGaps()));
+    }
+
+    /// <summary>The same for the calls of grains.</summary>
+    public GapsTaken TakeGrainCalls()
+    {
+        var failures = _grainCalls.TakeFailures();
+        return new GapsTaken(TimeSpan.Zero, failures.Count, failures).With(_grainCalls.TakeGaps());
     }
 
     public Task WriteColdAsync() =>
@@ -149,19 +158,26 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
         }
     }
 
-    /// <summary>Calls a grain. Nobody else does, so a wrong number counts as a failure.</summary>
+    /// <summary>Calls a grain. Nobody else does, so a wrong number fails the run.</summary>
     private async Task CallAsync(int grain)
     {
         var start = _grainCalls.Begin($"grain {grain}");
         Outcome outcome = new Outcome.Applied(ETag.Absent, Snapshot.Absent);
         try
         {
-            var expected = _tallies[grain] + 1;
+            var (least, most) = (_tallies[grain] + 1, _tallies[grain] + ++_inDoubt[grain]);
             _tallies[grain] = await _grains.GetGrain<ITallyGrain>(grain).AddAsync();
-            Expect.That(_tallies[grain] == expected, $"it has counted {_tallies[grain]}, not {expected}");
+            _inDoubt[grain] = 0;
+            Expect.That(
+                _tallies[grain] >= least && _tallies[grain] <= most,
+                $"grain {grain} has counted {_tallies[grain]}, not {least} to {most}");
         }
-        catch (Exception failure) when (failure is OrleansException or TimeoutException or InvalidOperationException)
+        catch (Exception failure) when (failure is OrleansException or TimeoutException)
         {
+            // A silo that fails may excuse a lost message, but no error of the storage.
+            Expect.That(
+                failure is TimeoutException or OrleansMessageRejectionException or ConnectionFailedException,
+                $"grain {grain} has failed: {failure}");
             outcome = new Outcome.Unavailable(failure.Message);
         }
 

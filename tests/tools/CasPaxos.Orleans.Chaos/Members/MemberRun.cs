@@ -69,18 +69,19 @@ internal sealed class MemberRun(StoreKind store, IReadOnlyList<Act> acts, int se
         await load.StartAsync(cluster.Front);
         await using var stalls = new MachineStalls();
         using var admin = new MemberOperator(cluster, load);
-        Report("started", load.Take() with { Longest = TimeSpan.Zero }, stalls);
-        var play = new MemberActs(cluster, load, admin, seed, what => Report(what, load.Take(), stalls));
+        Report("started", Take(load) with { Longest = TimeSpan.Zero }, stalls);
+        var play = new MemberActs(
+            cluster, load, admin, seed, (what, siloHasFailed) => Report(what, Take(load, siloHasFailed), stalls));
         foreach (var act in acts)
         {
             await play.RunAsync(act);
-            Report($"----- end of {act}", load.Take(), stalls);
+            Report($"----- end of {act}", Take(load), stalls);
         }
 
         await load.StopAsync();
         await cluster.RestartAsync();
         await load.ReadAllAsync(cluster.Front);
-        Report("all processes killed, and everything read again", load.Take() with { Longest = TimeSpan.Zero }, stalls);
+        Report("all processes killed, and everything read again", Take(load) with { Longest = TimeSpan.Zero }, stalls);
 
         var judge = new Judge();
         judge.Check(window: 1, load.History);
@@ -90,6 +91,22 @@ internal sealed class MemberRun(StoreKind store, IReadOnlyList<Act> acts, int se
         Console.WriteLine($"Users           {_failed} operations failed, longest gap {_longest.TotalSeconds:N2} s");
         Console.WriteLine($"Checked         {verdicts.Operations:N0} operations");
         Console.WriteLine($"Verdict         {(verdicts.Violations.Count == 0 ? "" : "NOT SHOWN TO BE ")}LINEARIZABLE");
+    }
+
+    /// <summary>
+    /// Every silo has a part of Orleans' own grain directory, so activations wait for one that fails. With that
+    /// directory, a grain call may then fail, or wait up to a minute. An operation on a register may not.
+    /// </summary>
+    private static GapsTaken Take(MemberLoad load, bool siloHasFailed = false)
+    {
+        var (registers, grains) = (load.Take(), load.TakeGrainCalls());
+        if (!siloHasFailed || !CampaignDefaults.AreKept || grains.Longest > TimeSpan.FromMinutes(1))
+        {
+            return registers.With(grains);
+        }
+
+        Console.WriteLine($"Grain calls     {grains.Failed} failed, longest gap {grains.Longest.TotalSeconds:N2} s");
+        return registers;
     }
 
     private void Report(string what, GapsTaken period, MachineStalls stalls)
