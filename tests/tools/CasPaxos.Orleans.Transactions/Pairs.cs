@@ -1,11 +1,12 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Orleans.Transactions;
 
 namespace CasPaxos.Orleans.Transactions;
 
 /// <summary>
-/// Writes numbers into pairs of notebooks. Each number is one transaction, and each pair has one transaction at a time.
-/// Afterwards, it finds numbers that are in only one notebook of a pair.
+/// Writes numbers into pairs of notebooks. Each number is one transaction. Afterwards, it finds numbers that are in
+/// only one notebook of a pair.
 /// </summary>
 internal sealed class Pairs(IGrainFactory grains, int count)
 {
@@ -20,8 +21,16 @@ internal sealed class Pairs(IGrainFactory grains, int count)
     /// <summary>The number of transactions whose outcome the caller does not know.</summary>
     public long InDoubt => _pairs.Sum(pair => (long)pair.Next - pair.Committed.Count - pair.Aborted.Count);
 
-    /// <summary>Writes until the token is cancelled.</summary>
-    public Task WriteAsync(CancellationToken stop) => Task.WhenAll(_pairs.Select(pair => WriteAsync(pair, stop)));
+    /// <summary>Ends when all writes so far have ended.</summary>
+    public Task Writing { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Writes until the token is cancelled, with one transaction at a time for each pair.</summary>
+    public Task WriteAsync(CancellationToken stop)
+    {
+        var writing = Task.WhenAll(_pairs.Select(pair => WriteAsync(pair, stop)));
+        Writing = Task.WhenAll(Writing, writing);
+        return writing;
+    }
 
     /// <summary>Reads all notebooks, each in a transaction of its own, and compares them.</summary>
     /// <returns>One message for each pair with a problem.</returns>
@@ -55,17 +64,22 @@ internal sealed class Pairs(IGrainFactory grains, int count)
 
     private async Task<string?> FindProblemAsync(Pair pair)
     {
-        // An unfinished transaction may be completed after the first read. So the left notebook is read again.
-        var left = await ReadAsync(pair.Name + "/left");
-        var right = await ReadAsync(pair.Name + "/right");
-        left = await ReadAsync(pair.Name + "/left");
+        // An unfinished transaction may be completed between two reads. So they go on until the left notebook rests.
+        var committed = pair.Committed.ToArray();
+        List<int> before, right, left = await ReadAsync(pair.Name + "/left");
+        do
+        {
+            (before, right, left) = (left, await ReadAsync(pair.Name + "/right"), await ReadAsync(pair.Name + "/left"));
+        }
+        while (left.Count > before.Count);
+
         if (!left.SequenceEqual(right))
         {
             return $"{pair.Name}: only the left notebook contains {Show(left.Except(right))}, and only the right one "
                 + $"{Show(right.Except(left))}";
         }
 
-        var missing = pair.Committed.Except(left).ToList();
+        var missing = committed.Except(left).ToList();
         var undead = pair.Aborted.Intersect(left).ToList();
         return missing.Count > 0 ? $"{pair.Name}: {Show(missing)} were committed, but are missing"
             : undead.Count > 0 ? $"{pair.Name}: {Show(undead)} were aborted, but were written"
@@ -106,8 +120,8 @@ internal sealed class Pairs(IGrainFactory grains, int count)
 
         public int Next { get; set; }
 
-        public List<int> Committed { get; } = [];
+        public ConcurrentBag<int> Committed { get; } = [];
 
-        public List<int> Aborted { get; } = [];
+        public ConcurrentBag<int> Aborted { get; } = [];
     }
 }

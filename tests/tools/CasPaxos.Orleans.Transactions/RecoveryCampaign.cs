@@ -31,6 +31,9 @@ public static class RecoveryCampaign
 
     private const int Pairs = 12;
 
+    /// <summary>A call through the killed silo lasts until the client's timeout. It is judged when it ends.</summary>
+    private static readonly TimeSpan AnswerWait = TimeSpan.FromSeconds(10);
+
     /// <summary>Kills silos, one after the other, and checks all pairs after each kill.</summary>
     /// <param name="recoveries">The number of silos to kill, 1 or more.</param>
     /// <param name="seed">Chooses the silos and the times. The same seed can still give another result.</param>
@@ -55,6 +58,7 @@ public static class RecoveryCampaign
             {
                 var began = Stopwatch.GetTimestamp();
                 await KillInTheMiddleAsync(pairs, cluster, random);
+                await (done + 1 == recoveries ? pairs.Writing : Task.CompletedTask);
                 try
                 {
                     problems.AddRange(await pairs.FindProblemsAsync());
@@ -103,7 +107,7 @@ public static class RecoveryCampaign
         await stop.CancelAsync();
         await cluster.JoinAsync(victim);
         cluster.Silos[victim].Start();
-        await writing;
+        await Task.WhenAny(writing, Task.Delay(AnswerWait));
         await cluster.RecoverAsync();
     }
 
