@@ -15,6 +15,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     private static readonly TimeSpan UploadAgeMin = TimeSpan.FromSeconds(5);
 
     private ErasingBacklog _backlog;
+    private bool _hasSwept;
     private bool _wasDenied;
 
     public static BackgroundJob Of(RegisterHost host)
@@ -33,9 +34,9 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     /// <summary>A former caretaker must not go on reporting a backlog that another one has erased.</summary>
     private void ForgetBacklog()
     {
-        if (_backlog != default)
+        if (_hasSwept)
         {
-            _backlog = default;
+            (_backlog, _hasSwept) = (default, false);
             host.Registers.Client.Sweeper.Forget();
             ErasingTelemetry.Record(host.Options.Name, _backlog);
         }
@@ -79,6 +80,7 @@ internal sealed partial class ErasingJob(RegisterHost host, ILogger logger)
     {
         try
         {
+            _hasSwept = true;
             var counts = await host.Registers.Client.Sweeper.EraseDeletedAsync(
                 host.Options.ErasePrefix,
                 host.Options.TombstoneAge,

@@ -19,6 +19,7 @@ internal sealed class Sweeper(RegisterClient client)
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMinutes(20);
 
     private readonly ConcurrentDictionary<int, LastSweep> _last = new(); // By team.
+    private readonly ConcurrentDictionary<int, TeamSweep> _interrupted = new(); // By team.
     private int _sweptTeams;
 
     /// <summary>What the last sweeps of the present teams have found.</summary>
@@ -34,7 +35,11 @@ internal sealed class Sweeper(RegisterClient client)
     public static TimeSpan PatienceFor(TimeSpan interval) => interval < PatienceMax / 2 ? 2 * interval : PatienceMax;
 
     /// <summary>Frees what the sweeps have seen, when another process has taken them over.</summary>
-    public void Forget() => _last.Clear();
+    public void Forget()
+    {
+        _last.Clear();
+        _interrupted.Clear();
+    }
 
     /// <summary>Erases a register if it has this tombstone; for null, if it has any.</summary>
     public async Task<(ErasureResult Result, string? Denied)> EraseOneAsync(
@@ -82,9 +87,10 @@ internal sealed class Sweeper(RegisterClient client)
     private List<Configuration> ChooseTeams(Predicate<Configuration>? isOwn)
     {
         var teams = client.Configuration.Teams.Where(team => isOwn?.Invoke(team) != false).ToList();
-        foreach (var other in _last.Keys.Except(teams.Select(static team => team.Holder.Team)))
+        foreach (var other in _last.Keys.Union(_interrupted.Keys).Except(teams.Select(static one => one.Holder.Team)))
         {
             _last.TryRemove(other, out _);
+            _interrupted.TryRemove(other, out _);
         }
 
         _sweptTeams = teams.Count;
@@ -96,15 +102,14 @@ internal sealed class Sweeper(RegisterClient client)
         ErasureCounts counts, CancellationToken cancellationToken)
     {
         var last = _last.GetValueOrDefault(team.Holder.Team);
-        var sweep = new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow()));
-        var laggards = new RepairSweep(last?.Laggards);
-        var tombstones = BeginTombstones(last, tombstoneAge);
+        var first = new ListQuery(prefix) { Team = team.Holder.Team, MayBeSparse = isRegular };
+        var begun = (isRegular ? TakeInterrupted(first, tombstoneAge) : null) ?? Begin(first, tombstoneAge, last);
+        var (query, _, sweep, laggards, tombstones) = begun;
         var awaited = client.Configuration.All;
         var erasing = new ErasingPace(HealthOf(team), maySweep: last?.WasDenied != true);
-        var query = new ListQuery(prefix) { Team = team.Holder.Team, MayBeSparse = isRegular };
         do
         {
-            var page = await ScanAsync(query, awaited, users, isRegular, cancellationToken);
+            var page = await ScanAsync(begun.At(query), awaited, users, isRegular, cancellationToken);
             awaited = page.Answered; // A slot that does not answer delays only one page.
             var deleted = new List<(RegisterKey Key, Position Tombstone)>();
             foreach (var group in page.Rows)
@@ -131,9 +136,10 @@ internal sealed class Sweeper(RegisterClient client)
                 }
             }
 
-            users.OnDeleted(deleted.Count);
+            var erased = counts.Erased;
             erasing.AllListed(page.Answered == page.Asked);
             counts = await EraseAllAsync(deleted, erasing, users, counts, cancellationToken);
+            users.OnDeleted(counts.Erased - erased);
             counts = counts with
             {
                 Promises = counts.Promises + await ErasePromisesAsync(sweep, page.Configuration, cancellationToken),
@@ -155,11 +161,19 @@ internal sealed class Sweeper(RegisterClient client)
         + rows.Count(found => page.Sparse.Contains(found.Slot));
 
     /// <summary>A sweep lists all rows, which costs more than its erasures where little is deleted.</summary>
-    private Task<FoundPage> ScanAsync(
-        ListQuery query, SlotSet awaited, UsersFirst users, bool isRegular, CancellationToken stop)
+    private async Task<FoundPage> ScanAsync(
+        TeamSweep sweep, SlotSet awaited, UsersFirst users, bool isRegular, CancellationToken stop)
     {
-        query = query with { Limit = users.Limit(query.Limit) };
-        return isRegular ? users.ScanAsync(ReadAsync, stop) : users.RunAsync(ReadAsync, stop);
+        var query = sweep.Next with { Limit = users.Limit(sweep.Next.Limit) };
+        try
+        {
+            return await (isRegular ? users.ScanAsync(ReadAsync, stop) : users.RunAsync(ReadAsync, stop));
+        }
+        catch (AcceptorUnavailableException) when (isRegular && query.After is not null && sweep.MayGoOn)
+        {
+            _interrupted[query.Team!.Value] = sweep with { Failures = sweep.Failures + 1 };
+            throw;
+        }
 
         Task<FoundPage> ReadAsync() => client.Lister.ScanAsync(query, awaited, isPatient: false, stop);
     }
@@ -172,11 +186,22 @@ internal sealed class Sweeper(RegisterClient client)
             client.Time,
             stop);
 
-    private TombstoneSweep BeginTombstones(LastSweep? last, TimeSpan age) =>
-        new(last?.Tombstones ?? [], TombstonesMax, age, client.Time)
+    /// <summary>To a sweep that goes on, the outage is like a slow page.</summary>
+    private TeamSweep? TakeInterrupted(ListQuery first, TimeSpan age) =>
+        _interrupted.TryRemove(first.Team!.Value, out var sweep)
+        && (sweep.Next.Prefix, sweep.TombstoneAge) == (first.Prefix, age)
+            ? sweep
+            : null;
+
+    private TeamSweep Begin(ListQuery first, TimeSpan age, LastSweep? last) => new(
+        first,
+        age,
+        new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow())),
+        new RepairSweep(last?.Laggards),
+        new TombstoneSweep(last?.Tombstones ?? [], TombstonesMax, age, client.Time)
         {
             Pause = last is null ? TimeSpan.Zero : client.Time.GetElapsedTime(last.EndedAt),
-        };
+        });
 
     /// <summary>Each enumeration has the members of that moment, because one that has left never gets well.</summary>
     private IEnumerable<SlotAvailability> HealthOf(Configuration team) =>

@@ -24,6 +24,9 @@ internal sealed class GatedAcceptor : IAcceptor
     /// <summary>Scans get an answer. All other requests fail before they reach the acceptor.</summary>
     public bool RefusesWrites { get; set; }
 
+    /// <summary>Only the first page of a scan gets an answer.</summary>
+    public bool RefusesLaterPages { get; set; }
+
     /// <summary>How long a batch takes.</summary>
     public TimeSpan BatchDelay { get; set; }
 
@@ -125,7 +128,7 @@ internal sealed class GatedAcceptor : IAcceptor
         try
         {
             await Task.Delay(ScansHang ? Timeout.InfiniteTimeSpan : ScanDelay, cancellationToken);
-            if (Down)
+            if (Down || (RefusesLaterPages && request.After is not null))
             {
                 throw new AcceptorUnavailableException("it is down", mayHaveTakenEffect: false);
             }
