@@ -41,6 +41,9 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, 
     /// <summary>Replaces the sending of each operation. Its last argument sends the operation.</summary>
     public Func<RegisterKey, Operation, Func<Task<Outcome>>, Task<Outcome>>? Send { get; set; }
 
+    /// <summary>Is called before each page.</summary>
+    public Action? Listing { get; set; }
+
     /// <summary>The clock by which a sweep rests.</summary>
     public new TimeProvider Time { get; set; } = TimeProvider.System;
 
@@ -63,10 +66,13 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, 
         Task<Outcome> SendAsync() => Inner.ExecuteAsync(key, operation, timeout, cancellationToken);
     }
 
-    public override Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default) =>
-        HasSilentTeam && query.OnSilentTeam is null
+    public override Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
+    {
+        Listing?.Invoke();
+        return HasSilentTeam && query.OnSilentTeam is null
             ? throw new RegisterUnavailableException(new RegisterKey("any"), new("Team 1 has no quorum."))
             : Inner.ListAsync(query, cancellationToken);
+    }
 
     /// <summary>Lets one step pass, looks at the clock, and returns its reading.</summary>
     public async Task<long> StepAsync()

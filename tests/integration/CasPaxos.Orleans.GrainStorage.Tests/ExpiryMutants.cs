@@ -115,6 +115,13 @@ internal static class ExpiryMutants
             "A sweep that has begun does not look for a reason to rest.",
             new Patch("ExpirySweep.cs", "keeper.FindRest(record) is not null", "false")) { From = 54 },
         new(
+            "expiry-takes-one-team-for-all",
+            "The sweep of one team counts for the others too.",
+            new Patch("ExpirySweep.cs", "(one.Prefix, one.Team) == (scope.Prefix, team)", "one.Prefix == scope.Prefix"))
+        {
+            From = Expiring.ExpiryRun.FirstByTeam,
+        },
+        new(
             "expiry-imports-stamps",
             "An imported state has the age that it would have had without the import.",
             new Patch("RootImport.cs", ": held.Mark.Unstamped.Attach(", ": held.Mark.Attach(")) { From = 14 },

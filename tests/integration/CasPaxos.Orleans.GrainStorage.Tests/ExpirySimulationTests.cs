@@ -19,6 +19,13 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
     public void Many_seeds_have_no_violation() => Run(first: 8, count: 1000);
 
     [Fact]
+    public void Teams_sweep_their_own_states() => Run(ExpiryRun.FirstByTeam, count: 4);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Teams_sweep_their_own_states_with_many_seeds() => Run(ExpiryRun.FirstByTeam + 4, count: 300);
+
+    [Fact]
     [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() =>
         Assert.All(Enumerable.Range(0, 3), static seed => Assert.Equal(ExpiryRun.Run(seed), ExpiryRun.Run(seed)));

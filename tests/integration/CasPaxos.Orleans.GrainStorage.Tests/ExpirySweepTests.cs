@@ -51,6 +51,24 @@ public sealed class ExpirySweepTests
         Assert.InRange(clock.LastRest.TotalMinutes, 15, 20);
     }
 
+    [Fact]
+    public async Task A_type_with_a_short_age_does_not_wait_for_a_slow_listing_of_the_others()
+    {
+        await Task.WhenAll(WriteAsync("other", count: 600), WriteAsync("test", count: 5));
+        await _silo.StepAsync();
+        var clock = new RestingClock();
+        (_silo.Time, _silo.Listing) = (clock, () => clock.Pass(seconds: 600));
+
+        var first = await _silo.Expiry.Sweep.RunAsync(default);
+        await _silo.Expiry.Keeper.ChangeAsync(static record => record with { Now = 500_000 }, default);
+        var second = await _silo.Expiry.Sweep.RunAsync(default);
+        var third = await _silo.Expiry.Sweep.RunAsync(default);
+
+        Assert.Equal((5, 0), (first!.Expiring, first.Deleted));
+        Assert.Equal((0, 5), (second!.Expiring, second.Deleted));
+        Assert.Equal((600, 0), (third!.Expiring, third.Deleted));
+    }
+
     private Task WriteAsync(string type, int count) => Task.WhenAll(Enumerable.Range(0, count)
         .Select(number => _silo.Storage.WriteAsync(GrainId.Create(type, $"{number}"), Storages.NewState())));
 

@@ -87,7 +87,7 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             var caretaker = parts.Registers.Find<HostedRegisters>()?.Caretaker;
             watch.AddJobs(
                 job => JobRunner.Of(services).Add(lifecycle, job),
-                JobPlace.Caretaker(() => SweepShare.Find(parts.Registers) is { } share
+                JobPlace.Caretaker(() => _expiry.Keeper.Silo.FindShare(parts.Registers) is { } share
                     ? share.Own.Count > 0
                     : IsSweeper(_expiry.Keeper.Silo, gate.IsOpen == true ? caretaker : null)));
         }

@@ -19,11 +19,12 @@ internal sealed class ExpirySweep(
     private const int IdleFactor = 1000;
 
     private const long IntervalMax = 30 * 60_000;
+    private const long TurnMin = 60_000;
 
     /// <summary>Then a sweep deletes at full speed. Otherwise users could make states faster than they go.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
 
-    /// <summary>The sweep that a failure has interrupted. It goes on at the same page.</summary>
+    /// <summary>The passes that have failed, or have used up their turns. Each goes on at the same page.</summary>
     private List<Pass> _passes = [];
 
     private BackgroundBudget Budget => registers.Find<HostedRegisters>()?.Client.Background ?? new(registers.Time);
@@ -32,22 +33,23 @@ internal sealed class ExpirySweep(
     /// <returns>The counts of a sweep that has ended; otherwise null.</returns>
     public async Task<SweepCounts?> RunAsync(CancellationToken cancellationToken)
     {
-        var share = SweepShare.Find(registers) ?? SweepShare.Whole;
+        var share = keeper.Silo.FindShare(registers) ?? SweepShare.Whole;
         var passes = _passes = keeper.Last is { } last && keeper.FindRest(last) is null ? ListDue(last, share) : [];
-        if (passes.Count == 0)
-        {
-            return null;
-        }
-
         foreach (var pass in passes)
         {
-            if (!await FinishAsync(pass, cancellationToken))
+            if (!await TakeTurnAsync(pass, cancellationToken))
             {
                 return null;
             }
         }
 
-        _passes = [];
+        _passes = passes.FindAll(static pass => pass.Query is not null);
+        passes.RemoveAll(_passes.Contains);
+        if (passes.Count == 0)
+        {
+            return null;
+        }
+
         var ended = await keeper.ChangeAsync(
             record => record.Settings.IsSameAs(keeper.Settings) ? Enter(record, passes, share) : record,
             cancellationToken);
@@ -96,13 +98,17 @@ internal sealed class ExpirySweep(
         };
     }
 
+    /// <summary>To list a slow disk can take hours, and states with a short age must not wait so long.</summary>
     /// <returns>False if expiry rests.</returns>
-    private async Task<bool> FinishAsync(Pass pass, CancellationToken cancellationToken)
+    private async Task<bool> TakeTurnAsync(Pass pass, CancellationToken cancellationToken)
     {
-        while (pass.Query is { } query)
+        var left = TimeSpan.FromMilliseconds(Math.Max(TurnMin, ExpiryRules.RenewalAge(keeper.Settings.ShortestAge)));
+        while (pass.Query is { } query && left > TimeSpan.Zero)
         {
+            var began = registers.Time.GetTimestamp();
             var page = await pass.Listing.ScanAsync(
                 () => registers.ListAsync(query, cancellationToken), cancellationToken);
+            left -= registers.Time.GetElapsedTime(began);
             var deleted = pass.Deleted;
             var record = await keeper.ReadAsync(cancellationToken);
             if (keeper.FindRest(record) is not null)

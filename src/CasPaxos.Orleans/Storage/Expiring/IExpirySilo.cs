@@ -17,6 +17,9 @@ internal interface IExpirySilo
 
     /// <summary>True if any live silo has a grain type. The name has no type arguments.</summary>
     bool HasType(string type);
+
+    /// <inheritdoc cref="SweepShare.Find"/>
+    SweepShare? FindShare(Registers.IRegisterClient registers) => SweepShare.Find(registers);
 }
 
 /// <summary>Resolves its services late, as providers come first.</summary>

@@ -94,10 +94,12 @@ internal sealed class ExpiryProcess : IRegisterClient, IHasParts
     public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
     {
         _listedAt = query.WithValues ? _events.Now : _listedAt;
-        var isSilent = LacksTeam && query.Prefix.StartsWith("grains/", StringComparison.Ordinal);
+        var isSilent = LacksTeam && query.Team != 0 && query.Prefix.StartsWith("grains/", StringComparison.Ordinal);
         var page = await CallAsync(() => _store.List(query), isLost: isSilent && query.OnSilentTeam is null, Patience)
             ?? throw ToException(ClockKey, null);
-        return isSilent ? page with { Registers = [.. page.Registers.Where(one => TeamOf(one.Key) == 0)] } : page;
+        return (isSilent ? 0 : query.Team) is { } team
+            ? page with { Registers = [.. page.Registers.Where(one => TeamOf(one.Key) == team)] }
+            : page;
     }
 
     public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default) =>

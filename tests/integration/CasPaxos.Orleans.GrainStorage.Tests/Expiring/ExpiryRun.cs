@@ -11,6 +11,9 @@ namespace CasPaxos.Orleans.GrainStorage.Tests.Expiring;
 /// </summary>
 internal sealed class ExpiryRun
 {
+    /// <summary>From this seed on, each of two teams has a sweep of its own.</summary>
+    public const int FirstByTeam = 1_000_000;
+
     public static readonly TimeSpan ShortAge = TimeSpan.FromSeconds(10);
 
     private static readonly RegisterKey Large = SimulatedSilo.KeyOf(SimulatedSilo.Basket(-2));
@@ -21,6 +24,7 @@ internal sealed class ExpiryRun
     private ExpiryRun(long seed)
     {
         Random = new(seed);
+        SweepsByTeam = seed >= FirstByTeam;
         Judge = new(Events);
         Store = new(Events, Random, Judge);
         Operator = new(Events, Store, Judge, (1, 1)) { IsOperator = true };
@@ -30,6 +34,8 @@ internal sealed class ExpiryRun
         _ratesOfFirst = Random.Chance(0.6) ? (1, 1) : (2.5, Silos.Count == 1 ? 1 : 2.5);
         Age = Random.Chance(0.2) ? 4 * ShortAge : ShortAge;
     }
+
+    public bool SweepsByTeam { get; }
 
     public EventQueue Events { get; } = new();
 
@@ -97,6 +103,11 @@ internal sealed class ExpiryRun
         var fenced = SimulatedSilo.KeyOf(SimulatedSilo.Basket(-3));
         Store.Seed(fenced, older, inParts: false);
         Store.Fences[fenced] = new("lock", 7);
+        if (SweepsByTeam)
+        {
+            Store.Seed(SimulatedSilo.KeyOf(GrainId.Create("basket", "far-from-before")), older, inParts: false);
+        }
+
         RestartAll();
         Silos[^1].StartOthers();
         await WaitAsync(0.5, () => Keys("grains/shop/moved/").Count > 0);

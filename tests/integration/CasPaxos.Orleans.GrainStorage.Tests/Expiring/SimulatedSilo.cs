@@ -69,6 +69,14 @@ internal sealed class SimulatedSilo : IExpirySilo
 
     public bool HasType(string type) => true;
 
+    /// <summary>The silos with the lowest names sweep one team each, so restarts hand the teams over.</summary>
+    public SweepShare? FindShare(Registers.IRegisterClient registers)
+    {
+        SweptTeam[] teams = [new(Number: 0, Partitions: 1), new(Number: 1, Partitions: 1)];
+        var live = ListLive().Order(StringComparer.Ordinal).ToList();
+        return _run.SweepsByTeam ? new(teams, [.. teams.Where(team => live[team.Number % live.Count] == Self)]) : null;
+    }
+
     public void Start(int place)
     {
         if (_kind != SiloKind.Stranger)
@@ -76,7 +84,7 @@ internal sealed class SimulatedSilo : IExpirySilo
             new ExpiryWatch(_storage.Expiry!, Process.Time, NullLogger.Instance)
                 .AddJobs(
                     new JobRunner(Process.Time, Process.Threads, NullLogger.Instance).Add,
-                    JobPlace.Caretaker(() => ExpiryHosting.IsSweeper(this, caretaker: null)))
+                    JobPlace.Caretaker(() => _run.SweepsByTeam || ExpiryHosting.IsSweeper(this, caretaker: null)))
                 .ForEach(static job => job.Start());
         }
 
