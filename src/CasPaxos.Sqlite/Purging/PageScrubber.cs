@@ -24,7 +24,8 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
     private const byte Root = 1, Free = 2, FirstOverflow = 3, LaterOverflow = 4, Tree = 5;
 
     // The first byte of a tree's page.
-    private const byte InnerIndex = 2, InnerTable = 5, IndexLeaf = 10, TableLeaf = 13;
+    private const byte InnerIndex = (byte)PageKind.IndexInterior, InnerTable = (byte)PageKind.TableInterior;
+    private const byte IndexLeaf = (byte)PageKind.IndexLeaf, TableLeaf = (byte)PageKind.TableLeaf;
 
     private readonly Dictionary<uint, byte[]> _checked = [];
     private FreeList? _free;

@@ -25,6 +25,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
     private Task _life = Task.CompletedTask;
     private volatile Spool? _ready;
     private volatile Filling? _filling;
+    private ScanRequest? _range; // Of the latest spool.
     private (long Count, long At) _misses;
     private bool _isClosed;
 
@@ -56,9 +57,10 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
 
         lock (_gate)
         {
-            if (IsFullScan(request) && _filling is { Prefix: not "" })
+            if (IsFullScan(request) && _range is { } other && !IsFullScan(other)
+                && (other.Prefix != "" || (other.After is { } first && !(request.After >= first))))
             {
-                _drop?.Cancel(); // The job of that spool rests, and could keep a replacement waiting for hours.
+                _drop?.Cancel(); // It lacks these keys, and its resting job could keep it for hours.
             }
 
             var earlier = _drop is null && Stopwatch.GetElapsedTime(_misses.At) < IdleMax ? _misses.Count : 0;
@@ -69,7 +71,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
             {
                 using var detached = ExecutionContext.SuppressFlow(); // The spool outlives the request.
                 var (stop, turns) = ((_drop = new()).Token, new SpoolTurns(IdleMax));
-                _filling = new Filling(request.Prefix, turns);
+                (_filling, _range) = (new Filling(request.Prefix, turns), request);
                 (_life, _misses) = (Task.Run(() => LiveAsync(request, turns, stop)), default);
             }
         }

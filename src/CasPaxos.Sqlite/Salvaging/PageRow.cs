@@ -13,7 +13,7 @@ internal sealed class PageRow
     private const int ColumnsMax = 16;
 
     // The first byte of a page. A table without row ids is an index, and has rows in its inner pages too.
-    private const byte InnerIndex = 2;
+    private const byte InnerIndex = (byte)Files.PageKind.IndexInterior;
     private const byte IndexLeaf = (byte)Files.PageKind.IndexLeaf;
     private const byte TableLeaf = (byte)Files.PageKind.TableLeaf;
 

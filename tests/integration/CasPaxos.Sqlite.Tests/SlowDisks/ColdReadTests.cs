@@ -98,15 +98,7 @@ public sealed class ColdReadTests
     public async Task A_damaged_page_that_a_prefetch_meets_stops_the_store()
     {
         await using var stores = await CreateAsync(Rows);
-        await stores.CloseAsync();
-        var file = await File.ReadAllBytesAsync(stores.Options[0].Path);
-        for (int at; (at = file.AsSpan().IndexOf("aa77a"u8)) >= 0;)
-        {
-            file[at]++;
-        }
-
-        await File.WriteAllBytesAsync(stores.Options[0].Path, file);
-        stores.Open();
+        await stores.DamageAsync(77);
 
         var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(
             () => stores.Acceptor.PrepareAsync(KeyOf(77), B(2)));

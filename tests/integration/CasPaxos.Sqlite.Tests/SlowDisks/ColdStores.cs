@@ -28,6 +28,20 @@ internal static class ColdStores
         return stores;
     }
 
+    /// <summary>Changes a byte in the value of a row, while the store is closed.</summary>
+    public static async Task DamageAsync(this TestStores stores, int number)
+    {
+        await stores.CloseAsync();
+        var file = await File.ReadAllBytesAsync(stores.Options[0].Path);
+        for (int at; (at = file.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes($"aa{number}a"))) >= 0;)
+        {
+            file[at]++;
+        }
+
+        await File.WriteAllBytesAsync(stores.Options[0].Path, file);
+        stores.Open();
+    }
+
     public static Task<Store> OpenedAsync(this TestStores stores) => stores.Acceptor.RunAsync(Task.FromResult, default);
 
     public static IEnumerable<string> Values(this IEnumerable<ScannedRow> rows) =>

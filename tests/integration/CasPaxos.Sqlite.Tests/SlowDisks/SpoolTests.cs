@@ -61,6 +61,39 @@ public sealed class SpoolTests
         Assert.Equal(Enumerable.Range(0, Rows).Select(ValueOf), pages.SelectMany(static page => page.Rows).Values());
     }
 
+    [Theory]
+    [InlineData("key/", null)]
+    [InlineData("", "key/0100")]
+    public async Task A_scan_of_the_whole_store_ends_a_spool_that_lacks_its_keys(string prefix, string? after)
+    {
+        await using var stores = await CreateAsync(rows: 3000);
+        var spooler = (await stores.OpenedAsync()).Spooler;
+        var narrow = All with { Prefix = prefix, After = after is null ? null : new RegisterKey(after), Limit = 100 };
+        spooler.NoteMisses(narrow, misses: 3000);
+        await Eventually.HoldsAsync(async () =>
+            await stores.Acceptor.ScanAsync(narrow, default) is { Complete: false } && spooler.IsReady);
+
+        spooler.NoteMisses(All, misses: 1);
+
+        // It would also end by itself, but not while it serves a few rows now and then.
+        List<RegisterKey> keys = [new(KeyOf(200)), .. Enumerable.Repeat(new RegisterKey("none"), 30)];
+        await Eventually.HoldsAsync(async () => await spooler.ReadAsync(narrow, keys, TimeSpan.FromSeconds(1)) is null);
+    }
+
+    [Fact]
+    public async Task A_damaged_page_that_a_spool_meets_stops_the_store()
+    {
+        await using var stores = await CreateAsync(rows: 3000);
+        await stores.DamageAsync(77);
+        using var spool = new Spool(await stores.OpenedAsync(), Memory);
+
+        await Assert.ThrowsAsync<Storage.StoreException>(() => spool.FillAsync(All, awaitTurn: static () => { }));
+        var failure = await Assert.ThrowsAsync<Registers.Acceptors.AcceptorUnavailableException>(
+            () => stores.Acceptor.ScanAsync(All, default));
+
+        Assert.Contains("fail their checksum", failure.Message);
+    }
+
     [Fact]
     public void A_damaged_block_gives_no_rows()
     {
