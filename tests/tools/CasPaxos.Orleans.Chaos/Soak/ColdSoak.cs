@@ -42,13 +42,11 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     /// <summary>Reports how much of the busiest disk the periodic jobs take. Call it while there is no load.</summary>
     public async Task WatchIdleDisksAsync()
     {
-        var (before, clock) = (cluster.CloudDisks.ConvertAll(static disk => disk.Work), Stopwatch.StartNew());
-        await Task.Delay(TimeSpan.FromSeconds(40));
-        var operations = cluster.CloudDisks.Zip(before, static (disk, old) => disk.Work.Operations - old.Operations);
-        var bytes = cluster.CloudDisks.Zip(before, static (disk, old) => disk.Work.Bytes - old.Bytes);
+        var (seconds, operations, megabytes) =
+            await CloudDisk.MeasureAsync(cluster.CloudDisks, static () => Task.Delay(TimeSpan.FromSeconds(40)));
         EventRun.Report(
-            $"Without load, a disk has up to {operations.Max() / clock.Elapsed.TotalSeconds:N0} operations and " +
-            $"{bytes.Max() / 1e6 / clock.Elapsed.TotalSeconds:N1} MB a second.");
+            $"Without load, a disk has up to {operations / seconds:N0} operations and {megabytes / seconds:N1} MB " +
+            "a second.");
     }
 
     public Task LoadAsync(int rate, CancellationToken end) => _archive.RunAsync(rate, TimeSpan.FromSeconds(1), end);

@@ -28,7 +28,7 @@ internal static class SoakRun
         {
             await StartAsync(cluster, settings, cold);
             using var end = new CancellationTokenSource(duration);
-            var starts = cluster.Starts;
+            var starts = cluster.Nodes.Count * (cold is null ? 1 : 2); // Cold silos have started twice.
             var restarting = cold?.ActAsync(duration / 20) ?? RestartAsync(cluster, duration / Restarts, end.Token);
             var waking = cold?.LoadAsync(rate, end.Token) ?? Task.CompletedTask;
             await Task.WhenAll(load.RunAsync(end.Token), waking, SampleAsync(end.Token), restarting);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace CasPaxos.Testing.Disks;
@@ -50,6 +51,18 @@ public sealed class CloudDisk : IDisposable
         await Processes.RunAsync(Processes.Command("chmod", "-R", "a+rX", disk._folder.PathOf()));
         await Processes.RunAsync(Processes.Command("chmod", "a+w", disk.State));
         return disk;
+    }
+
+    /// <summary>Runs some work, and returns its time with the most operations and megabytes on any disk.</summary>
+    public static async Task<(double Seconds, long Operations, double Megabytes)> MeasureAsync(
+        IEnumerable<CloudDisk> disks, Func<Task> work)
+    {
+        var (watched, clock) = (disks.Select(static disk => (disk, before: disk.Work)).ToList(), Stopwatch.StartNew());
+        await Task.Run(work);
+        return (
+            clock.Elapsed.TotalSeconds,
+            watched.Max(static one => one.disk.Work.Operations - one.before.Operations),
+            watched.Max(static one => one.disk.Work.Bytes - one.before.Bytes) / 1e6);
     }
 
     /// <summary>Returns the environment variables of a process that has a folder on this disk.</summary>
