@@ -35,6 +35,20 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
         return () => store.Prefetcher.IsNeeded && ReadLatency.WaitOfThread > end;
     }
 
+    /// <summary>Walks the tree of the keys while its next pages are fetched. Only for the thread of scans.</summary>
+    public T ReadKeysAhead<T>(Func<T> walk)
+    {
+        CheckedFiles.ObserverOfThread = _ahead.Observe;
+        try
+        {
+            return walk();
+        }
+        finally
+        {
+            CheckedFiles.ObserverOfThread = null;
+        }
+    }
+
     /// <exception cref="StoreException">The store cannot be read, or has another configuration epoch.</exception>
     public async Task<ScanPage> ScanAsync(ScanRequest request, TimeSpan? time, CancellationToken stop)
     {
@@ -107,18 +121,8 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
         return turns.GiveAsync(turn) is var given && turn <= left ? given : Task.CompletedTask;
     }
 
-    private (List<RegisterKey> Keys, int Examined) ListLarge(StoreSession session, ScanRequest step)
-    {
-        CheckedFiles.ObserverOfThread = _ahead.Observe;
-        try
-        {
-            return session.Registers.ListLarge(step, LimitDiskWait());
-        }
-        finally
-        {
-            CheckedFiles.ObserverOfThread = null;
-        }
-    }
+    private (List<RegisterKey> Keys, int Examined) ListLarge(StoreSession session, ScanRequest step) =>
+        ReadKeysAhead(() => session.Registers.ListLarge(step, LimitDiskWait()));
 
     private async Task<ScanPage> ReadAsync(ScanRequest request, SpooledRows? spooled, Action<long> hasRead)
     {

@@ -18,7 +18,9 @@ internal static class RowCounter
         return store.ScanAsync(session =>
         {
             // From a slow disk, many pages would hold the log and all other scans for seconds.
-            var stored = CountStored(session.Connection, request, store.Prefetcher.IsNeeded ? 2 : RowCount.Pages);
+            var stored = store.Prefetcher.IsNeeded
+                ? store.Scanner.ReadKeysAhead(() => CountStored(session.Connection, request, pages: 2))
+                : CountStored(session.Connection, request, RowCount.Pages);
             var added = recent
                 .Where(row => row.Key.Text.StartsWith(request.Prefix, StringComparison.Ordinal))
                 .Where(row => !(row.Key <= request.After) && !(row.Key > stored.Next))

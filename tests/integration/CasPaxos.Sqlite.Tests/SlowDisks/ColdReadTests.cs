@@ -107,6 +107,34 @@ public sealed class ColdReadTests
     }
 
     [Fact]
+    public async Task A_count_has_the_next_pages_of_the_keys_fetched_while_it_waits_for_one()
+    {
+        const int Many = 3000, HeldRead = 8;
+        using var files = new FaultyFiles();
+        using var fetched = new ManualResetEventSlim();
+        await using var stores = await CreateAsync(Many, files);
+        var store = await stores.OpenedAsync();
+        var (counter, reads) = (await store.ScanAsync(static _ => Environment.CurrentManagedThreadId), 0);
+        files.Fail = step =>
+        {
+            if (step.Kind == StepKind.Read && Environment.CurrentManagedThreadId != counter)
+            {
+                fetched.Set();
+            }
+            else if (step.Kind == StepKind.Read && ++reads == HeldRead)
+            {
+                fetched.Wait(TimeSpan.FromMinutes(1));
+            }
+
+            return null;
+        };
+
+        var counted = await Storage.RowCounter.CountAsync(store, All);
+
+        Assert.Equal((Many, true), (counted.Count, fetched.IsSet));
+    }
+
+    [Fact]
     public async Task A_page_is_full_if_there_is_time_and_otherwise_ends_early()
     {
         await using var stores = await CreateAsync(Rows);
