@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
@@ -6,7 +7,8 @@ namespace CasPaxos.Bench;
 /// <summary>Runs the command <c>caspaxos</c> with direct access to some slots.</summary>
 internal static class CommandLine
 {
-    public static async Task RunAsync(IEnumerable<string> slots, params string[] words)
+    /// <returns>Its greatest working set, in bytes.</returns>
+    public static async Task<long> RunAsync(IEnumerable<string> slots, params string[] words)
     {
         using var folder = new TemporaryFolder("caspaxos-command-");
         await using var command = new LoggedProcess(
@@ -22,9 +24,27 @@ internal static class CommandLine
                 ["DOTNET_ReadyToRun"] = "1",
             });
         command.Start();
-        if (await command.WaitForExitAsync(TimeSpan.FromHours(1)) != 0)
+        var (exit, peak) = (command.WaitForExitAsync(TimeSpan.FromHours(1)), 0L);
+        while (await Task.WhenAny(exit, Task.Delay(TimeSpan.FromSeconds(1))) != exit && command.Id is { } id)
         {
-            throw new InvalidOperationException($"The command {words[0]} has failed: {command.ReadLog()}");
+            peak = Math.Max(peak, PeakOf(id));
+        }
+
+        return await exit == 0
+            ? peak
+            : throw new InvalidOperationException($"The command {words[0]} has failed: {command.ReadLog()}");
+    }
+
+    private static long PeakOf(int id)
+    {
+        try
+        {
+            using var process = Process.GetProcessById(id);
+            return process.PeakWorkingSet64;
+        }
+        catch (Exception ended) when (ended is ArgumentException or InvalidOperationException)
+        {
+            return 0;
         }
     }
 }

@@ -140,6 +140,8 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
                 .Any(listener => listener.Port == new Uri(Nodes[i]).Port)))));
     }
 
+    public Task KillSilosAsync() => Task.WhenAll(_silos.Select(static silo => silo.KillAsync()));
+
     public void CopyLogs(DirectoryInfo folder)
     {
         folder.Create();

@@ -61,8 +61,10 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
     {
         const int Copies = 100;
         await application.FillAsync(numbers.Take(numbers.Length / Copies));
+        await application.KillSilosAsync();
         await application.Postgres!.ExecuteAsync(
-            "CREATE TABLE model AS TABLE orleansstorage", WholeStoreBench.Database);
+            $"CREATE TABLE model AS SELECT * FROM orleansstorage WHERE length(payloadbinary) > {Workload.StoredBytes}",
+            WholeStoreBench.Database);
         for (var copy = 1; copy < Copies; copy++)
         {
             await application.Postgres.ExecuteAsync(
@@ -83,17 +85,17 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
     {
         int[] numbers = [.. Enumerable.Range(0, stored)];
         Random.Shared.Shuffle(numbers);
-        foreach (var application in applications)
+        foreach (var application in Enumerable.Reverse(applications))
         {
             await application.StartAsync();
-            await (only >= Part.Stores && application.Postgres is not null
-                ? FillByCopiesAsync(application, numbers)
-                : application.FillAsync(numbers));
             await Parallel.ForAsync(0, ActiveGrains, async (number, _) => await WriteActiveAsync(application, number));
+            await (only is null or Part.Calls ? application.FillAsync(numbers)
+                : application.Postgres is null ? FillAndChangeAsync(application, numbers)
+                : FillByCopiesAsync(application, numbers));
             application.Disks.ForEach(disk => disk.TurnOn(cacheBytes: null, slowness));
         }
 
-        await (only >= Part.Stores ? AgeAsync() : MeasureCallsAsync());
+        await (only >= Part.Stores ? CacheATenthAsync() : MeasureCallsAsync());
         Console.WriteLine($"A silo with a node has {applications[0].WorkingSetBytes / 1e6:N0} MB.");
         if (only != Part.Calls)
         {
@@ -119,15 +121,16 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
             WakesBeside / slowness);
     }
 
-    /// <summary>Changes random states on the cold disks.</summary>
-    private async Task AgeAsync()
+    /// <summary>A tenth of the states change their size, which splits and merges the pages of the file.</summary>
+    private async Task FillAndChangeAsync(Application application, int[] numbers)
     {
-        await CacheATenthAsync();
-        foreach (var application in applications)
-        {
-            var run = await Measurement.OfAsync(Callers, Turns * turn, (_, _) => UpdateAsync(application));
-            _failed += run.Errors + run.Unknown;
-        }
+        await application.FillAsync(numbers);
+        await Parallel.ForAsync(
+            0,
+            stored / 10,
+            new ParallelOptions { MaxDegreeOfParallelism = 4 * Callers },
+            async (_, _) => await application.Grains.GetGrain<IDocumentGrain>(AnyKey())
+                .WriteAsync(Workload.StoredBytes + Random.Shared.Next(-100, 100), leaves: true));
     }
 
     private async Task CacheATenthAsync()

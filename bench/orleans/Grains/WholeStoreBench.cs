@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Disks;
 
@@ -9,13 +8,17 @@ internal sealed class WholeStoreBench(Application nodes, Application adoNet, int
 {
     public const string Database = "storage";
 
-    /// <summary>A node keeps the scratch file of a backup for a while, and the replacement would gain by it.</summary>
+    private const int Replacements = 3;
+
+    /// <summary>A node keeps the scratch file of a command for a while, and the next one would gain by it.</summary>
     private static readonly TimeSpan ScratchAge = TimeSpan.FromSeconds(95);
+
+    private Task _scratchIsGone = Task.CompletedTask;
 
     /// <summary>Afterwards, the applications are of no further use.</summary>
     public async Task RunAsync(bool onlyReplaces)
     {
-        Console.WriteLine("| nodes; PostgreSQL | seconds | ratio | disk operations | disk MB | MB of a silo |");
+        Console.WriteLine("| nodes; PostgreSQL | seconds | ratio | disk operations | disk MB | MB: silo; command |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- |");
         if (onlyReplaces)
         {
@@ -26,9 +29,7 @@ internal sealed class WholeStoreBench(Application nodes, Application adoNet, int
         using var folder = new TemporaryFolder("caspaxos-backup-");
         var (file, server) = (folder.PathOf("backup.jsonl"), adoNet.Postgres!);
         var backup = await CommandAsync("backup", file, "--one-moment", "--rate", "10000000");
-        var aged = Task.Delay(ScratchAge);
         Print("backup; pg_dump", backup, await TimeAsync(adoNet, () => server.DumpAsync(Database)));
-        await aged;
         await ReplaceAsync();
         await nodes.LoseNodesAsync(0, 1, 2);
         var restore = await CommandAsync("restore", file, "--init");
@@ -38,32 +39,39 @@ internal sealed class WholeStoreBench(Application nodes, Application adoNet, int
     /// <summary>The figures are those of the busiest disk.</summary>
     private static async Task<Run> TimeAsync(Application application, Func<Task> work)
     {
-        var (before, clock) = (application.Disks.ConvertAll(static disk => disk.Work), Stopwatch.StartNew());
-        await work();
-        return new(
-            clock.Elapsed.TotalSeconds,
-            application.Disks.Zip(before, static (disk, old) => disk.Work.Operations - old.Operations).Max(),
-            application.Disks.Zip(before, static (disk, old) => disk.Work.Bytes - old.Bytes).Max() / 1e6,
-            application.WorkingSetBytes / 1e6);
+        var (seconds, operations, megabytes) = await CloudDisk.MeasureAsync(application.Disks, work);
+        return new(seconds, operations, megabytes, Memory: "");
     }
 
     private static void Print(string title, Run ours, Run peer) => Console.WriteLine(
         $"| {title} | {ours.Seconds:N1}; {peer.Seconds:N1} | {ours.Seconds / peer.Seconds:N2} | " +
-        $"{ours.Operations:N0}; {peer.Operations:N0} | {ours.Megabytes:N0}; {peer.Megabytes:N0} | {ours.Memory:N0} |");
+        $"{ours.Operations:N0}; {peer.Operations:N0} | {ours.Megabytes:N0}; {peer.Megabytes:N0} | {ours.Memory} |");
 
     private async Task ReplaceAsync()
     {
-        using var standby = await CloudDisk.CreateAsync();
-        standby.TurnOn(cacheBytes: null, slowness);
-        await adoNet.Postgres!.ExecuteAsync("CHECKPOINT");
-        var cloned = await TimeAsync(adoNet, () => adoNet.Postgres.BackUpAsync(standby));
-        await nodes.LoseNodesAsync(2);
-        var replaced = await CommandAsync("cluster", "replace", "--slot", "2", "--with", nodes.Nodes[2]);
-        Print("replacement; pg_basebackup", replaced, cloned);
+        for (var turn = 0; turn < Replacements; turn++)
+        {
+            using var standby = await CloudDisk.CreateAsync();
+            standby.TurnOn(cacheBytes: null, slowness);
+            await nodes.LoseNodesAsync(2);
+            await adoNet.Postgres!.ExecuteAsync("CHECKPOINT");
+            var cloned = await TimeAsync(adoNet, () => adoNet.Postgres.BackUpAsync(standby));
+            await _scratchIsGone;
+            var replaced = await CommandAsync("cluster", "replace", "--slot", SlotIn(turn), "--with", nodes.Nodes[2]);
+            Print("replacement; pg_basebackup", replaced, cloned);
+        }
+
+        // A new member gets the lowest free number.
+        static string SlotIn(int turn) => turn % 2 == 0 ? "2" : "3";
     }
 
-    private Task<Run> CommandAsync(params string[] words) =>
-        TimeAsync(nodes, () => CommandLine.RunAsync(nodes.Nodes, words));
+    private async Task<Run> CommandAsync(params string[] words)
+    {
+        var peak = 0L;
+        var run = await TimeAsync(nodes, async () => peak = await CommandLine.RunAsync(nodes.Nodes, words));
+        _scratchIsGone = Task.Delay(ScratchAge);
+        return run with { Memory = $"{nodes.WorkingSetBytes / 1e6:N0}; {peak / 1e6:N0}" };
+    }
 
-    private sealed record Run(double Seconds, long Operations, double Megabytes, double Memory);
+    private sealed record Run(double Seconds, long Operations, double Megabytes, string Memory);
 }
