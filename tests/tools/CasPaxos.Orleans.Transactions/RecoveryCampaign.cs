@@ -62,6 +62,7 @@ public static class RecoveryCampaign
                 try
                 {
                     problems.AddRange(await pairs.FindProblemsAsync());
+                    ReportIfSlow(cluster, began, report);
                 }
                 catch (TimeoutException stall)
                 {
@@ -89,6 +90,16 @@ public static class RecoveryCampaign
             }
 
             throw;
+        }
+    }
+
+    /// <summary>The logs are deleted after the run, and only they can explain a rare long wait.</summary>
+    private static void ReportIfSlow(ICampaignCluster cluster, long began, Action<string>? report)
+    {
+        if (Stopwatch.GetElapsedTime(began) > TimeSpan.FromMinutes(1))
+        {
+            var ends = cluster.Silos.Select(static silo => string.Join('\n', silo.ReadLog().Split('\n').TakeLast(500)));
+            report?.Invoke($"The recovery has taken over a minute. The logs end so:\n{string.Join("\n\n", ends)}");
         }
     }
 
