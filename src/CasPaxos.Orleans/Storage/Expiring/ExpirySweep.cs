@@ -102,7 +102,8 @@ internal sealed class ExpirySweep(
     /// <returns>False if expiry rests.</returns>
     private async Task<bool> TakeTurnAsync(Pass pass, CancellationToken cancellationToken)
     {
-        var left = TimeSpan.FromMilliseconds(Math.Max(TurnMin, ExpiryRules.RenewalAge(keeper.Settings.ShortestAge)));
+        var left = TimeSpan.FromMilliseconds(
+            Math.Clamp(ExpiryRules.RenewalAge(keeper.Settings.ShortestAge), TurnMin, IntervalMax));
         while (pass.Query is { } query && left > TimeSpan.Zero)
         {
             var began = registers.Time.GetTimestamp();
