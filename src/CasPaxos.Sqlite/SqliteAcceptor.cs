@@ -6,6 +6,7 @@ using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite.Journal;
+using CasPaxos.Sqlite.Reading;
 using CasPaxos.Sqlite.Snapshots;
 using CasPaxos.Sqlite.Storage;
 
@@ -66,6 +67,8 @@ public sealed class SqliteAcceptor
 
     TimeSpan IDiskAcceptor.ScanDebt => _served?.Prefetcher is { IsNeeded: true } cold ? cold.Debt.Left : default;
 
+    private TimeSpan PatientLimit => 4 * _options.AnswerTimeout;
+
     ISnapshotStore ISnapshotSource.Snapshots => new AdmittedSnapshots(this);
 
     IJournaledStore IJournalSource.Journal => new FollowingStore(this, _marks.Written, _options.ReserveBytes / 4);
@@ -86,7 +89,7 @@ public sealed class SqliteAcceptor
 
                 if (lane == Lane.Read)
                 {
-                    return await ReadAsync(store, batch);
+                    return await BatchReader.ReadAsync(store, batch);
                 }
 
                 var job = new BatchJob(batch) { WritesPromises = _options.WritesPromises };
@@ -160,7 +163,7 @@ public sealed class SqliteAcceptor
                 {
                     store = serving;
                     var mark = serving.Serves ? await MarksOf(serving).TestAsync() : default;
-                    var (state, figures) = (serving.Recent.State, StoreCheck.Measure(serving, _options, mark.Mark));
+                    var (state, figures) = (serving.Recent.State, StoreCheck.Measure(serving, _options, mark));
                     return StoreCheck.FindProblem(serving, figures) is { } problem
                         ? throw new StoreException(problem)
                         : new SlotStatus(Problem: null, state.Epoch, state.Floor, state.VersionFloor)
@@ -245,44 +248,6 @@ public sealed class SqliteAcceptor
         }
     }
 
-    /// <summary>Answers a batch of reads. Each answer was true at some moment during the call.</summary>
-    private static async Task<IReadOnlyList<AcceptorReply>> ReadAsync(Store store, IReadOnlyList<AcceptorCall> batch)
-    {
-        if (store.Prefetcher.IsNeeded)
-        {
-            await store.Prefetcher.FetchAsync(store.Recent.FindOthers(batch.Select(static call => call.Key)));
-        }
-
-        while (true)
-        {
-            store.Health.Check();
-            var recent = store.Recent.View(batch);
-            if (batch.All(call => recent.Rows.ContainsKey(call.Key)))
-            {
-                return Read(recent, table: null, batch);
-            }
-
-            var replies = await store.ReadAsync(session => Read(recent, session.Registers, batch));
-            if (store.Recent.IsCurrent(recent))
-            {
-                return replies;
-            }
-        }
-    }
-
-    private static AcceptorReply[] Read(RecentView recent, RegisterTable? table, IReadOnlyList<AcceptorCall> batch)
-    {
-        var replies = new AcceptorReply[batch.Count];
-        for (var i = 0; i < replies.Length; i++)
-        {
-            var (key, request) = batch[i];
-            var row = recent.Rows.TryGetValue(key, out var found) ? found : table!.Read(key);
-            replies[i] = Acceptor.Decide(recent.State.For(key, row), request).Reply;
-        }
-
-        return replies;
-    }
-
     private static Lane LaneOf(IReadOnlyList<AcceptorCall> batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
@@ -316,7 +281,7 @@ public sealed class SqliteAcceptor
 
     /// <summary>Does the same for a backup, which should rather wait for a busy disk than fail.</summary>
     internal Task<T> RunPatientlyAsync<T>(Func<Store, Task<T>> use, CancellationToken cancellationToken) =>
-        RunAsync(use, 4 * _options.AnswerTimeout, cancellationToken);
+        RunAsync(use, PatientLimit, cancellationToken);
 
     private async Task<T> RunAsync<T>(Func<Store, Task<T>> use, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -330,7 +295,17 @@ public sealed class SqliteAcceptor
                 ? opening.Result
                 : await AdmitAsync().WaitAsync(cancellationToken);
             (asked, _served) = (true, store);
-            return await use(store).WaitAsync(limit, cancellationToken);
+            var answer = use(store);
+            try
+            {
+                return await answer.WaitAsync(limit, cancellationToken);
+            }
+            catch (TimeoutException) when (store.Prefetcher.IsProgressing && limit < PatientLimit)
+            {
+                // The caller would only send more to a disk that is overloaded.
+                (var left, limit) = (PatientLimit - limit, PatientLimit);
+                return await answer.WaitAsync(left, cancellationToken);
+            }
         }
         catch (StoreException failure)
         {

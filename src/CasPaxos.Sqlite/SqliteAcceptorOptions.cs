@@ -53,8 +53,8 @@ public sealed record SqliteAcceptorOptions
 
     /// <summary>
     /// The longest time that a caller waits for the disk. After it, the request may still take effect. A page of a
-    /// listing ends after this time, and may take half as long again. A backup waits four times as long. Default 2 s;
-    /// 10 ms to 60 s.
+    /// listing ends after this time, and may take half as long again. A backup waits four times as long, and so do
+    /// reads and writes while the disk is busy with reading other rows. Default 2 s; 10 ms to 60 s.
     /// </summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

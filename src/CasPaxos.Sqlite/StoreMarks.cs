@@ -16,6 +16,11 @@ internal sealed class StoreMarks(Store store, StoreOrigin origin, IReadOnlyList<
     /// <summary>How long a commit proves that the disk works. Probes may ask for the status much more often.</summary>
     private static readonly TimeSpan ProofAge = TimeSpan.FromSeconds(5);
 
+    /// <summary>Well within the second that a health check waits for a slot.</summary>
+    private static readonly TimeSpan WriterWaitMax = TimeSpan.FromMilliseconds(250);
+
+    private bool HasJustCommitted => store.SinceLastSync < ProofAge && store.Health.RecentFailure is null;
+
     public async Task<StoreOpening> ReadAsync()
     {
         var (marks, hadNote) = await store.ReadAsync(
@@ -72,8 +77,16 @@ internal sealed class StoreMarks(Store store, StoreOrigin origin, IReadOnlyList<
     }
 
     /// <summary>Raises the mark as a test of the disk, unless another commit has just shown that it works.</summary>
-    public Task<OpeningMark> TestAsync() => UseMarkAsync(mark =>
-        store.SinceLastSync < ProofAge && store.Health.RecentFailure is null ? mark.Value : mark.Raise());
+    /// <returns>The number of the mark, only to be shown.</returns>
+    public async Task<long> TestAsync()
+    {
+        var test = UseMarkAsync(mark => HasJustCommitted ? mark.Value : mark.Raise());
+        await ((Task)test).WaitAsync(WriterWaitMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // An overload hits all nodes at once. If they counted as silent, no silo would be ready.
+        var isOnlyBusy = !test.IsCompleted && HasJustCommitted && store.Prefetcher.IsNeeded;
+        return isOnlyBusy && store.TestedMark > 0 ? store.TestedMark : store.TestedMark = (await test).Mark;
+    }
 
     private string HowToConfirm(string copy) =>
         $"create the empty file {origin.ConfirmationOf(copy)}, or " +

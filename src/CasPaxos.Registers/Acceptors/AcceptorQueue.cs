@@ -23,10 +23,11 @@ internal sealed class AcceptorQueue
     {
         Slot = slot;
         Acceptor = acceptor;
-        Health = new SlotAvailability(slot, options, time);
+        Health = new SlotAvailability(slot, options, time) { Disk = acceptor as IDiskAcceptor };
         _writes = new LaneQueue(slot, "write", acceptor, Health, options, options.BatchesUnderWay);
         _reads = new LaneQueue(slot, "read", acceptor, Health, options, options.BatchesUnderWay);
-        _cold = new(_writes, new LaneQueue(slot, "write", acceptor, Health, options, options.BatchesUnderWay));
+        var small = options with { BatchMax = Math.Min(options.BatchMax, ColdLanes.PreparesMax) };
+        _cold = new(_writes, new LaneQueue(slot, "write", acceptor, Health, small, options.BatchesUnderWay));
 
         // An erasure excludes all writers of its database, so one at a time is enough.
         _erasures = new LaneQueue(slot, "erase", acceptor, Health, options, batchesUnderWay: 1);
@@ -53,7 +54,7 @@ internal sealed class AcceptorQueue
             _ => _writes,
         };
         var entry = new LaneQueue.Entry(new AcceptorCall(key, request), attempt, target);
-        if (lane == _writes && Acceptor is IDiskAcceptor { IsCold: true })
+        if (lane == _writes && Health.Disk is { IsCold: true })
         {
             _cold.Enqueue(entry);
         }

@@ -8,6 +8,9 @@ namespace CasPaxos.Registers.Acceptors;
 /// </summary>
 internal sealed class ColdLanes(LaneQueue writes, LaneQueue prepares)
 {
+    /// <summary>In one batch. A store that has fallen behind the others must still answer each in time.</summary>
+    public const int PreparesMax = 64;
+
     private readonly Dictionary<RegisterKey, (LaneQueue Lane, int Count)> _open = []; // Also the lock.
 
     public void Enqueue(LaneQueue.Entry entry)

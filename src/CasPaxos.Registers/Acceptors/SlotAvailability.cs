@@ -20,6 +20,9 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
     /// <summary>Called when a slot answers again after a failure. Must not throw.</summary>
     public Action? CameBack { get; set; }
 
+    /// <summary>Null if the acceptor knows nothing of its disk.</summary>
+    public IDiskAcceptor? Disk { get; init; }
+
     /// <summary>True if the slot answered its last request, or was never asked.</summary>
     public bool IsWell => Volatile.Read(ref _failuresInARow) == 0;
 

@@ -37,7 +37,7 @@ internal sealed class Admission
         TimeProvider time)
     {
         (_options, _time) = (options, time);
-        _limit = new AttemptLimit(options.AttemptsMax, time);
+        _limit = new AttemptLimit(options.AttemptsMax, time, NeedsColdSlots);
         _unknownBytes = 4 * options.Memory.UnknownRecordBytes;
         _timer = time.CreateTimer(
             static admission => ((Admission)admission!).Tick(),
@@ -189,6 +189,13 @@ internal sealed class Admission
         }
 
         return _time.GetElapsedTime(since);
+    }
+
+    private bool NeedsColdSlots()
+    {
+        var (configuration, slots) = _members;
+        var warm = configuration.All.ToList().Where(slot => slots[slot]?.Disk?.IsCold != true);
+        return !configuration.IsReadQuorum(SlotSet.Of(warm));
     }
 
     private bool IsInReach()

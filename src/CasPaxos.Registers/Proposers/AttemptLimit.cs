@@ -8,9 +8,11 @@ namespace CasPaxos.Registers.Proposers;
 /// <remarks>Not safe for concurrent use.</remarks>
 /// <param name="most">The highest possible limit.</param>
 /// <param name="time">The clock.</param>
-internal sealed class AttemptLimit(int most, TimeProvider time)
+/// <param name="isCold">Returns true if each attempt may need a read of a disk, so that batches save little.</param>
+internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCold = null)
 {
     private const int Least = 64;
+    private const int ColdLeast = 16;
     private const int First = 128;
     private const double Decrease = 0.8;
 
@@ -22,6 +24,9 @@ internal sealed class AttemptLimit(int most, TimeProvider time)
     /// a commit each, and the fastest one none.
     /// </summary>
     private const int SlowFactor = 3;
+
+    /// <summary>Cold stores are overloaded if attempts take so long on average.</summary>
+    private static readonly TimeSpan ColdMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The fastest attempt counts for one to two such periods.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
@@ -68,7 +73,8 @@ internal sealed class AttemptLimit(int most, TimeProvider time)
             // Lower the limit once for all attempts that began before. They do not show the effect of the change.
             if (began >= _loweredAt)
             {
-                _limit = Math.Max(Math.Min(Least, most), _limit * Decrease);
+                var least = isCold?.Invoke() != true ? Least : Mean > ColdMax ? ColdLeast : Math.Min(Least, _limit);
+                _limit = Math.Max(Math.Min(least, most), _limit * Decrease);
                 _loweredAt = now;
             }
         }

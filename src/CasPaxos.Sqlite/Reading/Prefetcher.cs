@@ -11,13 +11,16 @@ namespace CasPaxos.Sqlite.Reading;
 /// </summary>
 /// <param name="open">Opens a connection.</param>
 /// <param name="isNeeded">Returns true while reads wait for the disk.</param>
-/// <param name="patience">A lookup that has waited so long is left out, so that an overload builds no backlog.</param>
+/// <param name="patience">A reader's lookup is left out after so long, so an overload builds no backlog.</param>
 internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, TimeSpan patience) : IDisposable
 {
     /// <summary>Scans have threads of their own, and fewer, so that a user's read waits behind only a few.</summary>
     private const int UserThreads = 16, ScanThreads = 6;
 
     private const int WaitingMax = 65_536;
+
+    /// <summary>If the writer has to read rows itself, all writes wait. So its lookups are more patient.</summary>
+    private const int WriterPatience = 6;
 
     private static readonly TimeSpan ReadsMax = TimeSpan.FromSeconds(10);
 
@@ -26,39 +29,32 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     private StoreReaders? _forUsers;
     private StoreReaders? _forScans;
     private volatile bool _isClosed;
+    private long _fetchedAt;
 
     public bool IsNeeded => isNeeded();
+
+    /// <summary>True if the disk has just delivered a row. Late requests then wait in line for it.</summary>
+    public bool IsProgressing => Stopwatch.GetElapsedTime(Volatile.Read(ref _fetchedAt)) < patience;
 
     /// <summary>How long users wait for their rows.</summary>
     public ReadWaits Waits { get; } = new(TimeProvider.System);
 
     public ScanDebt Debt { get; } = new(TimeProvider.System);
 
-    /// <summary>Fetches rows for which a user waits. Calls back on any thread, also after a failure.</summary>
-    public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched)
-    {
-        var began = Stopwatch.GetTimestamp();
-        Begin(ref _forUsers, UserThreads, RowsOf(keys, patience, misses =>
-        {
-            if (misses > 0)
-            {
-                Waits.Add(Stopwatch.GetElapsedTime(began));
-            }
-
-            fetched();
-        }));
-    }
+    /// <summary>Fetches rows that the writer needs. Calls back on any thread, also after a failure.</summary>
+    public void Fetch(IReadOnlyList<RegisterKey> keys, Action fetched) =>
+        FetchForUser(keys, WriterPatience * patience, fetched);
 
     /// <summary>Does the same for bulk work.</summary>
     public void FetchForBulk(IReadOnlyList<RegisterKey> keys, Action fetched) =>
         Begin(ref _forScans, ScanThreads, RowsOf(keys, patience, _ => fetched()));
 
-    /// <summary>Fetches rows for which a user waits.</summary>
-    public Task FetchAsync(IReadOnlyList<RegisterKey> keys)
+    /// <summary>Fetches rows that a user reads. It does not wait long behind the writer's lookups.</summary>
+    public async Task FetchAsync(IReadOnlyList<RegisterKey> keys)
     {
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Fetch(keys, end.SetResult);
-        return end.Task;
+        FetchForUser(keys, patience, end.SetResult);
+        await end.Task.WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Fetches the first rows for a scan, as many as fit into a time and into one page.</summary>
@@ -109,6 +105,20 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         _forUsers?.Dispose();
         _forScans?.Dispose();
         _reading.Dispose();
+    }
+
+    private void FetchForUser(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action fetched)
+    {
+        var began = Stopwatch.GetTimestamp();
+        Begin(ref _forUsers, UserThreads, RowsOf(keys, limit, misses =>
+        {
+            if (misses > 0)
+            {
+                Waits.Add(Stopwatch.GetElapsedTime(began));
+            }
+
+            fetched();
+        }));
     }
 
     /// <summary>A store whose data fits into memory never starts these threads.</summary>
@@ -180,7 +190,11 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
             {
                 var waited = ReadLatency.WaitOfThread;
                 Interlocked.Add(ref _bytes, owner.Run(read, session, index, left));
-                Interlocked.Add(ref _misses, ReadLatency.WaitOfThread > waited ? 1 : 0);
+                if (ReadLatency.WaitOfThread > waited)
+                {
+                    Interlocked.Increment(ref _misses);
+                    Volatile.Write(ref owner._fetchedAt, Stopwatch.GetTimestamp());
+                }
             }
 
             EndOne();

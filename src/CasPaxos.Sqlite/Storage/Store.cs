@@ -109,6 +109,9 @@ internal sealed class Store : IDisposable
     /// <summary>True after the other slots have confirmed that the file is not an old copy.</summary>
     public bool Serves { get; set; }
 
+    /// <summary>The number of the mark at the latest test of the disk; 0 before the first.</summary>
+    public long TestedMark { get; set; }
+
     /// <summary>The rows that are not in the table of the registers yet.</summary>
     public RecentRows Recent { get; }
 

@@ -13,8 +13,9 @@ public sealed class AttemptLimitTests
 
     private readonly FakeTimeProvider _time = new();
     private readonly AttemptLimit _limit;
+    private bool _isCold;
 
-    public AttemptLimitTests() => _limit = new AttemptLimit(Most, _time);
+    public AttemptLimitTests() => _limit = new AttemptLimit(Most, _time, () => _isCold);
 
     [Fact]
     public void Quick_attempts_raise_it_to_what_the_options_allow()
@@ -51,6 +52,23 @@ public sealed class AttemptLimitTests
         Assert.Equal(64, _limit.Current);
         End(Quick);
         Assert.Equal(65, _limit.Current);
+    }
+
+    [Theory]
+    [InlineData(true, 900, 16)]
+    [InlineData(true, 400, 64)]
+    [InlineData(false, 900, 64)]
+    public void Only_overloaded_disks_get_very_few_attempts_and_they_recover(bool isCold, int milliseconds, int least)
+    {
+        _isCold = isCold;
+        for (var i = 0; i < 300; i++)
+        {
+            End(i % 10 == 0 ? Quick : TimeSpan.FromMilliseconds(milliseconds), inside: 1);
+        }
+
+        Assert.Equal(least, _limit.Current);
+        End(Quick);
+        Assert.Equal(least + 1, _limit.Current);
     }
 
     [Fact]

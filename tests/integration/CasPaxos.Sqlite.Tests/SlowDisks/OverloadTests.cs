@@ -1,0 +1,57 @@
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing;
+using static CasPaxos.Sqlite.Tests.SlowDisks.ColdStores;
+
+namespace CasPaxos.Sqlite.Tests.SlowDisks;
+
+/// <summary>A store tells a disk that is busy from one that hangs. A stalled machine only causes repetitions.</summary>
+public sealed class OverloadTests
+{
+    private const int Rows = 3000;
+
+    [Theory]
+    [InlineData(true, "no answer in 4 s")]
+    [InlineData(false, "no answer in 1 s")]
+    public async Task A_request_waits_longer_only_while_the_disk_delivers_other_rows(bool delivers, string reason)
+    {
+        using var files = new FaultyFiles();
+        await using var stores = await CreateAsync(Rows, files);
+        await stores.ReopenAsync(usual => usual with { AnswerTimeout = TimeSpan.FromSeconds(1), CacheBytes = 1 << 20 });
+        var store = await stores.OpenedAsync();
+        files.Fail = static _ =>
+        {
+            Thread.Sleep(1);
+            return null;
+        };
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            var request = stores.Acceptor.RunAsync(static _ => new TaskCompletionSource<bool>().Task, default);
+            for (; delivers && !request.IsCompleted; await Task.Delay(20))
+            {
+                await store.Prefetcher.FetchAsync([new(KeyOf(Random.Shared.Next(Rows)))]);
+            }
+
+            return (await Assert.ThrowsAsync<AcceptorUnavailableException>(() => request)).Message.Contains(reason);
+        });
+    }
+
+    [Fact]
+    public async Task A_cold_store_whose_writer_waits_serves_until_its_last_commit_is_old()
+    {
+        await using var stores = await CreateAsync(rows: 1);
+        await stores.ReopenAsync(usual => usual with { AnswerTimeout = TimeSpan.FromSeconds(1) });
+        var store = await stores.OpenedAsync();
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            await stores.Acceptor.StatusAsync(default);
+            var disk = new TaskCompletionSource();
+            var waiting = store.WriteAsync(_ => disk.Task.Wait(TimeSpan.FromMinutes(5)));
+            var atFirst = await stores.Acceptor.StatusAsync(default);
+            await Eventually.HoldsAsync(async () => !(await stores.Acceptor.StatusAsync(default)).Serves);
+            disk.SetResult();
+            return await waiting && atFirst.Serves;
+        });
+    }
+}
