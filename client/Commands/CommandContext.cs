@@ -27,6 +27,8 @@ internal sealed class CommandContext(
 
     public T? Get<T>(Option<T> option) => parsed.GetValue(option);
 
+    public bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
+
     /// <summary>Prints the result of the command, as JSON or as lines.</summary>
     /// <returns>The exit code.</returns>
     public int Finish(int exitCode, object document, IEnumerable<string> lines)

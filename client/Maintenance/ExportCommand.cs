@@ -34,7 +34,8 @@ internal static class ExportCommand
 
     private static readonly Option<int?> BackupRate = new("--rate")
     {
-        Description = "Most registers in a second. Each 4 KiB of values count as one more.",
+        Description = "Most registers in a second. Each 4 KiB of values count as one more. If you give none, and " +
+            "nodes have more data than memory, the backup also keeps to a quarter of their disks.",
         HelpName = "N",
         DefaultValueFactory = static _ => Registers.Maintenance.Backup.RateDefault,
     };

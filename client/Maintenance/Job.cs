@@ -45,7 +45,10 @@ internal static class Job
         {
             context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
             return Task.CompletedTask;
-        });
+        })
+        {
+            HasDefaultRate = !context.IsGiven(option ?? Rate),
+        };
 
     /// <summary>Returns a line of progress.</summary>
     public static string Describe(JobProgress progress, string done) =>

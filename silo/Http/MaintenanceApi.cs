@@ -198,12 +198,11 @@ internal sealed partial class MaintenanceApi(
         return prefix;
     }
 
-    private Pace ReadPace(HttpContext context, Func<JobProgress, Task>? report = null, int? usual = null) => new(
-        Client.Time,
-        QueryReader.Number(context.Request, "rate", absent: 0, min: 1, int.MaxValue) is > 0 and var rate
-            ? (int)rate
-            : usual,
-        report);
+    private Pace ReadPace(HttpContext context, Func<JobProgress, Task>? report = null, int? usual = null)
+    {
+        var rate = (int)QueryReader.Number(context.Request, "rate", absent: 0, min: 1, int.MaxValue);
+        return new(Client.Time, rate > 0 ? rate : usual, report) { HasDefaultRate = rate == 0 };
+    }
 
     private static async Task RefuseAsync(HttpContext context, string message) => await Answers.WriteAsync(
         context, StatusCodes.Status422UnprocessableEntity, new { error = "refused", message });

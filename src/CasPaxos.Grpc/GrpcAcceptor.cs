@@ -13,7 +13,7 @@ namespace CasPaxos.Grpc;
 /// An acceptor on another node. If the node is slow, hangs or cannot be reached, only its own answers are missing,
 /// because no call lasts longer than the timeouts of <see cref="PeerOptions"/>. Safe for concurrent use.
 /// </summary>
-public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
+public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource, IDiskAcceptor
 {
     private readonly Peer _peer;
     private readonly PeerOptions _options;
@@ -34,6 +34,10 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource
     /// The incarnation that the node's store must have. With another one, the node refuses to answer.
     /// </summary>
     public Guid Incarnation { get; }
+
+    bool IDiskAcceptor.IsCold => _peer.Disk.IsCold;
+
+    TimeSpan IDiskAcceptor.ScanDebt => _peer.Disk.ScanDebt;
 
     ISnapshotStore ISnapshotSource.Snapshots => new GrpcSnapshots(_peer, _slot, Incarnation, _options.PageTimeout);
 

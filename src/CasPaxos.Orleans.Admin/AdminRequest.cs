@@ -17,7 +17,10 @@ public abstract class AdminRequest
         Rate is < 1 ? throw AdminException.Invalid($"Rate is {Rate}, but must be 1 or more.") : Rate;
 
     internal Pace ToPace(int? rateDefault = null) =>
-        new(TimeProvider.System, ReadRate() ?? rateDefault, Progress is null ? null : ReportAsync);
+        new(TimeProvider.System, ReadRate() ?? rateDefault, Progress is null ? null : ReportAsync)
+        {
+            HasDefaultRate = Rate is null,
+        };
 
     private Task ReportAsync(JobProgress progress)
     {

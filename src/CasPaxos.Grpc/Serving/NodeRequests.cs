@@ -20,8 +20,10 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
 
     private (byte[] Bytes, long Issued)? _challenge;
 
-    public Task AnswerAsync(Request request, ReplyStream reply, CancellationToken cancellationToken) =>
-        request.KindCase switch
+    public Task AnswerAsync(Request request, ReplyStream reply, CancellationToken cancellationToken)
+    {
+        reply.Disk = slot.Slot?.Acceptor as IDiskAcceptor;
+        return request.KindCase switch
         {
             Request.KindOneofCase.Ask => AskAsync(request.Ask, reply, cancellationToken),
             Request.KindOneofCase.Scan => ScanAsync(request.Scan, reply, cancellationToken),
@@ -45,6 +47,7 @@ internal sealed class NodeRequests(HostedSlot slot, TimeProvider time) : IReques
             Request.KindOneofCase.Purge => JournalRequests.AnswerAsync(slot, request.Purge, reply, cancellationToken),
             _ => throw new MalformedException($"An acceptor has no request of kind {request.KindCase}."),
         };
+    }
 
     private async Task AskAsync(Ask ask, ReplyStream reply, CancellationToken cancellationToken)
     {

@@ -13,10 +13,18 @@ internal sealed class ReplyStream(ulong id, Conversation conversation, int frame
     /// </summary>
     private int PartBytes => Math.Min(1024 * 1024, frameBytesMax / 2);
 
+    /// <summary>The store whose disk the replies describe; null for none.</summary>
+    public IDiskAcceptor? Disk { get; set; }
+
     /// <summary>Writes one reply.</summary>
     public async Task EndAsync(Reply reply)
     {
         reply.Id = id;
+        if (Disk is { IsCold: true } disk)
+        {
+            (reply.Cold, reply.ScanDebtMilliseconds) = (true, (int)disk.ScanDebt.TotalMilliseconds);
+        }
+
         await conversation.Turn.WaitAsync(end);
         await conversation.WriteAsync(reply);
     }

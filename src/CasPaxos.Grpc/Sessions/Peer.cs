@@ -27,6 +27,8 @@ internal sealed class Peer : IDisposable
     /// <summary>The longest body that the node accepts, in bytes; 0 before the first session.</summary>
     public int FrameBytesMax { get; private set; }
 
+    public RemoteDisk Disk { get; } = new();
+
     /// <summary>Adds a user of a node. Each user must call <see cref="Dispose"/> once.</summary>
     public static Peer Rent(Uri address, PeerService service, PeerOptions options)
     {
@@ -76,12 +78,16 @@ internal sealed class Peer : IDisposable
             session.Leave();
         }
 
-        return replies[^1].Failure is not { } failed
-            ? replies
-            : throw new AcceptorUnavailableException(
+        if (replies[^1].Failure is { } failed)
+        {
+            throw new AcceptorUnavailableException(
                 $"{Place}: {failed.Message}",
                 failed.MayHaveTakenEffect,
                 failed.Final ? new ClusterException($"{Place}: {failed.Message}") : null);
+        }
+
+        Disk.Note(replies[^1].Cold, TimeSpan.FromMilliseconds(replies[^1].ScanDebtMilliseconds));
+        return replies;
     }
 
     /// <summary>Removes a user. After the last one, the session is closed.</summary>

@@ -29,16 +29,14 @@ internal sealed class AcceptorGrainProxy(
     /// <summary>A store that is only slow would get the same requests again if they were given up early.</summary>
     private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
 
+    private readonly RemoteDisk _disk = new();
     private volatile bool _isNear;
-    private volatile bool _isCold;
-    private long _debtEnd; // By Environment.TickCount64.
 
     public bool IsNear => _isNear;
 
-    public bool IsCold => _isCold;
+    public bool IsCold => _disk.IsCold;
 
-    public TimeSpan ScanDebt => findLocal?.Invoke()?.ScanDebt
-        ?? TimeSpan.FromMilliseconds(Math.Max(0, Volatile.Read(ref _debtEnd) - Environment.TickCount64));
+    public TimeSpan ScanDebt => findLocal?.Invoke()?.ScanDebt ?? _disk.ScanDebt;
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
@@ -46,7 +44,8 @@ internal sealed class AcceptorGrainProxy(
         RequestContext.Clear(); // A slot in grain storage may call grains; see AnswerAsync.
         if (bypass?.IsPlaced != false && findLocal?.Invoke() is { } local)
         {
-            (_isNear, _isCold) = (true, local.IsCold);
+            _isNear = true;
+            _disk.Note(local.IsCold, scanDebt: default);
             return await CallAsync(local.AskAsync(batch), _storeTimeout, cancellationToken);
         }
 
@@ -201,8 +200,7 @@ internal sealed class AcceptorGrainProxy(
         var answer = await call(nonce);
         if (answer.Nonce == nonce && answer.IsCold is { } isCold)
         {
-            _isCold = isCold;
-            Volatile.Write(ref _debtEnd, Environment.TickCount64 + (long)answer.ScanDebt.TotalMilliseconds);
+            _disk.Note(isCold, answer.ScanDebt);
         }
 
         return answer.Nonce == nonce

@@ -20,7 +20,8 @@ internal sealed class ClusterScan(
     /// <summary>Each log needs round trips of its own.</summary>
     private const int RegistersAtOnce = 8;
 
-    private readonly Pace _pace = new(TimeProvider.System, options.Rate ?? Backup.RateDefault);
+    private readonly Pace _pace =
+        new(TimeProvider.System, options.Rate ?? Backup.RateDefault) { HasDefaultRate = options.Rate is null };
 
     /// <summary>Several providers may name the same databases.</summary>
     private readonly HashSet<Guid> _clusters = [];
@@ -142,9 +143,9 @@ internal sealed class ClusterScan(
             return;
         }
 
-        var keys = ((registers as SiloRegisters)?.Client ?? registers as RegisterClient) is { } client
-            ? (await DeclaredKeys.In(client).ReadAsync(stop)).Value
-            : null;
+        var client = (registers as SiloRegisters)?.Client ?? registers as RegisterClient;
+        var keys = client is null ? null : (await DeclaredKeys.In(client).ReadAsync(stop)).Value;
+        _pace.ShareDisksOf(client);
         var check = checkOf(new(keys)
         {
             IsUsedBy = provider => id is null

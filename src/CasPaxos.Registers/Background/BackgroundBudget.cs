@@ -22,9 +22,9 @@ internal sealed class BackgroundBudget(TimeProvider time, Func<TimeSpan>? findSc
 
     public TimeProvider Time => time;
 
-    /// <summary>Returns how long a periodic job must wait after a page, for the sake of the disks.</summary>
-    public TimeSpan FindDiskRest(TimeSpan worked) =>
-        new(Math.Min(findScanDebt?.Invoke().Ticks ?? 0, DiskRestFactorMax * worked.Ticks));
+    /// <summary>Returns how long a job must wait after a page, for the sake of the disks.</summary>
+    public TimeSpan FindDiskRest(TimeSpan worked, int factorMax = DiskRestFactorMax) =>
+        new(Math.Min(findScanDebt?.Invoke().Ticks ?? 0, factorMax * worked.Ticks));
 
     /// <summary>Records a batch that has just ended, and returns how long its job must wait.</summary>
     public TimeSpan Charge(TimeSpan worked)

@@ -87,6 +87,7 @@ internal sealed class Backup(RegisterClient registers, BackupMode mode, Pace pac
     private async Task FinishAsync(ExportWriter writer, Cut? cut, CancellationToken cancellationToken)
     {
         cut?.IsKept = MayBeResumed;
+        pace.ShareDisksOf(registers);
         var pages = cut is null
             ? Exporter.ReadAsync(registers, prefix: "", writer.Tally.Last, pace, cancellationToken)
             : Exporter.ReadAsync(registers, cut, writer.Tally.LastLine, pace, cancellationToken);

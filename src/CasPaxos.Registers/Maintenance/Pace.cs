@@ -30,6 +30,9 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     /// <summary>Counting reads only the heads of rows at one slot, so it may be so much faster than the job.</summary>
     private const int CountingSpeed = 10;
 
+    /// <summary>With a default rate, a job rests up to so many times as long as a page of cold stores took.</summary>
+    private const int DiskRestFactor = 3;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>To count slows a fast job down, so it begins only if the job turns out to be long.</summary>
@@ -38,6 +41,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private readonly long _began = time.GetTimestamp();
     private UsersFirst _users = new(new BackgroundBudget(time));
     private RegisterClient? _cluster;
+    private RegisterClient? _shared;
     private TimeSpan _patience;
     private TimeSpan _pageBegan;
     private TimeSpan _reported;
@@ -46,8 +50,11 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 
     public bool HasRate => rate is not null;
 
+    /// <summary>True if nobody has chosen the rate.</summary>
+    public bool HasDefaultRate { get; init; }
+
     /// <summary>True if the job must use no store between its pages.</summary>
-    public bool IsResting => Elapsed < _patience;
+    public bool IsResting => IsPatient || _shared?.Configurations.IsAnyCold() == true;
 
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
     public int PageSize => _users.Limit(Math.Clamp(rate / 10 ?? PageMax, 1, PageMax));
@@ -56,6 +63,8 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public int LargePageSize => _users.Limit(Math.Clamp(rate / 10 ?? LargePageMax, 1, LargePageMax));
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
+
+    private bool IsPatient => Elapsed < _patience;
 
     /// <summary>For a job that a silo repeats. It pays from the shared budget, and its rate is only a limit.</summary>
     /// <param name="registers">The cluster.</param>
@@ -68,6 +77,9 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public void YieldTo(RegisterClient registers) =>
         (_cluster, _users) = rate is null ? (registers, new UsersFirst(registers.Background)) : (null, _users);
 
+    /// <summary>Keeps a job with a default rate to a quarter of slow disks. That rate could take all of them.</summary>
+    public void ShareDisksOf(RegisterClient? registers) => _shared = HasRate && HasDefaultRate ? registers : null;
+
     /// <summary>Sets how many registers the job will handle.</summary>
     public void Expect(long total) => Volatile.Write(ref _total, total);
 
@@ -79,14 +91,17 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public async Task AddAsync(int registers, long bytes, CancellationToken cancellationToken)
     {
         _done += registers;
-        var resting = IsResting ? _users.RestAfterScanAsync(Elapsed - _pageBegan, cancellationToken) : null;
+        var worked = Elapsed - _pageBegan;
+        var resting = IsPatient
+            ? _users.RestAfterScanAsync(worked, cancellationToken)
+            : Task.Delay(_shared?.Background.FindDiskRest(worked, DiskRestFactor) ?? default, time, cancellationToken);
         var planned = TimeSpan.FromSeconds((double)(registers + (bytes / BytesPerRegister)) / rate ?? 0);
         if (_pageBegan + planned - Elapsed is { Ticks: > 0 } left)
         {
             await Task.Delay(left, time, cancellationToken);
         }
 
-        await (resting ?? Task.CompletedTask);
+        await resting;
         if (_cluster?.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
             .Select(static queue => IJournalSource.Of(queue.Acceptor)).OfType<IJournaledStore>().FirstOrDefault()
             is { } node)

@@ -51,6 +51,9 @@ internal sealed class ConfigurationSource
     public IEnumerable<AcceptorQueue> QueuesOf(SlotSet slots) =>
         Shards[0].Queues.Where(one => slots.Contains(one.Slot));
 
+    /// <summary>Returns true if the reads of any store wait for its disk.</summary>
+    public bool IsAnyCold() => Shards[0].Queues.Any(static one => one.Health is { IsWell: true, Disk.IsCold: true });
+
     /// <summary>Uses a configuration from now on, if it is newer. Attempts in flight keep theirs (rule 10).</summary>
     public void Use(Configuration configuration)
     {

@@ -38,6 +38,26 @@ public sealed class BulkTests
     }
 
     [Fact]
+    public async Task A_client_learns_which_node_is_cold_and_how_long_scans_should_rest()
+    {
+        await using var cluster = await FillAsync(5);
+        await cluster.StopAsync(1);
+        cluster.ColdSlot = 1;
+        await cluster.StartAsync(1);
+        var shared = Sqlite.Storage.SharedStore.Rent(cluster.OptionsOf(1));
+        (await shared.OpenAsync()).Prefetcher.Debt.Add(TimeSpan.FromMinutes(1));
+        await shared.ReleaseAsync();
+
+        await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => cluster.BallotsAsync(1)) is null
+            && cluster.Client.Configurations.IsAnyCold());
+
+        var disks = cluster.Client.Configurations.Shards[0].Queues.Select(static queue => queue.Health.Disk!);
+        Assert.Equal(
+            [(false, false), (true, true), (false, false)],
+            disks.Select(static disk => (disk.IsCold, disk.ScanDebt > TimeSpan.Zero)));
+    }
+
+    [Fact]
     public async Task A_change_rewrites_only_the_registers_on_which_the_staying_nodes_differ()
     {
         await using var cluster = await FillAsync(50);

@@ -45,6 +45,9 @@ internal sealed class CutCluster : IAsyncDisposable
 
     private CutCluster(string kinds, long savedBytesMax) => (_kinds, _savedBytesMax) = (kinds, savedBytesMax);
 
+    /// <summary>The node whose reads count as slow from its next start on.</summary>
+    public int? ColdSlot { get; set; }
+
     public PostgresServer? Server { get; private set; }
 
     public RegisterClient Client { get; private set; } = null!;
@@ -251,6 +254,7 @@ internal sealed class CutCluster : IAsyncDisposable
         ReserveBytes = 0,
         GenerationBytes = 8 * 1024, // So that rows move into the table during a scan.
         SavedBytesMax = _savedBytesMax,
+        IsCold = slot == ColdSlot ? true : null,
     };
 
     private SqliteSlotStore FindOwn(int slot) => new(OptionsOf(slot), slot, $"http://127.0.0.1:{_ports[slot]}");
