@@ -15,6 +15,9 @@ internal sealed record MemoryBudget(long TotalBytes)
     /// <summary>For the records that proposers remember.</summary>
     public long ProposerBytes => Math.Clamp(TotalBytes / 16, Mebibyte, 256 * Mebibyte);
 
+    /// <summary>For the keys of a storage's states that expire soon.</summary>
+    public long CandidateBytes => ProposerBytes / 4;
+
     /// <summary>For the values of operations that have no answer yet.</summary>
     public long OperationBytes => TotalBytes / 16;
 

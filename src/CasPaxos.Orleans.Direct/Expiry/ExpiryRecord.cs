@@ -11,7 +11,7 @@ internal enum ExpiryPause
     ClocksJumped,
 }
 
-/// <summary>What a sweep has found. Scopes that were not its turn count as at their last sweep.</summary>
+/// <summary>What a sweep has found. States that it has not read count as at their last listing.</summary>
 /// <param name="At">Its end, only for people.</param>
 /// <param name="Expiring">The states that will expire unless they are used.</param>
 /// <param name="Deleted">The states that it has deleted.</param>

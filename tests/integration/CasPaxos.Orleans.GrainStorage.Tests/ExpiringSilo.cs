@@ -47,6 +47,11 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, 
     /// <summary>The clock by which a sweep rests.</summary>
     public new TimeProvider Time { get; set; } = TimeProvider.System;
 
+    public bool HasColdStores { get; set; }
+
+    /// <summary>How many registers all pages have had.</summary>
+    public int Listed { get; set; }
+
     public string Self => "silo";
 
     public static RegisterKey KeyOf(GrainId grain, string state = "state") =>
@@ -58,6 +63,8 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, 
 
     public bool HasType(string type) => type == "test";
 
+    public bool IsCold(IRegisterClient registers) => HasColdStores;
+
     public override Task<Outcome> ExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
     {
@@ -66,12 +73,14 @@ internal sealed class ExpiringSilo : DelegatingRegisterClient, IRegisterClient, 
         Task<Outcome> SendAsync() => Inner.ExecuteAsync(key, operation, timeout, cancellationToken);
     }
 
-    public override Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
+    public override async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default)
     {
         Listing?.Invoke();
-        return HasSilentTeam && query.OnSilentTeam is null
+        var page = HasSilentTeam && query.OnSilentTeam is null
             ? throw new RegisterUnavailableException(new RegisterKey("any"), new("Team 1 has no quorum."))
-            : Inner.ListAsync(query, cancellationToken);
+            : await Inner.ListAsync(query, cancellationToken);
+        Listed += page.Registers.Count;
+        return page;
     }
 
     /// <summary>Lets one step pass, looks at the clock, and returns its reading.</summary>

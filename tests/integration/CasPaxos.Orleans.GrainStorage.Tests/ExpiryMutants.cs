@@ -122,6 +122,13 @@ internal static class ExpiryMutants
             From = Expiring.ExpiryRun.FirstByTeam,
         },
         new(
+            "expiry-candidates-last-forever",
+            "A sweep that has candidates never lists the states again.",
+            new Patch("ExpirySweep.cs", " && now < known.Horizon", ""))
+        {
+            From = Expiring.ExpiryRun.FirstCold,
+        },
+        new(
             "expiry-imports-stamps",
             "An imported state has the age that it would have had without the import.",
             new Patch("RootImport.cs", ": held.Mark.Unstamped.Attach(", ": held.Mark.Attach(")) { From = 14 },

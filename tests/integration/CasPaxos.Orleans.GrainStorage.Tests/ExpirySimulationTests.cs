@@ -26,6 +26,13 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
     public void Teams_sweep_their_own_states_with_many_seeds() => Run(ExpiryRun.FirstByTeam + 4, count: 300);
 
     [Fact]
+    public void Sweeps_of_cold_stores_miss_no_state() => Run(ExpiryRun.FirstCold, count: 4);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Sweeps_of_cold_stores_miss_no_state_with_many_seeds() => Run(ExpiryRun.FirstCold + 4, count: 200);
+
+    [Fact]
     [Trait("Category", "Slow")]
     public void A_seed_always_gives_the_same_execution() =>
         Assert.All(Enumerable.Range(0, 3), static seed => Assert.Equal(ExpiryRun.Run(seed), ExpiryRun.Run(seed)));

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Storage.Expiring;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
@@ -69,7 +70,51 @@ public sealed class ExpirySweepTests
         Assert.Equal((600, 0), (third!.Expiring, third.Deleted));
     }
 
-    private Task WriteAsync(string type, int count) => Task.WhenAll(Enumerable.Range(0, count)
+    [Theory]
+    [InlineData(true, 11)]
+    [InlineData(false, 301)]
+    public async Task Between_two_listings_of_cold_stores_only_due_states_are_read(bool isCold, int read)
+    {
+        await _silo.StepAsync();
+        await WriteAsync("test", count: 11); // Key 1 is a prefix of key 10.
+        await PassAsync(now: 60_000);
+        await WriteAsync("test", count: 289, first: 11);
+        var clock = new RestingClock();
+        (_silo.Time, _silo.Listing, _silo.HasColdStores) = (clock, () => clock.Pass(seconds: 1), isCold);
+        await _silo.Expiry.Sweep.RunAsync(default);
+        await _silo.Storage.ReadStateAsync("state", GrainId.Create("test", "3"), Storages.NewState());
+        await _silo.Storage.WriteAsync(GrainId.Create("test", "unseen"), Storages.NewState());
+
+        await PassAsync(now: 150_000);
+        _silo.Listed = 0;
+        var (early, listed) = (await _silo.Expiry.Sweep.RunAsync(default), _silo.Listed);
+        await PassAsync(now: 220_000);
+        var late = await _silo.Expiry.Sweep.RunAsync(default);
+
+        Assert.Equal((10, read), (early!.Deleted, listed));
+        Assert.Equal((291, 0), (late!.Deleted, late.Expiring));
+    }
+
+    [Fact]
+    public void Candidates_name_every_state_that_is_due_before_their_horizon_whatever_their_memory() =>
+        Assert.All(Enumerable.Range(0, 200), static seed =>
+        {
+            var random = new Random(seed);
+            var room = random.Next(60);
+            var candidates = new ExpiryCandidates(horizon: 800, bytesMax: room * 100);
+            var due = Enumerable.Range(10, 50).ToDictionary(i => new RegisterKey($"{i}"), _ => random.Next(1000));
+
+            due.ToList().ForEach(one => candidates.Add(one.Key, one.Value));
+
+            var horizon = Math.Min(800, due.Values.Order().Skip(room).FirstOrDefault(800));
+            Assert.Equal(horizon, candidates.Horizon);
+            Assert.Equal(due.Keys.Where(key => due[key] < horizon).Order(), candidates.TakeDue(horizon - 1));
+        });
+
+    private Task<ExpiryRecord> PassAsync(long now) =>
+        _silo.Expiry.Keeper.ChangeAsync(record => record with { Now = now }, default);
+
+    private Task WriteAsync(string type, int count, int first = 0) => Task.WhenAll(Enumerable.Range(first, count)
         .Select(number => _silo.Storage.WriteAsync(GrainId.Create(type, $"{number}"), Storages.NewState())));
 
     private sealed class RestingClock : TimeProvider

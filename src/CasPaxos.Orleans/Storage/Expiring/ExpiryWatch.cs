@@ -37,7 +37,7 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
     [
         add(JobOf("clock", "read its clock", LookAsync)),
         add(JobOf("renewals", "renew the states of active grains", RenewAsync)),
-        _sweep = add(JobOf("sweep", "sweep", SweepAsync) with { Place = sweeper }),
+        _sweep = add(JobOf("sweep", "sweep", SweepAsync) with { Place = sweeper, StandBy = expiry.Sweep.Forget }),
     ];
 
     private BackgroundJob JobOf(string name, string work, Func<CancellationToken, Task> runAsync) =>

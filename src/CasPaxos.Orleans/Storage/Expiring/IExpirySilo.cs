@@ -1,4 +1,6 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
@@ -19,7 +21,11 @@ internal interface IExpirySilo
     bool HasType(string type);
 
     /// <inheritdoc cref="SweepShare.Find"/>
-    SweepShare? FindShare(Registers.IRegisterClient registers) => SweepShare.Find(registers);
+    SweepShare? FindShare(IRegisterClient registers) => SweepShare.Find(registers);
+
+    /// <summary>Returns true if a listing has to read the states from a disk.</summary>
+    bool IsCold(IRegisterClient registers) =>
+        registers.Find<HostedRegisters>() is { IsOpen: true } hosted && hosted.Client.Configurations.IsAnyCold();
 }
 
 /// <summary>Resolves its services late, as providers come first.</summary>

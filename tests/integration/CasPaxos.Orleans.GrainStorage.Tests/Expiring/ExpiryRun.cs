@@ -14,6 +14,9 @@ internal sealed class ExpiryRun
     /// <summary>From this seed on, each of two teams has a sweep of its own.</summary>
     public const int FirstByTeam = 1_000_000;
 
+    /// <summary>From this seed on, sweeps keep candidates, and every second seed has sweeps by team.</summary>
+    public const int FirstCold = 2_000_000;
+
     public static readonly TimeSpan ShortAge = TimeSpan.FromSeconds(10);
 
     private static readonly RegisterKey Large = SimulatedSilo.KeyOf(SimulatedSilo.Basket(-2));
@@ -24,7 +27,8 @@ internal sealed class ExpiryRun
     private ExpiryRun(long seed)
     {
         Random = new(seed);
-        SweepsByTeam = seed >= FirstByTeam;
+        IsCold = seed >= FirstCold;
+        SweepsByTeam = IsCold ? seed % 2 == 0 : seed >= FirstByTeam;
         Judge = new(Events);
         Store = new(Events, Random, Judge);
         Operator = new(Events, Store, Judge, (1, 1)) { IsOperator = true };
@@ -34,6 +38,8 @@ internal sealed class ExpiryRun
         _ratesOfFirst = Random.Chance(0.6) ? (1, 1) : (2.5, Silos.Count == 1 ? 1 : 2.5);
         Age = Random.Chance(0.2) ? 4 * ShortAge : ShortAge;
     }
+
+    public bool IsCold { get; }
 
     public bool SweepsByTeam { get; }
 

@@ -69,6 +69,8 @@ internal sealed class SimulatedSilo : IExpirySilo
 
     public bool HasType(string type) => true;
 
+    public bool IsCold(Registers.IRegisterClient registers) => _run.IsCold;
+
     /// <summary>The silos with the lowest names sweep one team each, so restarts hand the teams over.</summary>
     public SweepShare? FindShare(Registers.IRegisterClient registers)
     {
