@@ -26,6 +26,7 @@ declare -A campaigns=(
     [operators]="$chaos operators"
     [locks]="$chaos locks"
     [events]="$chaos events"
+    [events-cold]="$chaos events --cold 30000 --pairs upgrade outage+undo cut+replace kill+restore"
     [events-teams]="$chaos events --teams 2"
     [weather]="$chaos weather"
     [weather-patient]="$chaos weather --pause-limit 60 --seed 2"

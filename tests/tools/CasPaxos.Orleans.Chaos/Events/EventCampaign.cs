@@ -7,6 +7,8 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
 {
     public required int ClockHours { get; init; }
 
+    public required int Cold { get; init; }
+
     /// <returns>True if no round had a problem.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<Round> rounds)
     {
@@ -55,6 +57,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
             (Application.Defaults.AreKept ? $"{Application.Defaults.Variable}=1 " : "") +
             $"dotnet run -c Release --project tests/tools/CasPaxos.Orleans.Chaos -- events --seed {seed} {arguments} " +
             $"--patience {patience} --clock-hours {ClockHours}" + (teams == 1 ? "" : $" --teams {teams}") +
+            (Cold == 0 ? "" : $" --cold {Cold}") +
             (workloads.SequenceEqual(Workload.Names) ? "" : $" --workloads {string.Join(' ', workloads)}"));
     }
 
@@ -63,7 +66,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
         List<Round> rounds, bool isControl)
     {
         var (begun, problems) = (0, new List<string>());
-        var run = new EventRun(network, workloads, TimeSpan.FromSeconds(patience));
+        var run = new EventRun(network, workloads, TimeSpan.FromSeconds(patience), Cold);
         run.Cluster.ClockHours = ClockHours;
         try
         {

@@ -59,8 +59,20 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
     public SiloNetwork? Network => network;
 
+    /// <summary>The size of the first node's file.</summary>
+    public long StoreBytes => new FileInfo(Path.Combine(Nodes[0].DataDirectory, "registers.db")).Length;
+
     /// <summary>How many processes have been started so far.</summary>
     public int Starts => _processes.Count;
+
+    /// <summary>Call it before the start.</summary>
+    public async Task AddCloudDisksAsync(int teams)
+    {
+        while (CloudDisks.Count < teams * TeamSize)
+        {
+            CloudDisks.Add(await CloudDisk.CreateAsync());
+        }
+    }
 
     /// <summary>Starts empty nodes, which wait for their initialisation.</summary>
     /// <param name="programs">The folder with the application. An earlier release begins with one team.</param>

@@ -46,6 +46,12 @@ internal static class EventCommand
         DefaultValueFactory = _ => 3,
     };
 
+    private static readonly Option<int> Cold = new("--cold")
+    {
+        Description = "Stores so many further states of 1 KiB first, and puts the nodes on modelled network disks " +
+            "that cache a tenth of them. 30000 exceed a node's own cache.",
+    };
+
     private static readonly Option<int> Teams = new Option<int>("--teams")
     {
         Description = "With 2, there are six nodes, and the events begin during a hand-over of partitions. An " +
@@ -68,7 +74,7 @@ internal static class EventCommand
             "exit status is 1 if anything acknowledged is lost or reordered, if a journaled state is not the sum of " +
             "its events, or if the application does not recover.")
         {
-            Pairs, Count, Faults, Control, Patience, ClockHours, Teams, Workloads, seed,
+            Pairs, Count, Faults, Control, Patience, ClockHours, Cold, Teams, Workloads, seed,
         };
         command.SetAction(async parsed =>
         {
@@ -84,6 +90,7 @@ internal static class EventCommand
             ? $"--pairs has '{wrong}'. Name one event, or two different ones as in kill+undo, of: {Round.Names}."
         : parsed.GetValue(Count) is < 1 or > 120 ? $"--count is {parsed.GetValue(Count)}, but must be 1 to 120."
         : parsed.GetValue(Faults) < 0 ? $"--faults is {parsed.GetValue(Faults)}, but must be 0 or more."
+        : parsed.GetValue(Cold) < 0 ? $"--cold is {parsed.GetValue(Cold)}, but must be 0 or more."
         : parsed.GetValue(ClockHours) is < 1 or > 100_000
             ? $"--clock-hours is {parsed.GetValue(ClockHours)}, but must be 1 to 100000."
         : parsed.GetValue(Patience) is < 1 or > 86_400
@@ -102,6 +109,7 @@ internal static class EventCommand
         var count = parsed.GetValue(Count) ?? (rounds.Count > 0 || parsed.GetValue(Control) ? 0 : CountDefault);
         rounds.AddRange(Round.Pairs(seed).Take(count));
         Skip(rounds, Incident.Clock, FakeClock.SkipReason);
+        Skip(rounds, Incident.FullDisk, parsed.GetValue(Cold) > 0 ? "A modelled disk is never full." : null);
         if (rounds.Exists(static round => round.Has(Incident.FullDisk)))
         {
             Skip(rounds, Incident.FullDisk, await NodeDisk.SkipReasonAsync());
@@ -112,6 +120,7 @@ internal static class EventCommand
         var campaign = new EventCampaign(network, workloads, parsed.GetValue(Teams), seed, parsed.GetValue(Patience))
         {
             ClockHours = parsed.GetValue(ClockHours),
+            Cold = parsed.GetValue(Cold),
         };
         var isJudgeSound = !parsed.GetValue(Control) || await campaign.ControlAsync();
         return (rounds.Count == 0 || await campaign.RunAsync(rounds)) && isJudgeSound;

@@ -16,16 +16,20 @@ internal sealed class EventRun : IAsyncDisposable
     private readonly WebApplication _witness;
     private readonly EventOperator _commands;
     private readonly List<Workload> _workloads;
+    private readonly ArchiveLoad? _archive;
     private HandOvers? _handOvers;
 
-    public EventRun(SiloNetwork? network, string[] workloads, TimeSpan patience)
+    /// <param name="cold">So many further states are stored, on modelled network disks; 0 for neither.</param>
+    public EventRun(SiloNetwork? network, string[] workloads, TimeSpan patience, int cold)
     {
         var url = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
-        Cluster = new(network, new() { ["Witness"] = url, ["Workloads"] = string.Join(' ', workloads) })
+        string[] features = cold > 0 ? [.. workloads, Application.Features.Archive] : workloads;
+        Cluster = new(network, new() { ["Witness"] = url, ["Workloads"] = string.Join(' ', features) })
         {
             Patience = patience,
         };
-        _commands = new(Cluster, _timeline);
+        _commands = new(Cluster, _timeline) { CommandTime = cold > 0 ? TimeSpan.FromHours(1) : null };
+        _archive = cold > 0 ? new(Cluster, _http, cold) : null;
         _workloads = [.. workloads.Select(name => Workload.Create(new Silos(Cluster, _http, name), _timeline))];
         _workloads.OfType<JobWorkload>().ToList().ForEach(jobs => jobs.ResumeAsync = _commands.ResumeJobsAsync);
         _witness = WitnessServer.Create(url, (name, text) => _workloads.Single(one => one.Name == name).Observe(text));
@@ -39,16 +43,19 @@ internal sealed class EventRun : IAsyncDisposable
     public async Task StartAsync(IReadOnlyList<Round> rounds, int teams)
     {
         await _witness.StartAsync();
+        await Cluster.AddCloudDisksAsync(_archive is null ? 0 : teams);
         await Cluster.StartAsync(
             rounds[0].Has(Incident.Upgrade)
                 ? await Baseline.BuildApplicationAsync(beforeTeams: teams > 1)
                 : AppContext.BaseDirectory,
             teams,
             hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
-                && await NodeDisk.SkipReasonAsync() is null,
+                && _archive is null && await NodeDisk.SkipReasonAsync() is null,
             hasClock: rounds.Any(static round => round.Has(Incident.Clock)));
         await _commands.InitializeAsync();
         await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
+        await (_archive?.FillAsync() ?? Task.CompletedTask);
+        Cluster.CloudDisks.ForEach(disk => disk.TurnOn(cacheBytes: Cluster.StoreBytes / 10));
     }
 
     /// <param name="isControl">True to keep a restore from the judge.</param>
@@ -59,7 +66,8 @@ internal sealed class EventRun : IAsyncDisposable
         Report($"{round}");
         await Task.WhenAll(_workloads.Select(static workload => workload.PrepareAsync()));
         using var stop = new CancellationTokenSource();
-        var load = Task.WhenAll(_workloads.Select(workload => workload.RunAsync(stop.Token)));
+        var load = Task.WhenAll(_workloads.Select(workload => workload.RunAsync(stop.Token))
+            .Append(_archive?.TouchAsync(stop.Token) ?? Task.CompletedTask));
         try
         {
             await WaitForProgressAsync(each: 3);
@@ -92,6 +100,7 @@ internal sealed class EventRun : IAsyncDisposable
 
         // The control waits for work that will never be done.
         Cluster.Patience = isControl ? TimeSpan.FromSeconds(12) : Cluster.Patience;
+        await (_archive?.CheckAsync() ?? Task.CompletedTask);
         var counts = await Task.WhenAll(_workloads.Select(CheckAsync));
         Report($"  {Stopwatch.GetElapsedTime(began).TotalSeconds:N0} s. Numbers checked: {string.Join(", ", counts)}.");
         return [.. _workloads.SelectMany(static one => one.Problems.Take(8).Select(text => $"{one.Name}: {text}"))];

@@ -12,10 +12,15 @@ internal sealed class ArchiveLoad(EventCluster cluster, HttpClient http, int sto
 
     public long Changes => Volatile.Read(ref _changes);
 
-    public Task FillAsync() => Parallel.ForEachAsync(
-        _order.Shuffle().Chunk(250),
-        new ParallelOptions { MaxDegreeOfParallelism = 6 },
-        async (ids, _) => await _silos.InsistAsync($"fill {string.Join(' ', ids)}"));
+    public async Task FillAsync()
+    {
+        using var patient = NewPatientClient();
+        var silos = new Silos(cluster, patient, Features.Archive);
+        await Parallel.ForEachAsync(
+            _order.Shuffle().Chunk(250),
+            new ParallelOptions { MaxDegreeOfParallelism = 6 },
+            async (ids, _) => await silos.InsistAsync($"fill {string.Join(' ', ids)}"));
+    }
 
     /// <summary>Each caller wakes and changes one state after the other, with a pause in between.</summary>
     public Task RunAsync(int callers, TimeSpan pause, CancellationToken stop) =>
@@ -33,15 +38,28 @@ internal sealed class ArchiveLoad(EventCluster cluster, HttpClient http, int sto
             }
         }));
 
+    /// <summary>Writes random states again with their numbers, so an undo changes nothing that is checked.</summary>
+    public async Task TouchAsync(CancellationToken stop)
+    {
+        for (; !stop.IsCancellationRequested; await Task.Delay(TimeSpan.FromMilliseconds(50), CancellationToken.None))
+        {
+            var id = Random.Shared.Next(stored);
+            var found = await _silos.AskAsync($"set {id} {_numbers[id]}");
+            Expect.That(found is null || Features.Parse(found) == _numbers[id], $"Dossier {id} has {found}.");
+        }
+    }
+
     public Task<string> AskHealthAsync() => _silos.InsistAsync("health");
 
     /// <summary>Call it after the load. It lists all states.</summary>
     public async Task CheckAsync()
     {
-        using var patient = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        patient.Timeout = TimeSpan.FromHours(1);
+        using var patient = NewPatientClient();
         var found = await new Silos(cluster, patient, Features.Archive).InsistAsync("sum");
         var expected = $"{stored} {_numbers.Sum()}";
         Expect.That(found == expected, $"The count and the sum of the dossiers are {found}, not {expected}.");
     }
+
+    private static HttpClient NewPatientClient() =>
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
 }

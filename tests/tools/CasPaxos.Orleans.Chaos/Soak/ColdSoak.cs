@@ -5,14 +5,20 @@ using CasPaxos.Testing.Disks;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>
-/// What a soak test adds on modelled network disks: ten times as many states as are cached, an overload, a restart, a
-/// replacement and a backup. No command may fail, and no call unless a silo is stopping or starting.
+/// What a soak test adds on modelled network disks: ten times as many states as are cached, an overload with
+/// commands, a restart and a replacement. No command may fail, and no call unless a silo is stopping or starting.
 /// </summary>
 internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored)
 {
-    private const int OverloadCallers = 500, OverloadSlowness = 5;
+    private const int OverloadCallers = 500, OverloadSlowness = 10;
 
     private static readonly TimeSpan Overload = TimeSpan.FromSeconds(40);
+
+    private static readonly string[] ShortCommands =
+    [
+        "status", "put by-hand/1 yes", "get by-hand/1", "list --limit 200", "verify --prefix by-hand/",
+        "export - --prefix by-hand/", "cluster show", "expiry status",
+    ];
 
     private readonly ArchiveLoad _archive = new(cluster, http, stored);
     private readonly ConcurrentQueue<string> _failures = [];
@@ -21,20 +27,12 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     private int _excused;
     private long _cacheBytes;
 
-    public async Task AddDisksAsync()
-    {
-        while (cluster.CloudDisks.Count < EventCluster.TeamSize)
-        {
-            cluster.CloudDisks.Add(await CloudDisk.CreateAsync());
-        }
-    }
-
     /// <summary>Stores the states, and stops all silos. They start again with empty caches.</summary>
     public async Task FillAsync()
     {
         await TimeAsync($"To store {stored:N0} states", _archive.FillAsync);
         await Task.WhenAll(cluster.Nodes.Select(static node => node.HoldDownAsync(isOrderly: true)));
-        _cacheBytes = new FileInfo(Path.Combine(cluster.Nodes[0].DataDirectory, "registers.db")).Length / 10;
+        _cacheBytes = cluster.StoreBytes / 10;
         SetSlowness(1);
         cluster.CallFailed = NoteFailure;
     }
@@ -57,7 +55,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         await using var admin = new EventOperator(cluster, new Timeline()) { CommandTime = TimeSpan.FromHours(2) };
         var (silo, slot) = (cluster.Nodes[^1], await admin.FindSlotAsync(cluster.Nodes[^1]));
         await Task.Delay(pause);
-        await OverloadAsync();
+        await OverloadAsync(admin);
         await Task.Delay(pause);
         await RestartAsync(silo, losesData: false);
         await Task.Delay(pause);
@@ -66,7 +64,6 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
             $"cluster replace --slot {slot} --with {silo.Node.GetLeftPart(UriPartial.Authority)}"));
         await cluster.WaitUntilReadyAsync([silo]);
         silo.TakesCalls = true;
-        await TimeAsync("A backup", () => admin.RunOnceAsync($"backup {cluster.Folder}/by-hand.jsonl --one-moment"));
         return 2;
     }
 
@@ -107,22 +104,49 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         }
     }
 
-    private async Task OverloadAsync()
+    /// <summary>The overload outlasts the short commands. The backup begins in it, and ends later.</summary>
+    private async Task OverloadAsync(EventOperator admin)
     {
-        using var end = new CancellationTokenSource(Overload);
+        using var end = new CancellationTokenSource();
         var before = _archive.Changes;
         SetSlowness(OverloadSlowness);
-        var load = _archive.RunAsync(OverloadCallers, TimeSpan.Zero, end.Token);
-        for (; !load.IsCompleted && !_hasShownOverload; await Task.Delay(TimeSpan.FromSeconds(2)))
+        var load = Task.WhenAll(
+            _archive.RunAsync(OverloadCallers, TimeSpan.Zero, end.Token), WatchHealthAsync(end.Token));
+        await Task.Delay(Overload / 2);
+        var backup = TimeAsync(
+            "A backup", () => admin.RunOnceAsync($"backup {cluster.Folder}/by-hand.jsonl --one-moment"));
+        try
         {
-            _hasShownOverload = (await _archive.AskHealthAsync()).Contains("is overloaded", StringComparison.Ordinal);
+            foreach (var command in ShortCommands)
+            {
+                await admin.RunOnceAsync(command);
+            }
+        }
+        finally
+        {
+            end.CancelAfter(Overload / 2);
+            await load;
         }
 
-        await load;
         SetSlowness(1);
         EventRun.Report(
             $"Overloaded disks have taken {_archive.Changes - before:N0} changes. So far, {_failures.Count} calls " +
             $"have failed. The health has shown it: {_hasShownOverload}.");
+        await backup;
+    }
+
+    /// <summary>If all silos were unhealthy, a load balancer would send them no calls at all.</summary>
+    private async Task WatchHealthAsync(CancellationToken end)
+    {
+        for (; !end.IsCancellationRequested; await Task.Delay(TimeSpan.FromSeconds(2), CancellationToken.None))
+        {
+            var health = await _archive.AskHealthAsync();
+            _hasShownOverload |= health.Contains("is overloaded", StringComparison.Ordinal);
+            if (health.StartsWith("Unhealthy", StringComparison.Ordinal))
+            {
+                NoteFailure(health);
+            }
+        }
     }
 
     private async Task RestartAsync(Machine silo, bool losesData)

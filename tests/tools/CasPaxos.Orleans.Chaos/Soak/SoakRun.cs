@@ -71,7 +71,7 @@ internal static class SoakRun
         }
 
         // The backups begin after the states are stored, so they must read them from the disk.
-        await cold.AddDisksAsync();
+        await cluster.AddCloudDisksAsync(teams: 1);
         await InitializeAsync();
         await cold.FillAsync();
         AddBackups();
