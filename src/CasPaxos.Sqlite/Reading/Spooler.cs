@@ -24,8 +24,8 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
     private CancellationTokenSource? _drop;
     private Task _life = Task.CompletedTask;
     private volatile Spool? _ready;
-    private volatile Filling? _filling;
-    private ScanRequest? _range; // Of the latest spool.
+    private volatile SpoolTurns? _filling;
+    private volatile ScanRequest? _range; // Of the latest spool.
     private (long Count, long At) _misses;
     private bool _isClosed;
 
@@ -39,7 +39,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
 
     /// <summary>Returns the turns of the spool that is being filled for a scan; null if there is none.</summary>
     public SpoolTurns? FindTurns(ScanRequest request) =>
-        _filling is { } filling && request.Prefix == filling.Prefix && request.Limit >= BulkRows ? filling.Turns : null;
+        request.Prefix == _range?.Prefix && request.Limit >= BulkRows ? _filling : null;
 
     /// <summary>Returns the copies of some large rows; null if there are none.</summary>
     public async Task<SpooledRows?> ReadAsync(ScanRequest request, List<RegisterKey> keys, TimeSpan limit) =>
@@ -71,7 +71,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
             {
                 using var detached = ExecutionContext.SuppressFlow(); // The spool outlives the request.
                 var (stop, turns) = ((_drop = new()).Token, new SpoolTurns(IdleMax));
-                (_filling, _range) = (new Filling(request.Prefix, turns), request);
+                (_range, _filling) = (request, turns);
                 (_life, _misses) = (Task.Run(() => LiveAsync(request, turns, stop)), default);
             }
         }
@@ -128,6 +128,4 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
 
         turns.End();
     }
-
-    private sealed record Filling(string Prefix, SpoolTurns Turns);
 }
