@@ -144,7 +144,8 @@ public sealed class SqliteAcceptor
             }
 
             var adoption = store.WriteAsync(transaction => Adopt(transaction, configuration, store.PutBack));
-            var (before, alarm) = await adoption.WaitAsync(_options.AnswerTimeout, cancellationToken);
+            var limit = store.Prefetcher.IsProgressing ? PatientLimit : _options.AnswerTimeout;
+            var (before, alarm) = await adoption.WaitAsync(limit, cancellationToken);
             return alarm is null ? before : throw new StoreException(alarm);
         });
     }

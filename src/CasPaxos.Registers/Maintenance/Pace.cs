@@ -148,6 +148,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     {
         await Task.Delay(LargePageSize == LargePageMax ? CountAfter : TimeSpan.Zero, time, cancellationToken);
         var pace = new Pace(time, rate < int.MaxValue / CountingSpeed ? rate * CountingSpeed : null);
+        pace._shared = _shared;
         foreach (var queue in registers.Configurations.Shards[0].Queues)
         {
             var request = new ScanRequest(registers.Configuration.Epoch, query.Prefix, query.After, pace.PageSize);

@@ -194,8 +194,9 @@ internal sealed class Admission
     private bool NeedsColdSlots()
     {
         var (configuration, slots) = _members;
-        var warm = configuration.All.ToList().Where(slot => slots[slot]?.Disk?.IsCold != true);
-        return !configuration.IsReadQuorum(SlotSet.Of(warm));
+        var well = configuration.All.ToList().Where(slot => slots[slot]?.IsWell == true).ToList();
+        var warm = well.FindAll(slot => slots[slot]!.Disk?.IsCold != true);
+        return warm.Count < well.Count && !configuration.IsReadQuorum(SlotSet.Of(warm));
     }
 
     private bool IsInReach()

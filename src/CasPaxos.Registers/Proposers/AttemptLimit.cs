@@ -67,18 +67,19 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
         }
 
         _quickest = duration < _quickest ? duration : _quickest;
-        var slow = Slow;
+        var isOverloaded = Mean > ColdMax && isCold?.Invoke() == true;
+        var slow = isOverloaded ? ColdMax : Slow;
         if (duration > slow)
         {
             // Lower the limit once for all attempts that began before. They do not show the effect of the change.
             if (began >= _loweredAt)
             {
-                var least = isCold?.Invoke() != true ? Least : Mean > ColdMax ? ColdLeast : Math.Min(Least, _limit);
+                var least = isOverloaded ? ColdLeast : isCold?.Invoke() == true ? Math.Min(Least, _limit) : Least;
                 _limit = Math.Max(Math.Min(least, most), _limit * Decrease);
                 _loweredAt = now;
             }
         }
-        else if (inside >= Current)
+        else if (inside >= Current && !isOverloaded)
         {
             // If the limit was not reached, fast attempts do not prove that more of them would be fast.
             _limit = Math.Min(most, _limit + (duration < slow / 2 ? 1 : 1 / _limit));

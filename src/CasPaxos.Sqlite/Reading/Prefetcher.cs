@@ -112,9 +112,9 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         var began = Stopwatch.GetTimestamp();
         Begin(ref _forUsers, UserThreads, RowsOf(keys, limit, misses =>
         {
-            if (misses > 0)
+            if (Stopwatch.GetElapsedTime(began) is var waited && (misses > 0 || waited >= limit))
             {
-                Waits.Add(Stopwatch.GetElapsedTime(began));
+                Waits.Add(waited);
             }
 
             fetched();

@@ -55,20 +55,19 @@ public sealed class AttemptLimitTests
     }
 
     [Theory]
-    [InlineData(true, 900, 16)]
-    [InlineData(true, 400, 64)]
-    [InlineData(false, 900, 64)]
-    public void Only_overloaded_disks_get_very_few_attempts_and_they_recover(bool isCold, int milliseconds, int least)
+    [InlineData(true, 16)]
+    [InlineData(false, 64)]
+    public void Only_overloaded_disks_get_very_few_attempts_and_they_recover(bool isCold, int least)
     {
         _isCold = isCold;
-        for (var i = 0; i < 300; i++)
+        for (var i = 1; i <= 500; i++)
         {
-            End(i % 10 == 0 ? Quick : TimeSpan.FromMilliseconds(milliseconds), inside: 1);
+            End(i % 5 == 0 ? 10 * Slow : Quick); // Most rows are cached.
         }
 
         Assert.Equal(least, _limit.Current);
-        End(Quick);
-        Assert.Equal(least + 1, _limit.Current);
+        Enumerable.Repeat(Quick, 200).ToList().ForEach(quick => End(quick));
+        Assert.InRange(_limit.Current, 128, Most);
     }
 
     [Fact]
