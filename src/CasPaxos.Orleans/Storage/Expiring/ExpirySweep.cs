@@ -45,8 +45,7 @@ internal sealed class ExpirySweep(
             }
         }
 
-        _passes = passes.FindAll(static pass => !pass.HasEnded);
-        passes.RemoveAll(_passes.Contains);
+        passes = passes.FindAll(static pass => pass.HasEnded);
         if (passes.Count == 0)
         {
             return null;
@@ -55,6 +54,7 @@ internal sealed class ExpirySweep(
         var ended = await keeper.ChangeAsync(
             record => record.Settings.IsSameAs(keeper.Settings) ? Enter(record, passes, share) : record,
             cancellationToken);
+        _passes.RemoveAll(passes.Contains);
         if (!ended.Settings.IsSameAs(keeper.Settings))
         {
             return null;
