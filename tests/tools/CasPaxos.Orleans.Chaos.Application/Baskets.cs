@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Storage;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Chaos.Application;
@@ -15,17 +14,8 @@ public sealed class Baskets : IFeature
 
     public static readonly TimeSpan Age = TimeSpan.FromSeconds(15);
 
-    /// <summary>By the binder, because the latest release has no such setting. Its states expire afterwards.</summary>
-    public void Configure(ISiloBuilder silo) => silo.AddCasPaxosGrainStorage(
-        Features.Baskets,
-        static (CasPaxosGrainStorageOptions options) => new ConfigurationBuilder()
-            .AddInMemoryCollection(new Dictionary<string, string?>
-            {
-                ["ExpiryRules:0:GrainType"] = nameof(BasketGrain),
-                ["ExpiryRules:0:StateName"] = "cart",
-                ["ExpiryRules:0:ExpireAfter"] = $"{Age}",
-            })
-            .Build().Bind(options));
+    public void Configure(ISiloBuilder silo) =>
+        ExpiringStorage.Add(silo, Features.Baskets, nameof(BasketGrain), "cart", Age);
 
     public async Task<string> AnswerAsync(IServiceProvider services, string[] words)
     {

@@ -14,7 +14,14 @@ internal sealed class Archive : IFeature
 {
     public const string State = "dossier";
 
-    public void Configure(ISiloBuilder silo) => silo.Services.AddHealthChecks().AddCasPaxos(Features.Archive);
+    /// <summary>No state expires within a campaign, but a sweep has to list them all.</summary>
+    private static readonly TimeSpan Age = TimeSpan.FromHours(12);
+
+    public void Configure(ISiloBuilder silo)
+    {
+        ExpiringStorage.Add(silo, Features.Archive, nameof(DossierGrain), State, Age);
+        silo.Services.AddHealthChecks().AddCasPaxos(Features.Archive);
+    }
 
     public async Task<string> AnswerAsync(IServiceProvider services, string[] words)
     {
@@ -22,7 +29,7 @@ internal sealed class Archive : IFeature
         switch (words)
         {
             case ["fill", .. var ids]:
-                var storage = services.GetRequiredService<IGrainStorage>();
+                var storage = services.GetRequiredKeyedService<IGrainStorage>(Features.Archive);
                 await Task.WhenAll(ids.Select(id =>
                     storage.WriteStateAsync(State, Find(id).GetGrainId(), new GrainState<Dossier>(Dossier.Of(0)))));
                 return "";
@@ -33,7 +40,7 @@ internal sealed class Archive : IFeature
                 return $"{report.Status}: {report.Entries[$"{Features.Archive}-ready"].Description}";
             default:
                 var (count, sum) = await services.GetRequiredService<IGrainStateLister>()
-                    .ListAsync<Dossier>(new GrainStateQuery(typeof(IDossierGrain), State))
+                    .ListAsync<Dossier>(new(typeof(IDossierGrain), State) { StorageName = Features.Archive })
                     .AggregateAsync((0L, 0L), static (all, one) => (all.Item1 + 1, all.Item2 + one.State!.Number));
                 return $"{count} {sum}";
         }
@@ -53,7 +60,7 @@ public interface IDossierGrain : IGrainWithIntegerKey
     Task<long> SetAsync(long number);
 }
 
-public sealed class DossierGrain([PersistentState(Archive.State)] IPersistentState<Dossier> dossier)
+public sealed class DossierGrain([PersistentState(Archive.State, Features.Archive)] IPersistentState<Dossier> dossier)
     : Grain, IDossierGrain
 {
     public async Task<long> SetAsync(long number)

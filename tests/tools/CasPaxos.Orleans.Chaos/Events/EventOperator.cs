@@ -26,6 +26,9 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     /// <summary>How long a command may take; null for a few minutes.</summary>
     public TimeSpan? CommandTime { get; init; }
 
+    /// <summary>True to give commands only their default timeout.</summary>
+    public bool KeepsTimeout { get; init; }
+
     private string Backup => Path.Combine(cluster.Folder.FullName, $"backup-{_backup.Began}.jsonl");
 
     private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
@@ -229,7 +232,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
                 ["CASPAXOS_DIRECT"] = string.Join('|', addresses),
             },
             log,
-            $"{command} --allow-shared-server --timeout 10",
+            $"{command} --allow-shared-server{(KeepsTimeout ? "" : " --timeout 10")}",
             [],
             Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
         _commands.Enqueue(process);

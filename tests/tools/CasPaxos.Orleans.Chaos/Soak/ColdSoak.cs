@@ -52,7 +52,11 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     /// <returns>The number of restarts.</returns>
     public async Task<int> ActAsync(TimeSpan pause)
     {
-        await using var admin = new EventOperator(cluster, new Timeline()) { CommandTime = TimeSpan.FromHours(2) };
+        await using var admin = new EventOperator(cluster, new Timeline())
+        {
+            CommandTime = TimeSpan.FromHours(2),
+            KeepsTimeout = true,
+        };
         var (silo, slot) = (cluster.Nodes[^1], await admin.FindSlotAsync(cluster.Nodes[^1]));
         await Task.Delay(pause);
         await OverloadAsync(admin);
