@@ -139,6 +139,10 @@ internal sealed class StoreLock : IDisposable
         }
     }
 
-    private static SafeFileHandle Open(string path) =>
-        File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+    /// <summary>On Windows, a program that can read the store's open database can read this file too.</summary>
+    private static SafeFileHandle Open(string path) => File.OpenHandle(
+        path,
+        FileMode.OpenOrCreate,
+        FileAccess.ReadWrite,
+        OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None);
 }

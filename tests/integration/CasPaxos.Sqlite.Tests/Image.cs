@@ -1,3 +1,5 @@
+using CasPaxos.Testing;
+
 namespace CasPaxos.Sqlite.Tests;
 
 /// <summary>The files of a store at one moment, as a kill leaves them or a backup contains them.</summary>
@@ -54,18 +56,6 @@ internal sealed class Image
         }
     }
 
-    private static async Task<Dictionary<string, byte[]>> CopyAsync(string path)
-    {
-        var files = new Dictionary<string, byte[]>();
-        foreach (var ending in Endings)
-        {
-            // Another process must copy them: if this process closed a file, it would lose SQLite's locks on it.
-            using var copy = System.Diagnostics.Process.Start("cp", [$"{path}{ending}", $"{path}{ending}.copy"]);
-            await copy.WaitForExitAsync();
-            files[ending] = await File.ReadAllBytesAsync($"{path}{ending}.copy");
-            File.Delete($"{path}{ending}.copy");
-        }
-
-        return files;
-    }
+    private static Task<Dictionary<string, byte[]>> CopyAsync(string path) =>
+        Task.Run(() => Endings.ToDictionary(static ending => ending, ending => OpenFiles.Read(path + ending)));
 }

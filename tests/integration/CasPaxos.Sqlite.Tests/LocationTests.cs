@@ -32,13 +32,18 @@ public sealed class LocationTests : IDisposable
         Assert.Single(ClusterDecisions.FindSharedServers(nodes, allowed: true));
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("data")]
     [InlineData("link")]
     public async Task One_folder_is_refused_under_any_name_before_anything_is_written(string second)
     {
         var data = Directory.CreateDirectory(Path.Combine(_folder, "data"));
-        Directory.CreateSymbolicLink(Path.Combine(_folder, "link"), data.FullName);
+        if (second == "link")
+        {
+            Skip.If(OperatingSystem.IsWindows(), "Windows allows symbolic links only with a special right.");
+            Directory.CreateSymbolicLink(Path.Combine(_folder, second), data.FullName);
+        }
+
         var slots = TestStores.Slots(((string[])["data", second])
             .Select(name => TestStores.OptionsFor(Path.Combine(_folder, name, "new", "registers.db"))));
 
@@ -49,9 +54,10 @@ public sealed class LocationTests : IDisposable
         Assert.Empty(data.GetFileSystemInfos());
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Another_folder_under_the_same_path_is_another_store() // As each container has its volume.
     {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Other systems know a folder only by its path.");
         var volume = Directory.CreateDirectory(Path.Combine(_folder, "volume")).FullName;
         var store = new SqliteSlotStore(TestStores.OptionsFor(Path.Combine(volume, "new", "registers.db")), 0);
 

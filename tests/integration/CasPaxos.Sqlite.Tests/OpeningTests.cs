@@ -26,9 +26,10 @@ public sealed class OpeningTests
         Assert.Equal("opened", alone);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task A_process_without_file_locks_is_refused()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows always has file locks.");
         await using var stores = await TestStores.CreateAsync();
         await stores.CloseAsync();
 
@@ -41,7 +42,7 @@ public sealed class OpeningTests
     [SkippableFact]
     public async Task A_store_in_memory_is_refused_unless_an_option_allows_it()
     {
-        Skip.IfNot(Directory.Exists("/dev/shm"), "Linux has it.");
+        Skip.IfNot(OperatingSystem.IsLinux() && Directory.Exists("/dev/shm"), "Linux has it.");
         await using var stores = await TestStores.CreateAsync(inMemory: true);
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
         var strict = stores.Options[0] with { AllowAnyFileSystem = false };

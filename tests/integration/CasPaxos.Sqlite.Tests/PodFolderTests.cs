@@ -30,6 +30,7 @@ public sealed class PodFolderTests
     [SkippableFact]
     public async Task No_store_is_made_there_but_one_that_exists_still_opens()
     {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux shows the volumes of a pod.");
         using var folder = new TemporaryFolder("caspaxos-pod-");
         Skip.If(StorePlace.FindProblem(folder.PathOf()) is not null, "The temporary folder is not on a local disk.");
         var volume = Directory.CreateDirectory(folder.PathOf("volumes", "kubernetes.io~empty-dir", "data"));

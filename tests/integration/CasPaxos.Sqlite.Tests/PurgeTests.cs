@@ -125,8 +125,7 @@ public sealed class PurgeTests
             if (step.Kind == StepKind.Sync)
             {
                 images.Add($"{stores.Folder}/image{images.Count}");
-                using var copy = System.Diagnostics.Process.Start("cp", ["-r", $"{stores.Folder}/slot0", images[^1]]);
-                copy.WaitForExit();
+                OpenFiles.CopyFolder($"{stores.Folder}/slot0", images[^1]);
             }
 
             return null;

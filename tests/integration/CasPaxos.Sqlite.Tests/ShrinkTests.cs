@@ -90,8 +90,7 @@ public sealed class ShrinkTests
             if (step is { Kind: StepKind.Truncate or StepKind.Sync, File: FileKind.Main })
             {
                 images.Add($"{stores.Folder}/image{images.Count}");
-                using var copy = System.Diagnostics.Process.Start("cp", ["-r", $"{stores.Folder}/slot0", images[^1]]);
-                copy.WaitForExit();
+                OpenFiles.CopyFolder($"{stores.Folder}/slot0", images[^1]);
             }
 
             return null;

@@ -60,11 +60,12 @@ public sealed class StatusTests
         }
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("")]
     [InlineData("-wal")]
     public async Task A_store_whose_file_or_log_was_deleted_does_not_serve(string suffix)
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
         await using var stores = await TestStores.CreateAsync();
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
 
@@ -73,9 +74,10 @@ public sealed class StatusTests
         Assert.Contains("deleted", (await stores.Acceptor.StatusAsync(default)).Problem);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task A_stop_saves_a_log_that_was_deleted()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
         await using var stores = await TestStores.CreateAsync();
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
         File.Delete($"{stores.Options[0].Path}-wal");

@@ -11,7 +11,8 @@ public static class MemoryFolder
     /// <summary>Creates a new folder. It is an ordinary temporary one if the memory has too little room.</summary>
     /// <param name="prefix">Begins its name.</param>
     public static DirectoryInfo Create(string prefix) =>
-        Directory.Exists(SharedMemory) && new DriveInfo(SharedMemory).AvailableFreeSpace >= FreeBytesMin
+        OperatingSystem.IsLinux() && Directory.Exists(SharedMemory)
+        && new DriveInfo(SharedMemory).AvailableFreeSpace >= FreeBytesMin
             ? Directory.CreateDirectory(Path.Combine(SharedMemory, $"{prefix}{Guid.NewGuid():n}"))
             : Directory.CreateTempSubdirectory(prefix);
 }

@@ -38,9 +38,11 @@ public sealed class SpoolTests
 
         Assert.InRange(reads, 1, 200);
         Assert.Equal(Enumerable.Range(1, 499).Select(ValueOf).Prepend(direct), page.Rows.Values());
-        Assert.Empty(Directory.GetFiles(stores.Folder, "*scratch*", SearchOption.AllDirectories));
+        Assert.Equal(OperatingSystem.IsWindows() ? 1 : 0, CountScratchFiles()); // Elsewhere, it has no name.
         await PurgeTests.PurgeAsync(stores);
-        Assert.False(store.Spooler.IsReady);
+        Assert.Equal((false, 0), (store.Spooler.IsReady, CountScratchFiles()));
+
+        int CountScratchFiles() => Directory.GetFiles(stores.Folder, "*scratch*", SearchOption.AllDirectories).Length;
     }
 
     [Fact]

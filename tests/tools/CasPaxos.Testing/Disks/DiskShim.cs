@@ -41,7 +41,8 @@ public static class DiskShim
 
     /// <summary>Why tests with the shim must be skipped; null if they can run.</summary>
     public static string? SkipReason =>
-        File.Exists(Compiler) ? null
+        !OperatingSystem.IsLinux() ? "Only Linux preloads such a library."
+        : File.Exists(Compiler) ? null
         : string.IsNullOrEmpty(Environment.GetEnvironmentVariable("CI")) ? $"{Compiler} is not installed."
         : throw new InvalidOperationException($"{Compiler} is not installed. CI is set, so this is a failure.");
 
