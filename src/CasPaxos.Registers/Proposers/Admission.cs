@@ -14,6 +14,13 @@ internal sealed class Admission
     private readonly LinkedList<Place> _sessions = new();
     private readonly LinkedList<Place> _again = new();
     private readonly LinkedList<Place> _waiting = new();
+
+    /// <summary>
+    /// On overloaded disks, these take turns with the others: registers that are in use, and those that have waited in
+    /// vain. Behind a long line of cold reads, a caller who repeats short tries would never get a turn.
+    /// </summary>
+    private readonly LinkedList<Place> _preferred = new();
+
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
@@ -24,6 +31,7 @@ internal sealed class Admission
     private long _unknownBytes; // The expected size of a record that no proposer here remembers.
     private long _probedAt;
     private bool _ticking;
+    private bool _wasPreferred;
 
     /// <summary>Makes the admission for the registers that share these slots.</summary>
     /// <param name="configuration">Tells which slots must answer for an attempt to succeed.</param>
@@ -71,7 +79,10 @@ internal sealed class Admission
         }
     }
 
-    private int WaitingCount => _sessions.Count + _again.Count + _waiting.Count;
+    private int WaitingCount => _sessions.Count + _again.Count + _preferred.Count + _waiting.Count;
+
+    private LinkedListNode<Place>? Next => _sessions.First ?? _again.First
+        ?? (_wasPreferred ? _waiting.First ?? _preferred.First : _preferred.First ?? _waiting.First);
 
     /// <summary>Asks for the admission of a proposer's attempt.</summary>
     /// <param name="place">The proposer.</param>
@@ -90,7 +101,8 @@ internal sealed class Admission
                 return true;
             }
 
-            place.Node = (place.IsSession ? _sessions : again ? _again : _waiting).AddLast(place);
+            var line = _limit.IsLow && (!place.IsUnknown || place.IsSystem || place.HasGivenUp) ? _preferred : _waiting;
+            place.Node = (place.IsSession ? _sessions : again ? _again : line).AddLast(place);
             Telemetry.AttemptsWaiting(1, _options.Hop);
             StartTicking();
             return false;
@@ -116,7 +128,7 @@ internal sealed class Admission
             if (place.Node is { } node)
             {
                 node.List!.Remove(node);
-                place.Node = null;
+                (place.Node, place.HasGivenUp) = (null, true);
                 Telemetry.AttemptsWaiting(-1, _options.Hop);
             }
             else if (place.IsInside)
@@ -237,7 +249,7 @@ internal sealed class Admission
 
     private void LetIn(Place place)
     {
-        place.IsInside = true;
+        (place.IsInside, place.HasGivenUp) = (true, false);
         place.Since = _time.GetTimestamp();
         place.Bytes = place.IsUnknown ? Math.Max(place.Bytes, _unknownBytes) : place.Bytes;
         _insideBytes += place.Bytes;
@@ -246,8 +258,9 @@ internal sealed class Admission
 
     private void LetInWaiting()
     {
-        while ((_sessions.First ?? _again.First ?? _waiting.First) is { } node && LetsIn())
+        while (Next is { } node && LetsIn())
         {
+            _wasPreferred = node.List == _preferred || (_wasPreferred && node.List != _waiting);
             node.List!.Remove(node);
             node.Value.Node = null;
             Telemetry.AttemptsWaiting(-1, _options.Hop);
@@ -297,6 +310,11 @@ internal sealed class Admission
         public ProposerHost Host { get; } = host;
 
         public bool IsSession { get; } = SessionKeys.Contains(key);
+
+        /// <summary>True for the cluster's own registers, and for the parts of large values and logs.</summary>
+        public bool IsSystem { get; } = SystemKeys.Contains(key);
+
+        public bool HasGivenUp { get; set; }
 
         public LinkedListNode<Place>? Node { get; set; }
 
