@@ -17,8 +17,8 @@ internal sealed class Spool : IDisposable
     /// <summary>SQLite's own layer takes less than 128 KiB in one read.</summary>
     private const int ChunkBytes = 31 * LogFormat.PageBytes;
 
-    /// <summary>For each of two scans, its bucket and the next one.</summary>
-    private const int LoadedMax = 4;
+    /// <summary>For each of four scans, its bucket and the next one, as far as they fit into memory.</summary>
+    private const int LoadedMax = 8;
 
     private const int ChunksAhead = 16;
     private const int SamplesAtOnce = 32;
@@ -180,12 +180,13 @@ internal sealed class Spool : IDisposable
         lock (_loaded)
         {
             var bucket = _loaded.Find(one => one.Number == number);
-            if (bucket is null && _loaded.Count == LoadedMax && !_loaded.Remove(_loaded.Find(one => one.MayGo)!))
+            var most = Math.Min(LoadedMax, _file!.Plan.BucketsIn(_memory));
+            if (bucket is null && _loaded.Count == most && !_loaded.Remove(_loaded.Find(one => one.MayGo)!))
             {
                 return null;
             }
 
-            bucket ??= new(number, _reader.ReadAsync(_ => _store.Prefetcher.Debt.Run(() => _file!.Read(number))));
+            bucket ??= new(number, _reader.ReadAsync(_ => _store.Prefetcher.Debt.Run(() => _file.Read(number))));
             _loaded.Remove(bucket);
             _loaded.Add(bucket);
             return bucket;

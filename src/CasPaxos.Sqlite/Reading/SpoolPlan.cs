@@ -19,6 +19,9 @@ internal sealed record SpoolPlan(ScanRequest Range, RegisterKey[] Ends, int Buck
 
     private const int SamplesPerBucket = 8;
 
+    /// <summary>The sample is small, so a bucket may get so many times its planned size.</summary>
+    private const int Slack = 3;
+
     public int Buckets => Ends.Length + 1;
 
     /// <summary>Returns how many rows <see cref="Make"/> should get.</summary>
@@ -56,8 +59,11 @@ internal sealed record SpoolPlan(ScanRequest Range, RegisterKey[] Ends, int Buck
         }
 
         var readsOfSpool = (fileBytes + (2 * bytes)) / BytesPerRead;
-        return rows > 1.5 * readsOfSpool ? new SpoolPlan(range, [.. ends], 3 * bucketBytes) : null;
+        return rows > 1.5 * readsOfSpool ? new SpoolPlan(range, [.. ends], Slack * bucketBytes) : null;
     }
+
+    /// <summary>Returns how many buckets of the planned size fit into the memory of the plan; 4 or more.</summary>
+    public int BucketsIn(int memory) => memory / (BucketBytesMax / Slack);
 
     /// <summary>Returns the bucket of a key; null if the spool does not hold it.</summary>
     public int? BucketOf(RegisterKey key) =>
