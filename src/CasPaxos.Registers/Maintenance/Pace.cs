@@ -33,6 +33,9 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     /// <summary>With a default rate, a job rests up to so many times as long as a page of cold stores took.</summary>
     private const int DiskRestFactor = 3;
 
+    /// <summary>A store reads no longer for a page. Any further time was that of connecting, or of waiting.</summary>
+    private static readonly TimeSpan PageReadMax = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>To count slows a fast job down, so it begins only if the job turns out to be long.</summary>
@@ -92,9 +95,10 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     {
         _done += registers;
         var worked = Elapsed - _pageBegan;
+        var read = worked < PageReadMax ? worked : PageReadMax;
         var resting = IsPatient
             ? _users.RestAfterScanAsync(worked, cancellationToken)
-            : Task.Delay(_shared?.Background.FindDiskRest(worked, DiskRestFactor) ?? default, time, cancellationToken);
+            : Task.Delay(_shared?.Background.FindDiskRest(read, DiskRestFactor) ?? default, time, cancellationToken);
         var planned = TimeSpan.FromSeconds((double)(registers + (bytes / BytesPerRegister)) / rate ?? 0);
         if (_pageBegan + planned - Elapsed is { Ticks: > 0 } left)
         {

@@ -71,6 +71,18 @@ public sealed class ColdAcceptorTests
         await AssertRestAsync(pace, rest);
     }
 
+    [Fact]
+    public async Task A_slow_start_is_not_paid_for_with_a_long_rest()
+    {
+        _store.ScanDebt = TimeSpan.FromMinutes(1);
+        var pace = new Pace(_time, rate: 500) { HasDefaultRate = true };
+        pace.ShareDisksOf(Connect());
+
+        _time.Advance(TimeSpan.FromSeconds(20));
+
+        await AssertRestAsync(pace, rest: 6000);
+    }
+
     private RegisterClient Connect() =>
         new(Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]), [_store], time: _time);
 
