@@ -31,13 +31,43 @@ public sealed class WindowsOperatorTests : IDisposable
     public void Dispose() => _machine.Dispose();
 
     [SkippableFact]
+    public Task TLS_reaches_a_node_and_a_gateway_and_refuses_another_authority()
+    {
+        ExampleCompiler.Emit(WineTls.StartupHook, _machine.PathOf("hook.dll"));
+        _machine.Variables["hook"] = _machine.WindowsPathOf("hook.dll");
+        return RunAsync(
+            $$"""
+            issue() {
+                openssl req -x509 -newkey rsa:2048 -nodes -keyout $1.key -out $1.crt -subj /CN=$1 "${@:2}" 2>said
+            }
+            issue ca; issue other
+            issue silo -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:silo -addext basicConstraints=CA:FALSE \
+                -addext extendedKeyUsage=serverAuth,clientAuth
+            openssl pkcs12 -export -in silo.crt -inkey silo.key -out 'ж key.pfx' -passout pass:secret
+            sed 's/$/\r/' ca.crt | iconv -t UTF-16 >'ж ca.crt'
+            url=https://127.0.0.1:{{_port}} gateway=127.0.0.1:{{_port + 2}}; unset CASPAXOS_DIRECT
+            node $url a --CasPaxos:Cluster:Nodes:0=$url --Silo:Tls:CertificatePath=silo.crt --Silo:Tls:SiloName=silo \
+                --Silo:Tls:CertificateKeyPath=silo.key --Silo:Tls:AuthorityPath=ca.crt
+            export CASPAXOS_TLS_CERTIFICATE='ж key.pfx' CASPAXOS_TLS_PASSWORD=secret CASPAXOS_TLS_HOST=silo
+            export DOTNET_STARTUP_HOOKS=$hook
+            try 0 slot init --direct $url --tls-ca 'ж ca.crt'
+            try 0 '' put ü Grüße --direct $url --tls-ca 'ж ca.crt'
+            await 'gateway at' a.log
+            try 0 Grüße get ü --gateway $gateway --tls-ca 'ж ca.crt'
+            try 6 certificate get ü --direct $url --tls-ca other.crt
+            """);
+    }
+
+    [SkippableFact]
     public Task The_members_can_be_changed() => RunAsync(
         $$"""
         b=http://127.0.0.1:{{FreePorts.NextTen()}} c=http://127.0.0.1:{{FreePorts.NextTen()}}
         node "$CASPAXOS_DIRECT" a; try 0 slot init; try 0 '' put ü Grüße
         node $b b --CasPaxos:Cluster:Nodes:1=$b; node $c c --CasPaxos:Cluster:Nodes:1=$c
+        try 0 paused cluster auto pause --for 2h
         try 0 "$b" cluster add --with $b --accept-risk --reason 'für Журнал'
         try 0 'prepare needs 1' cluster quorums --prepare 1 --accept 2 --accept-risk
+        try 0 "$c" cluster move-to embedded --slot 1 --with $c --accept-risk --dry-run
         try 0 "$c" cluster replace --slot 1 --with $c --accept-risk
         try 0 localhost cluster readdress --slot 2 --to ${c/127.0.0.1/localhost}
         try 0 weight cluster weights 2 1 --accept-risk --dry-run
@@ -63,8 +93,17 @@ public sealed class WindowsOperatorTests : IDisposable
         """);
 
     [SkippableFact]
-    public async Task The_grains_of_an_application_can_be_managed()
+    public async Task The_grains_of_an_application_can_be_managed_and_copied_to_PostgreSQL_and_back()
     {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var server = await PostgresServer.StartAsync();
+        await server.ExecuteAsync(
+            await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));
+
+        // Wine 8 cannot derive the key of a SCRAM login.
+        await File.WriteAllTextAsync($"{server.DataFolder}/pg_hba.conf", "host all all 127.0.0.1/32 password");
+        await server.ReloadAsync();
+        _machine.Variables["database"] = server.ConnectionString();
         ExampleCompiler.Emit(Application, _machine.PathOf("Example.dll"));
 
         await RunAsync(
@@ -77,11 +116,18 @@ public sealed class WindowsOperatorTests : IDisposable
             try 0 visitor state-versions; try 0 '' backup ж.jsonl
             try 0 30 expiry status; try 0 '' expiry preview; try 0 '' expiry pause; try 0 '' expiry resume
             try 0 news streams show; try 0 '' streams stuck; try 0 '' streams dead-letters
+            try 3 '' streams skip 3-c5f0e19a27b44; try 3 '' streams move 3-c5f0e19a27b44 --to 0
+            try 3 '' streams resend 3-1042; try 3 '' streams discard 3-1042
             try 0 '' durable-jobs list; try 3 '' durable-jobs resume ü
             try 3 '' move-in status; try 3 '' move-in cancel; try 3 '' move-in forget ü
             CASPAXOS_DIRECT= try 9 backup check production --gateway 127.0.0.1:{{_port + 2}}
             try 0 visitor/Jürgen forget --grain visitor/Jürgen --apply
             try 0 visitor/Jürgen undo ж.jsonl --grain visitor/Jürgen --apply
+            caspaxos mirror-adonet --to "$database" --service-id default >mirror 2>&1 & await Current mirror
+            export CASPAXOS_DIRECT=$database
+            try 0 slot init; try 0 '' migrate
+            try 2 '1 created.*1 unmapped' import-adonet --from "$database" --state visits=visitor:string
+            try 0 Jürgen sql 'select grain_key from states'
             """);
     }
 
