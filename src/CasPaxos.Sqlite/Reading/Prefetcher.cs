@@ -18,6 +18,8 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     private const int UserThreads = 16, ScanThreads = 6;
 
     private const int WaitingMax = 65_536;
+    private const int RoundsMax = 6;
+    private const double CachedShare = 0.9;
 
     /// <summary>If the writer has to read rows itself, all writes wait. So its lookups are more patient.</summary>
     private const int WriterPatience = 6;
@@ -76,6 +78,24 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         {
             read(session, index);
             return 0;
+        }
+    }
+
+    /// <summary>
+    /// Repeats such reads until one round finds nearly all of their pages in the cache. On an overloaded disk, one
+    /// round can run out of time, or take so long that its first pages have left the cache.
+    /// </summary>
+    public async Task CacheAllAsync(int count, Action<StoreSession, int> read)
+    {
+        for (var (round, cached) = (0, 0); round < RoundsMax && cached < CachedShare * count; round++)
+        {
+            cached = 0;
+            await ReadAllAsync(count, (session, index) =>
+            {
+                var waited = ReadLatency.WaitOfThread;
+                read(session, index);
+                Interlocked.Add(ref cached, ReadLatency.WaitOfThread == waited ? 1 : 0);
+            });
         }
     }
 

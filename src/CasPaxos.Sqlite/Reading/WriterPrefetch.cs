@@ -60,7 +60,7 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
     }
 
     /// <summary>SQLite reads all pages of the entries that it removes.</summary>
-    private Task FetchEntriesAsync(long count, long through) => prefetcher.ReadAllAsync(
+    private Task FetchEntriesAsync(long count, long through) => prefetcher.CacheAllAsync(
         EntryParts,
         (session, part) => session.Recent.Touch(
             through - count + (count * part / EntryParts), through - count + (count * (part + 1) / EntryParts)));

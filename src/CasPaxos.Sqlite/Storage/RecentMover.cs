@@ -46,7 +46,7 @@ internal sealed class RecentMover(StoreSession session, RecentRows recent, int g
         }
 
         // A generation of only large rows has entries, but nothing to move.
-        var mayWait = KeepsEntries && !isHurried && _next.Bytes < 1.5 * generationBytes;
+        var mayWait = KeepsEntries && !isHurried && _next.Bytes < 3.0 * generationBytes;
         if (_next.Moved == _old.Length && _oldEntry > _next.Removed && !mayWait)
         {
             session.Recent.RemoveThrough(_next.Removed = _oldEntry);

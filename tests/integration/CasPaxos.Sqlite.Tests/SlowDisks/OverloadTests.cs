@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Sqlite.Files;
 using CasPaxos.Testing;
 using static CasPaxos.Sqlite.Tests.SlowDisks.ColdStores;
 
@@ -33,6 +34,21 @@ public sealed class OverloadTests
             }
 
             return (await Assert.ThrowsAsync<AcceptorUnavailableException>(() => request)).Message.Contains(reason);
+        });
+    }
+
+    [Fact]
+    public async Task Pages_that_the_writer_needs_at_once_are_fetched_until_they_are_cached()
+    {
+        await using var stores = await CreateAsync(rows: 1);
+        var (store, reads) = (await stores.OpenedAsync(), new int[20]);
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            Array.Clear(reads);
+            await store.Prefetcher.CacheAllAsync(reads.Length, (_, part) =>
+                new ReadLatency().Add(offset: 0, TimeSpan.FromMilliseconds(++reads[part] <= 2 ? 1 : 0)));
+            return Array.TrueForAll(reads, static count => count == 3);
         });
     }
 
