@@ -32,8 +32,7 @@ public sealed class LateRefusalTests
             NodeAddressOf = node => new Uri($"http://{network.AddressOf(node)}:7070"),
         });
         await cluster.HealAsync();
-        await Task.WhenAll(Enumerable.Range(0, 2).Select(silo =>
-            Processes.RunAsync(Processes.Command("ip", [.. network.LauncherOf(silo).Skip(1), "nft", Filter]))));
+        await Task.WhenAll(network.FilterAsync(silo: 0, Filter), network.FilterAsync(silo: 1, Filter));
 
         await cluster.Silos[2].KillAsync();
 

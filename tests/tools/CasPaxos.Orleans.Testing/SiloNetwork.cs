@@ -60,6 +60,10 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
     /// <summary>Returns the command that runs a program in the namespace of a silo, in the same process.</summary>
     public IReadOnlyList<string> LauncherOf(int silo) => ["ip", "netns", "exec", Namespace(silo)];
 
+    /// <summary>Runs a script of nftables in the namespace of a silo.</summary>
+    public Task FilterAsync(int silo, string script) =>
+        Processes.RunAsync(Processes.Command("ip", [.. LauncherOf(silo).Skip(1), "nft", script]));
+
     /// <summary>Loses all packets between a silo and the other silos, in both directions.</summary>
     public Task CutAsync(int silo) => CutAsync(Pairs(silo));
 
