@@ -52,7 +52,7 @@ internal sealed record TlsSettings(TlsFiles Files, bool Insecure, string? Host)
 
     /// <summary>Says why the certificate of a gateway is not trusted; null if it is.</summary>
     public string? FindProblem(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors) =>
-        Insecure || errors == SslPolicyErrors.None
+        Insecure || (errors == SslPolicyErrors.None && !Chains.LacksRoot(chain))
             ? null
             : Files.FindProblem(certificate, chain, errors)
                 ?? Chains.Describe(certificate, chain, errors & ~SslPolicyErrors.RemoteCertificateChainErrors);

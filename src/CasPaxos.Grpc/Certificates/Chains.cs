@@ -32,13 +32,17 @@ internal static class Chains
         using var chain = NewChain(intermediates, authorities, revocation);
         try
         {
-            return chain.Build(certificate) || EndsAtIntermediateAuthority(chain, authorities) ? null : Describe(chain);
+            var isTrusted = chain.Build(certificate) && !LacksRoot(chain);
+            return isTrusted || EndsAtIntermediateAuthority(chain, authorities) ? null : Describe(chain);
         }
         catch (CryptographicException failure)
         {
             return $"the chain of {Name(certificate)} cannot be checked: {failure.Message}";
         }
     }
+
+    /// <summary>Wine reports success for a chain that reaches no authority, and only its status shows that.</summary>
+    public static bool LacksRoot(X509Chain? chain) => chain is not null && (Flags(chain.ChainStatus) & NoRoot) != 0;
 
     /// <summary>Says what the system has found wrong in a handshake; null if nothing.</summary>
     public static string? Describe(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors) =>

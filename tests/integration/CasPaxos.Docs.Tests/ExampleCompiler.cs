@@ -56,6 +56,9 @@ internal static class ExampleCompiler
         Assert.Equal([], whole.Emit(file).Diagnostics.Where(one => one.Severity == DiagnosticSeverity.Error));
     }
 
+    /// <summary>Writes an assembly that Orleans ignores, for a process that lacks some of these libraries.</summary>
+    public static void EmitPlain(string source, string path) => Assert.True(Compile(source).Emit(path).Success);
+
     private static CSharpCompilation Compile(string example) => CSharpCompilation.Create(
         "Example",
         [CSharpSyntaxTree.ParseText(GlobalUsings, Language), CSharpSyntaxTree.ParseText(example, Language)],

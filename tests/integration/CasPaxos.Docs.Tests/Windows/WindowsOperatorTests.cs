@@ -33,7 +33,7 @@ public sealed class WindowsOperatorTests : IDisposable
     [SkippableFact]
     public Task TLS_reaches_a_node_and_a_gateway_and_refuses_another_authority()
     {
-        ExampleCompiler.Emit(WineTls.StartupHook, _machine.PathOf("hook.dll"));
+        ExampleCompiler.EmitPlain(WineTls.StartupHook, _machine.PathOf("hook.dll"));
         _machine.Variables["hook"] = _machine.WindowsPathOf("hook.dll");
         return RunAsync(
             $$"""
