@@ -16,7 +16,7 @@ internal sealed class Admission
     private readonly LinkedList<Place> _waiting = new();
 
     /// <summary>
-    /// On overloaded disks, these take turns with the others: registers that are in use, and those that have waited in
+    /// On cold disks, these take turns with the others: registers that are in use, and those that have waited in
     /// vain. Behind a long line of cold reads, a caller who repeats short tries would never get a turn.
     /// </summary>
     private readonly LinkedList<Place> _preferred = new();
@@ -101,7 +101,8 @@ internal sealed class Admission
                 return true;
             }
 
-            var line = _limit.IsLow && (!place.IsUnknown || place.IsSystem || place.HasGivenUp) ? _preferred : _waiting;
+            var isPreferred = NeedsColdSlots() && (!place.IsUnknown || place.HasGivenUp || place.IsSystem);
+            var line = isPreferred ? _preferred : _waiting;
             place.Node = (place.IsSession ? _sessions : again ? _again : line).AddLast(place);
             Telemetry.AttemptsWaiting(1, _options.Hop);
             StartTicking();
@@ -206,9 +207,16 @@ internal sealed class Admission
     private bool NeedsColdSlots()
     {
         var (configuration, slots) = _members;
-        var well = configuration.All.ToList().Where(slot => slots[slot]?.IsWell == true).ToList();
-        var warm = well.FindAll(slot => slots[slot]!.Disk?.IsCold != true);
-        return warm.Count < well.Count && !configuration.IsReadQuorum(SlotSet.Of(warm));
+        var (warm, isAnyCold) = (default(SlotSet), false);
+        foreach (var i in configuration.All)
+        {
+            if (slots[i] is { IsWell: true } slot)
+            {
+                (warm, isAnyCold) = slot.Disk?.IsCold == true ? (warm, true) : (warm.With(i), isAnyCold);
+            }
+        }
+
+        return isAnyCold && !configuration.IsReadQuorum(warm);
     }
 
     private bool IsInReach()
@@ -312,7 +320,7 @@ internal sealed class Admission
         public bool IsSession { get; } = SessionKeys.Contains(key);
 
         /// <summary>True for the cluster's own registers, and for the parts of large values and logs.</summary>
-        public bool IsSystem { get; } = SystemKeys.Contains(key);
+        public bool IsSystem => SystemKeys.Contains(key);
 
         public bool HasGivenUp { get; set; }
 

@@ -40,9 +40,6 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
     /// <summary>The limit; 1 or more.</summary>
     public int Current => (int)_limit;
 
-    /// <summary>True while overloaded disks keep the limit below its usual minimum.</summary>
-    public bool IsLow => Current < Math.Min(Least, most);
-
     /// <summary>The recent average duration of attempts.</summary>
     public TimeSpan Mean { get; private set; }
 

@@ -6,13 +6,15 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Registers.Tests;
 
-/// <summary>On overloaded disks, a long line of cold registers starves no other (rule 24).</summary>
+/// <summary>On cold disks, a long line of cold registers starves no other (rule 24).</summary>
 public sealed class ColdAdmissionTests
 {
     [Theory]
-    [InlineData(true, 1, 199)]
-    [InlineData(false, 200, 300)]
-    public async Task A_register_in_use_passes_the_line_only_on_overloaded_disks(bool isCold, int first, int last)
+    [InlineData(true, 1000, 1, 199)]
+    [InlineData(true, 300, 1, 199)]
+    [InlineData(false, 1000, 200, 300)]
+    public async Task A_register_in_use_passes_the_line_only_on_cold_disks(
+        bool isCold, int milliseconds, int first, int last)
     {
         var (cluster, time, active) = (new Cluster(), new FakeTimeProvider(), new RegisterKey("active"));
         var (disk, asked) = (Task.CompletedTask, new ConcurrentQueue<RegisterKey>());
@@ -23,24 +25,24 @@ public sealed class ColdAdmissionTests
         };
         IAcceptor[] stores = [.. cluster.Acceptors.Select(one => new SlowStore(one, isCold, asked, () => disk))];
         var client = new RegisterClient(cluster.Configuration, stores, options: options, time: time);
-        await TakeASecondAsync(active);
+        await PutSlowlyAsync(active);
         foreach (var number in Enumerable.Range(0, 100))
         {
-            await TakeASecondAsync(new RegisterKey($"earlier/{number}"));
+            await PutSlowlyAsync(new RegisterKey($"earlier/{number}"));
         }
 
         var before = asked.Count;
-        await TakeASecondAsync([.. Enumerable.Range(0, 300).Select(i => new RegisterKey($"cold/{i}")), active]);
+        await PutSlowlyAsync([.. Enumerable.Range(0, 300).Select(i => new RegisterKey($"cold/{i}")), active]);
 
         var ahead = asked.Skip(before).TakeWhile(key => key != active).Distinct();
         Assert.InRange(ahead.Count(static key => key.Text.StartsWith("cold/", StringComparison.Ordinal)), first, last);
 
-        async Task TakeASecondAsync(params RegisterKey[] keys)
+        async Task PutSlowlyAsync(params RegisterKey[] keys)
         {
             var end = new TaskCompletionSource();
             disk = end.Task;
             var puts = Array.ConvertAll(keys, key => client.PutAsync(key, new byte[1]));
-            time.Advance(TimeSpan.FromSeconds(1));
+            time.Advance(TimeSpan.FromMilliseconds(milliseconds));
             end.SetResult();
             Assert.All(await Task.WhenAll(puts), static outcome => Assert.IsType<Outcome.Applied>(outcome));
         }
