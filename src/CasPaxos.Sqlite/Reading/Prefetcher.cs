@@ -60,13 +60,17 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     }
 
     /// <summary>Fetches the first rows for a scan, as many as fit into a time and into one page.</summary>
-    /// <returns>How many of them were not cached.</returns>
+    /// <returns>How many of them were not cached; 0 if they got no turn behind other reads.</returns>
     public async Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
     {
         var began = Stopwatch.GetTimestamp();
-        var misses = await RunForScanAsync(ended => RowsOf(keys, limit, ended));
-        Debt.Add(misses > 0 ? Stopwatch.GetElapsedTime(began) : TimeSpan.Zero);
-        return misses;
+        var fetch = RunForScanAsync(ended => RowsOf(keys, limit, ended));
+
+        // The pages that the writer needs share these threads, and can keep them for longer than a page may take.
+        await ((Task)fetch).WaitAsync(limit + patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var misses = fetch.IsCompleted ? await fetch : (int?)null;
+        Debt.Add(misses == 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(began));
+        return misses ?? 0;
     }
 
     /// <summary>Runs a number of short reads on the same threads.</summary>

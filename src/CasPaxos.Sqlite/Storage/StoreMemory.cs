@@ -12,7 +12,10 @@ internal readonly record struct StoreMemory(long Total)
     /// <summary>The page cache of the writer. Most other pages are in the cache of the operating system.</summary>
     public long Cache => Math.Clamp(Total / 64, Mebibyte, 16 * Mebibyte);
 
-    /// <summary>The entries of one generation of recent rows. The rows of two generations are in memory.</summary>
+    /// <summary>
+    /// The entries of one generation of recent rows. The rows of two generations are in memory. On an overloaded disk,
+    /// each can reach three times this size.
+    /// </summary>
     public int Generation => (int)Math.Clamp(Total / 256, Mebibyte / 4, 4 * Mebibyte);
 
     /// <summary>The promises that are not written.</summary>

@@ -53,6 +53,22 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public async Task A_scan_does_not_wait_until_the_pages_of_the_writer_are_fetched()
+    {
+        await using var stores = await CreateAsync(rows: 1);
+        await stores.ReopenAsync(usual => usual with { AnswerTimeout = TimeSpan.FromSeconds(1) });
+        var (store, disk) = (await stores.OpenedAsync(), new TaskCompletionSource());
+
+        var fetched = store.Prefetcher.CacheAllAsync(count: 20, (_, _) => disk.Task.Wait());
+        var scan = store.Prefetcher.FetchForScanAsync([new(KeyOf(0))], limit: TimeSpan.FromMilliseconds(100));
+        var first = await Task.WhenAny(scan, Task.Delay(TimeSpan.FromMinutes(1)));
+        disk.SetResult();
+        await fetched;
+
+        Assert.Same(scan, first);
+    }
+
+    [Fact]
     public async Task A_cold_store_whose_writer_waits_serves_until_its_last_commit_is_old()
     {
         await using var stores = await CreateAsync(rows: 1);
