@@ -39,7 +39,7 @@ internal static class UndoCommand
 
     private static readonly Option<bool> OtherCluster = new("--other-cluster")
     {
-        Description = "Accepts the backup of a cluster from which this one was not restored.",
+        Description = "Accepts the backup of a cluster from which this one was neither restored nor imported.",
     };
 
     private static readonly Option<bool> Apply = new("--apply")

@@ -44,7 +44,8 @@ internal static class CheckCommand
     {
         CommandLineProgram.Of(
             "perf",
-            "Measures the syncs of a disk and the round trips to other machines. Exit code 9 if one of them fails.",
+            "Measures the syncs and uncached reads of a disk, and the round trips to other machines. Exit code 9 if " +
+            "a check fails.",
             RunAsync,
             Folder, Peer, Seconds, SyncMax, RoundTripMax, AnyFileSystem),
         CheckFileCommand.Create(),

@@ -9,7 +9,8 @@ namespace CasPaxos.Docs.Tests.References;
 internal static partial class Documentation
 {
     private static readonly ILookup<string, XElement> Summaries = Product.Assemblies
-        .SelectMany(assembly => XDocument.Load(Path.ChangeExtension(assembly.Location, ".xml")).Descendants("summary"))
+        .Select(assembly => Path.ChangeExtension(assembly.Location, ".xml"))
+        .SelectMany(file => XDocument.Load(file, LoadOptions.PreserveWhitespace).Descendants("summary"))
         .ToLookup(summary => summary.Parent!.Attribute("name")?.Value ?? "");
 
     /// <summary>Returns the summary of a type, property or field; null if it has none.</summary>
