@@ -77,8 +77,7 @@ internal sealed class Sky(SiloNetwork network) : IAsyncDisposable
             "flush ruleset", "add table ip sky", "add chain ip sky arriving { type filter hook input priority 0; }",
             .. rules,
         ];
-        return Processes.RunAsync(
-            Processes.Command("ip", [.. network.LauncherOf(to).Skip(1), "nft", string.Join("; ", script)]));
+        return network.FilterAsync(to, string.Join("; ", script));
     }));
 
     public Task ClearAsync() => FilterAsync(static (_, _) => null);
