@@ -3,6 +3,12 @@ using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Registers.Proposers;
 
+/// <summary>Learns that an attempt which has waited in an <see cref="Admission"/> may begin.</summary>
+internal interface IAdmissionTarget
+{
+    void Admitted();
+}
+
 /// <summary>
 /// Admits attempts, once for all slots (rule 24). It admits as many at a time as can end soon, and as fit into the
 /// memory. The others wait in order; sessions go first, and then those whose operations may be in doubt. While too few
@@ -89,7 +95,7 @@ internal sealed class Admission
     /// <param name="again">True if an attempt for the same operations has failed.</param>
     /// <param name="recordBytes">The size of the register's value; null if it is not known.</param>
     /// <param name="changeBytes">The size of the value that the attempt brings.</param>
-    /// <returns>True if it is admitted now. Otherwise <see cref="ProposerHost.Admitted"/> is called later.</returns>
+    /// <returns>True if it is admitted now. Otherwise <see cref="IAdmissionTarget.Admitted"/> follows.</returns>
     public bool Enter(Place place, bool again, int? recordBytes, int changeBytes)
     {
         lock (_gate)
@@ -273,7 +279,7 @@ internal sealed class Admission
             node.Value.Node = null;
             Telemetry.AttemptsWaiting(-1, _options.Hop);
             LetIn(node.Value);
-            node.Value.Host.Admitted();
+            node.Value.Target.Admitted();
         }
     }
 
@@ -313,9 +319,9 @@ internal sealed class Admission
     private sealed record Members(Configuration Configuration, IReadOnlyList<SlotAvailability?> Slots);
 
     /// <summary>The admission state of one proposer. Only the admission changes it.</summary>
-    internal sealed class Place(ProposerHost host, RegisterKey key)
+    internal sealed class Place(IAdmissionTarget target, RegisterKey key)
     {
-        public ProposerHost Host { get; } = host;
+        public IAdmissionTarget Target { get; } = target;
 
         public bool IsSession { get; } = SessionKeys.Contains(key);
 

@@ -15,7 +15,7 @@ namespace CasPaxos.Registers.Proposers;
 /// handles it. If a custom change may run, the thread pool handles the reply instead. So a custom change that blocks
 /// delays only its own register.
 /// </remarks>
-internal sealed class ProposerHost : IReplyTarget, IThreadPoolWorkItem
+internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPoolWorkItem
 {
     /// <summary>The approximate size of a host without the remembered value, in bytes.</summary>
     private const int RecordOverhead = 2048;

@@ -1,69 +1,126 @@
-using System.Collections.Concurrent;
-using CasPaxos.Acceptors;
-using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Proposers;
 using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Registers.Tests;
 
 /// <summary>On cold disks, a long line of cold registers starves no other (rule 24).</summary>
+/// <remarks>
+/// These tests drive the admission on one thread. Behind a client, the thread pool would decide which of the admitted
+/// attempts reaches a store first.
+/// </remarks>
 public sealed class ColdAdmissionTests
 {
     [Theory]
-    [InlineData(true, 1000, 1, 199)]
-    [InlineData(true, 300, 1, 199)]
-    [InlineData(false, 1000, 200, 300)]
-    public async Task A_register_in_use_passes_the_line_only_on_cold_disks(
-        bool isCold, int milliseconds, int first, int last)
+    [InlineData(3, "active cold/1 cold/2")]
+    [InlineData(2, "active cold/1 cold/2")]
+    [InlineData(1, "cold/1 cold/2 active")]
+    [InlineData(0, "cold/1 cold/2 active")]
+    public void A_register_in_use_passes_the_line_only_if_each_quorum_has_a_cold_disk(int coldDisks, string order)
     {
-        var (cluster, time, active) = (new Cluster(), new FakeTimeProvider(), new RegisterKey("active"));
-        var (disk, asked) = (Task.CompletedTask, new ConcurrentQueue<RegisterKey>());
-        var options = new RegisterClientOptions
+        var line = new Line(coldDisks);
+
+        line.Wait("cold/1");
+        line.Wait("cold/2");
+        line.Wait("active", recordBytes: 1);
+
+        Assert.Equal(order, string.Join(' ', line.AdmitAll()));
+    }
+
+    [Fact]
+    public void Registers_in_use_get_only_every_second_turn()
+    {
+        var line = new Line(coldDisks: 3);
+
+        line.Wait("cold/1");
+        line.Wait("cold/2");
+        line.Wait("active/1", recordBytes: 1);
+        line.Wait("active/2", recordBytes: 1);
+        line.Wait("active/3", recordBytes: 1);
+
+        Assert.Equal(["active/1", "cold/1", "active/2", "cold/2", "active/3"], line.AdmitAll());
+    }
+
+    [Fact]
+    public void A_caller_who_has_waited_in_vain_passes_the_line_with_the_next_try()
+    {
+        var line = new Line(coldDisks: 3);
+        line.Wait("cold/1");
+        var impatient = line.Wait("impatient");
+
+        line.Admission.Leave(impatient, recordBytes: null);
+        Assert.False(line.Admission.Enter(impatient, again: false, recordBytes: null, changeBytes: 1));
+
+        Assert.Equal(["impatient", "cold/1"], line.AdmitAll());
+    }
+
+    [Fact]
+    public void A_register_of_the_cluster_passes_the_line()
+    {
+        var line = new Line(coldDisks: 3);
+
+        line.Wait("cold/1");
+        line.Wait(SystemKeys.Healing.Text);
+
+        Assert.Equal([SystemKeys.Healing.Text, "cold/1"], line.AdmitAll());
+    }
+
+    /// <summary>An admission of three slots with room for one attempt, which is taken.</summary>
+    private sealed class Line
+    {
+        private readonly Queue<Caller> _admitted = new();
+        private readonly Caller _first;
+
+        public Line(int coldDisks)
         {
-            Timeout = RegisterClientOptions.TimeoutMax,
-            Proposer = new ProposerSettings { PhaseTimeout = TimeSpan.FromMinutes(1) },
-        };
-        IAcceptor[] stores = [.. cluster.Acceptors.Select(one => new SlowStore(one, isCold, asked, () => disk))];
-        var client = new RegisterClient(cluster.Configuration, stores, options: options, time: time);
-        await PutSlowlyAsync(active);
-        foreach (var number in Enumerable.Range(0, 100))
-        {
-            await PutSlowlyAsync(new RegisterKey($"earlier/{number}"));
+            var (options, time) = (new RegisterClientOptions { AttemptsMax = 1 }, new FakeTimeProvider());
+            var slots = Enumerable.Range(0, 3)
+                .Select(slot => new SlotAvailability(slot, options, time) { Disk = new Disk(slot < coldDisks) });
+            Admission = new Admission(new Cluster().Configuration, [.. slots], options, time);
+            _first = new Caller("first", _admitted);
+            Assert.True(Admission.Enter(_first.Place, again: false, recordBytes: null, changeBytes: 1));
         }
 
-        var before = asked.Count;
-        await PutSlowlyAsync([.. Enumerable.Range(0, 300).Select(i => new RegisterKey($"cold/{i}")), active]);
+        public Admission Admission { get; }
 
-        var ahead = asked.Skip(before).TakeWhile(key => key != active).Distinct();
-        Assert.InRange(ahead.Count(static key => key.Text.StartsWith("cold/", StringComparison.Ordinal)), first, last);
-
-        async Task PutSlowlyAsync(params RegisterKey[] keys)
+        public Admission.Place Wait(string key, int? recordBytes = null)
         {
-            var end = new TaskCompletionSource();
-            disk = end.Task;
-            var puts = Array.ConvertAll(keys, key => client.PutAsync(key, new byte[1]));
-            time.Advance(TimeSpan.FromMilliseconds(milliseconds));
-            end.SetResult();
-            Assert.All(await Task.WhenAll(puts), static outcome => Assert.IsType<Outcome.Applied>(outcome));
+            var place = new Caller(key, _admitted).Place;
+            Assert.False(Admission.Enter(place, again: false, recordBytes, changeBytes: 1));
+            return place;
+        }
+
+        /// <summary>Ends one attempt after the other, and returns the keys in the order of their turns.</summary>
+        public List<string> AdmitAll()
+        {
+            var keys = new List<string>();
+            Admission.Leave(_first.Place, recordBytes: 1);
+            while (_admitted.TryDequeue(out var next))
+            {
+                keys.Add(next.Key);
+                Admission.Leave(next.Place, recordBytes: 1);
+            }
+
+            return keys;
         }
     }
 
-    private sealed class SlowStore(IAcceptor inner, bool isCold, ConcurrentQueue<RegisterKey> asked, Func<Task> wait)
-        : IAcceptor, IDiskAcceptor
+    private sealed class Caller : IAdmissionTarget
     {
-        public bool IsCold => isCold;
+        private readonly Queue<Caller> _admitted;
 
+        public Caller(string key, Queue<Caller> admitted) =>
+            (Key, Place, _admitted) = (key, new Admission.Place(this, new RegisterKey(key)), admitted);
+
+        public string Key { get; }
+
+        public Admission.Place Place { get; }
+
+        public void Admitted() => _admitted.Enqueue(this);
+    }
+
+    private sealed record Disk(bool IsCold) : IDiskAcceptor
+    {
         public TimeSpan ScanDebt => TimeSpan.Zero;
-
-        public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
-            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
-        {
-            batch.ToList().ForEach(call => asked.Enqueue(call.Key));
-            await wait();
-            return await inner.AskAsync(batch, cancellationToken);
-        }
-
-        public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
-            inner.ScanAsync(request, cancellationToken);
     }
 }
