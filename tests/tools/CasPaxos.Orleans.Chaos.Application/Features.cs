@@ -41,10 +41,10 @@ public static class Features
         Streams => new Streaming(),
         Jobs => new Scheduling(),
         Baskets => new Baskets(),
+        Archive => new Archive(),
 #if SOAK
         Visits => new Visits(),
         Gauges => new Gauges(),
-        Archive => new Archive(),
 #endif
         _ => throw new ArgumentException($"There is no workload '{name}'.", nameof(name)),
     };

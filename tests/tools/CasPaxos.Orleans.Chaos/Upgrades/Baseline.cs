@@ -54,7 +54,12 @@ internal static class Baseline
             await Processes.RunAsync(Processes.Command("git", "-C", Checkout.Root, "archive", "-o", archive, commit));
             await Processes.RunAsync(Processes.Command("tar", "-xf", archive, "-C", folder));
             var target = Directory.CreateDirectory(Path.Combine(folder, project));
-            Array.ForEach(sources.Length > 0 ? target.GetFiles() : [], static file => file.Delete());
+            if (sources.Length > 0)
+            {
+                target.Delete(recursive: true); // The release's own subfolders do not fit today's files.
+                target.Create();
+            }
+
             Array.ForEach(sources, file => File.Copy(file, Path.Combine(target.FullName, Path.GetFileName(file))));
             await Processes.RunAsync(Processes.Command(
                 "dotnet", "build", target.FullName, "-c", "Release", "-p:RunAnalyzers=false",
