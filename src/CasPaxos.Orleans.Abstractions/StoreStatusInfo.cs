@@ -60,6 +60,10 @@ public sealed record StoreStatusInfo(
     [Id(13), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Zone { get; init; }
 
+    /// <summary>How long requests have lately waited for uncached rows.</summary>
+    [Id(14)]
+    internal TimeSpan ReadWait { get; init; }
+
     internal static StoreStatusInfo? Of(StoreFigures? store) => store is null ? null
         : new(store.FileBytes, store.LogBytes, store.FreeBytes, store.LastSync, store.Opening, store.Mark)
         {
@@ -71,6 +75,7 @@ public sealed record StoreStatusInfo(
             WholeAsOf = store.WholeAsOf,
             Lacking = store.Lacking,
             Zone = store.Zone,
+            ReadWait = store.ReadWait,
         };
 
     internal StoreStatusInfo WithoutPlaces() => this with { Zone = null };

@@ -28,9 +28,6 @@ internal sealed partial class StoreWatch(
     /// </summary>
     private static readonly TimeSpan SyncMax = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A network disk answers in a millisecond or two, unless many reads are queued.</summary>
-    private static readonly TimeSpan ReadWaitMax = TimeSpan.FromMilliseconds(25);
-
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     /// <summary>With a steady clock, the ceiling is about a second ahead of it.</summary>
@@ -93,10 +90,7 @@ internal sealed partial class StoreWatch(
         { Store: { } store } when store.LastSync > SyncMax =>
             $"The disk of {options.Path} took {store.LastSync.TotalMilliseconds:0} ms for its last sync, but should " +
             $"take at most {SyncMax.TotalMilliseconds:0} ms. Use a faster disk, or a separate disk for the store.",
-        { Store: { } store } when store.ReadWait > ReadWaitMax =>
-            $"The disk of {options.Path} is overloaded. Reads wait {store.ReadWait.TotalMilliseconds:0} ms, but " +
-            $"should wait at most {ReadWaitMax.TotalMilliseconds:0} ms. Use a faster disk, or add memory or shards.",
-        _ => null,
+        _ => DiskOverload.FindWarning($"The disk of {options.Path}", status.Store?.ReadWait),
     };
 
     private async Task CheckAsync(CancellationToken stop)

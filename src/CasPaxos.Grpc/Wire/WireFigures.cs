@@ -19,6 +19,7 @@ internal static class WireFigures
             CatchesUp = store.CatchesUp,
             Zone = store.Zone ?? "",
             Silo = store.Silo ?? "",
+            ReadWaitMicroseconds = (long)store.ReadWait.TotalMicroseconds,
         };
         if (store is { MemoryUsedBytes: { } used, MemoryFreeBytes: { } free })
         {
@@ -67,6 +68,8 @@ internal static class WireFigures
             Lacking = store.HasLacking ? store.Lacking : null,
             Zone = store.Zone is "" ? null : store.Zone,
             Silo = store.Silo is "" ? null : store.Silo,
+            ReadWait = TimeSpan.FromMicroseconds(
+                Math.Clamp(store.ReadWaitMicroseconds, 0, TimeSpan.MicrosecondsPerDay)),
         }
         : null;
 }

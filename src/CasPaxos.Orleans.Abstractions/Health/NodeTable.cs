@@ -31,7 +31,9 @@ internal static class NodeTable
 
     /// <summary>Returns what an operator should know about a node; null if there is nothing.</summary>
     public static string? FindWarning(int slot, StoreStatusInfo? store, DateTimeOffset now) =>
-        (store?.Warning ?? Expiries.FindWarning("Its certificate", store?.CertificateExpiry, now)) is { } warning
+        (store?.Warning
+            ?? Expiries.FindWarning("Its certificate", store?.CertificateExpiry, now)
+            ?? DiskOverload.FindWarning("Its disk", store?.ReadWait)) is { } warning
             ? $"Slot {slot}: {warning}"
             : null;
 

@@ -46,6 +46,6 @@ public sealed record StoreFigures(
     /// <summary>The address and generation of the silo that has opened the store; null if it names none.</summary>
     internal string? Silo { get; init; }
 
-    /// <summary>How long requests have lately waited for uncached rows. Only its own process knows it.</summary>
+    /// <summary>How long requests have lately waited for uncached rows.</summary>
     internal TimeSpan ReadWait { get; init; }
 }

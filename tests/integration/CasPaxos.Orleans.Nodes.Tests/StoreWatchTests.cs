@@ -1,7 +1,10 @@
+using CasPaxos.Grpc.Wire;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using StoreFigures = CasPaxos.Registers.Slots.StoreFigures;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -31,6 +34,19 @@ public sealed class StoreWatchTests
     [Fact]
     public void An_overloaded_disk_is_named() =>
         Assert.Contains("Reads wait 250 ms", Find(Well with { ReadWait = TimeSpan.FromMilliseconds(250) }));
+
+    [Fact]
+    public void Other_processes_learn_of_an_overload_but_it_keeps_no_node_from_stopping()
+    {
+        var sent = (Well with { ReadWait = TimeSpan.FromMilliseconds(250) }).ToWire();
+
+        var store = StoreStatusInfo.Of(sent.ToFigures())!;
+
+        var warning = NodeTable.FindWarning(2, store, DateTimeOffset.UtcNow);
+        Assert.StartsWith("Slot 2: Its disk is overloaded. Reads wait 250 ms", warning);
+        Assert.Null(store.Warning);
+        Assert.Null(NodeTable.FindWarning(2, StoreStatusInfo.Of(Well), DateTimeOffset.UtcNow));
+    }
 
     [Fact]
     public async Task A_store_that_does_not_serve_makes_its_node_unready_but_is_no_matter_of_the_quorum()
