@@ -40,15 +40,28 @@ internal static class Job
     /// <param name="context">The command.</param>
     /// <param name="done">What happens to the registers, such as "verified".</param>
     /// <param name="option">The option with the rate; null for <see cref="Rate"/>.</param>
-    public static Pace ReadPace(CommandContext context, string done, Option<int?>? option = null) =>
-        new(TimeProvider.System, ReadRate(context, option ?? Rate), progress =>
+    public static Pace ReadPace(CommandContext context, string done, Option<int?>? option = null)
+    {
+        var (rate, hasExplained) = (option ?? Rate, false);
+        return new(TimeProvider.System, ReadRate(context, rate), PrintAsync)
         {
+            HasDefaultRate = !context.IsGiven(rate),
+        };
+
+        Task PrintAsync(JobProgress progress)
+        {
+            if (progress.SharesDisks && !hasExplained)
+            {
+                hasExplained = true;
+                context.Printer.Note(
+                    "The data is not cached, so this command pauses to use at most a quarter of the nodes' disks. " +
+                    $"To go faster, give a {rate.Name}.");
+            }
+
             context.Printer.Progress(Describe(progress, done), (double)progress.Done / progress.Total);
             return Task.CompletedTask;
-        })
-        {
-            HasDefaultRate = !context.IsGiven(option ?? Rate),
-        };
+        }
+    }
 
     /// <summary>Returns a line of progress.</summary>
     public static string Describe(JobProgress progress, string done) =>

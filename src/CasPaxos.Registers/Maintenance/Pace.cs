@@ -11,6 +11,9 @@ namespace CasPaxos.Registers.Maintenance;
 /// <param name="Rate">Registers a second, since the run began; null if it is not known.</param>
 internal sealed record JobProgress(long Done, long? Total, double? Rate)
 {
+    /// <summary>True if the job keeps to a quarter of slow disks, because nobody has chosen its rate.</summary>
+    public bool SharesDisks { get; init; }
+
     public long? SecondsLeft => Total > Done && Rate > 0 ? (long?)((Total - Done) / Rate) : null;
 }
 
@@ -57,7 +60,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public bool HasDefaultRate { get; init; }
 
     /// <summary>True if the job must use no store between its pages.</summary>
-    public bool IsResting => IsPatient || _shared?.Configurations.IsAnyCold() == true;
+    public bool IsResting => IsPatient || SharesDisks;
 
     /// <summary>Users wait behind a page, so only high rates get large ones.</summary>
     public int PageSize => _users.Limit(Math.Clamp(rate / 10 ?? PageMax, 1, PageMax));
@@ -66,6 +69,8 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     public int LargePageSize => _users.Limit(Math.Clamp(rate / 10 ?? LargePageMax, 1, LargePageMax));
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
+
+    private bool SharesDisks => _shared?.Configurations.IsAnyCold() == true;
 
     private bool IsPatient => Elapsed < _patience;
 
@@ -118,7 +123,8 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         {
             _reported = _pageBegan;
             var total = Volatile.Read(ref _total);
-            await report(new JobProgress(_done, total > 0 ? total : null, Math.Round(_done / _reported.TotalSeconds)));
+            var progress = new JobProgress(_done, total > 0 ? total : null, Math.Round(_done / _reported.TotalSeconds));
+            await report(progress with { SharesDisks = SharesDisks });
         }
     }
 

@@ -83,6 +83,24 @@ public sealed class ColdAcceptorTests
         await AssertRestAsync(pace, rest: 6000);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_progress_says_whether_a_job_keeps_to_its_share(bool isDefault)
+    {
+        var reported = new TaskCompletionSource<JobProgress>();
+        var pace = new Pace(_time, rate: 500, progress => Task.FromResult(reported.TrySetResult(progress)))
+        {
+            HasDefaultRate = isDefault,
+        };
+        pace.ShareDisksOf(Connect());
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        await pace.AddAsync(registers: 100, bytes: 0, default);
+
+        Assert.Equal(isDefault, (await reported.Task.WaitAsync(Patience)).SharesDisks);
+    }
+
     private RegisterClient Connect() =>
         new(Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]), [_store], time: _time);
 
