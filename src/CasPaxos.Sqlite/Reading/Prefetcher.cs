@@ -17,6 +17,9 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     /// <summary>Scans have threads of their own, and fewer, so that a user's read waits behind only a few.</summary>
     private const int UserThreads = 16, ScanThreads = 6;
 
+    /// <summary>Hundreds of pages for the writer must not delay scans, nor installs that hold users' keys.</summary>
+    private const int WriterThreads = 6;
+
     private const int WaitingMax = 65_536;
     private const int RoundsMax = 6;
     private const double CachedShare = 0.9;
@@ -30,6 +33,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     private readonly ReaderWriterLockSlim _reading = new();
     private StoreReaders? _forUsers;
     private StoreReaders? _forScans;
+    private StoreReaders? _forWriter;
     private volatile bool _isClosed;
     private long _fetchedAt;
 
@@ -64,9 +68,9 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     public async Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
     {
         var began = Stopwatch.GetTimestamp();
-        var fetch = RunForScanAsync(ended => RowsOf(keys, limit, ended));
+        var fetch = RunAsync(ref _forScans, ScanThreads, ended => RowsOf(keys, limit, ended));
 
-        // The pages that the writer needs share these threads, and can keep them for longer than a page may take.
+        // Other bulk work shares these threads, and can keep them for longer than a page may take.
         await ((Task)fetch).WaitAsync(limit + patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var misses = fetch.IsCompleted ? await fetch : (int?)null;
         Debt.Add(misses == 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(began));
@@ -74,27 +78,19 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     }
 
     /// <summary>Runs a number of short reads on the same threads.</summary>
-    public Task ReadAllAsync(int count, Action<StoreSession, int> read)
-    {
-        return RunForScanAsync(ended => new Batch(this, count, ReadOne, ReadsMax, ended));
-
-        int ReadOne(StoreSession session, int index)
-        {
-            read(session, index);
-            return 0;
-        }
-    }
+    public Task ReadAllAsync(int count, Action<StoreSession, int> read) =>
+        ReadAllAsync(ref _forScans, ScanThreads, count, read);
 
     /// <summary>
-    /// Repeats such reads until one round finds nearly all of their pages in the cache. On an overloaded disk, one
-    /// round can run out of time, or take so long that its first pages have left the cache.
+    /// Repeats such reads for the writer, until one round finds nearly all of their pages in the cache. On an
+    /// overloaded disk, one round can run out of time, or take so long that its first pages have left the cache.
     /// </summary>
     public async Task CacheAllAsync(int count, Action<StoreSession, int> read)
     {
         for (var (round, cached) = (0, 0); round < RoundsMax && cached < CachedShare * count; round++)
         {
             cached = 0;
-            await ReadAllAsync(count, (session, index) =>
+            await ReadAllAsync(ref _forWriter, WriterThreads, count, (session, index) =>
             {
                 var waited = ReadLatency.WaitOfThread;
                 read(session, index);
@@ -128,6 +124,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
         _forUsers?.Dispose();
         _forScans?.Dispose();
+        _forWriter?.Dispose();
         _reading.Dispose();
     }
 
@@ -166,10 +163,21 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         }
     }
 
-    private Task<int> RunForScanAsync(Func<Action<int>, Batch> make)
+    private Task<int> ReadAllAsync(ref StoreReaders? readers, int threads, int count, Action<StoreSession, int> read)
+    {
+        return RunAsync(ref readers, threads, ended => new Batch(this, count, ReadOne, ReadsMax, ended));
+
+        int ReadOne(StoreSession session, int index)
+        {
+            read(session, index);
+            return 0;
+        }
+    }
+
+    private Task<int> RunAsync(ref StoreReaders? readers, int threads, Func<Action<int>, Batch> make)
     {
         var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Begin(ref _forScans, ScanThreads, make(end.SetResult));
+        Begin(ref readers, threads, make(end.SetResult));
         return end.Task;
     }
 

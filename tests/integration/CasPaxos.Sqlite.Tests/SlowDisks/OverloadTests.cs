@@ -53,13 +53,29 @@ public sealed class OverloadTests
     }
 
     [Fact]
-    public async Task A_scan_does_not_wait_until_the_pages_of_the_writer_are_fetched()
+    public async Task An_install_does_not_wait_until_the_pages_of_the_writer_are_fetched()
+    {
+        await using var stores = await CreateAsync(rows: 1);
+        var (store, disk) = (await stores.OpenedAsync(), new TaskCompletionSource());
+        var install = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        var fetched = store.Prefetcher.CacheAllAsync(count: 20, (_, _) => disk.Task.Wait());
+        store.Prefetcher.FetchForBulk([new(KeyOf(0))], install.SetResult);
+        var first = await Task.WhenAny(install.Task, Task.Delay(TimeSpan.FromMinutes(1)));
+        disk.SetResult();
+        await fetched;
+
+        Assert.Same(install.Task, first);
+    }
+
+    [Fact]
+    public async Task A_scan_does_not_wait_until_other_bulk_work_is_done()
     {
         await using var stores = await CreateAsync(rows: 1);
         await stores.ReopenAsync(usual => usual with { AnswerTimeout = TimeSpan.FromSeconds(1) });
         var (store, disk) = (await stores.OpenedAsync(), new TaskCompletionSource());
 
-        var fetched = store.Prefetcher.CacheAllAsync(count: 20, (_, _) => disk.Task.Wait());
+        var fetched = store.Prefetcher.ReadAllAsync(count: 20, (_, _) => disk.Task.Wait());
         var scan = store.Prefetcher.FetchForScanAsync([new(KeyOf(0))], limit: TimeSpan.FromMilliseconds(100));
         var first = await Task.WhenAny(scan, Task.Delay(TimeSpan.FromMinutes(1)));
         disk.SetResult();
