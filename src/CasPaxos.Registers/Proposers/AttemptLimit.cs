@@ -25,7 +25,10 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
     /// </summary>
     private const int SlowFactor = 3;
 
-    /// <summary>Cold stores are overloaded if attempts take so long on average.</summary>
+    /// <summary>
+    /// Cold stores are overloaded if attempts take so long on average, unless even the fastest ones take a good part of
+    /// that. Fewer attempts would not shorten the way to distant stores.
+    /// </summary>
     private static readonly TimeSpan ColdMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The fastest attempt counts for one to two such periods.</summary>
@@ -67,7 +70,7 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
         }
 
         _quickest = duration < _quickest ? duration : _quickest;
-        var isOverloaded = Mean > ColdMax && isCold?.Invoke() == true;
+        var isOverloaded = Mean > ColdMax && Mean > Slow && isCold?.Invoke() == true;
         var slow = isOverloaded ? ColdMax : Slow;
         if (duration > slow)
         {

@@ -71,6 +71,20 @@ public sealed class AttemptLimitTests
     }
 
     [Fact]
+    public void Distant_cold_stores_do_not_count_as_overloaded()
+    {
+        _isCold = true;
+        var before = _limit.Current;
+
+        for (var i = 1; i <= 500; i++)
+        {
+            End(i % 5 == 0 ? Slow : 2 * Slow); // One or two round trips.
+        }
+
+        Assert.InRange(_limit.Current, before, Most);
+    }
+
+    [Fact]
     public void Attempts_that_were_slow_together_lower_it_once()
     {
         End(Quick, inside: 1);
