@@ -184,6 +184,9 @@ public sealed class ReplicatedStateMachine<TState, TCommand>
     private async Task SnapshotAsync(LogState state, long index, TState value, CancellationToken stop)
     {
         var data = _options.StateSerializer.Serialize(value);
+
+        // New replicas could not start from an unreadable snapshot, and the commands would be gone.
+        _ = _options.StateSerializer.Deserialize(data);
         try
         {
             await _log.Trimmer.SaveSnapshotAsync(state.Root, index, data, trimBefore: state.SnapshotIndex, stop);

@@ -2,14 +2,14 @@ using System.Text.Json;
 
 namespace CasPaxos.Registers;
 
-/// <summary>Stores values as UTF-8 JSON. If a value could not be read back completely, writing it fails.</summary>
+/// <summary>Stores values as UTF-8 JSON. If JSON would lose a member of a value, writing it fails.</summary>
 /// <typeparam name="T">The type of the values.</typeparam>
 /// <param name="options">The JSON options; null for <see cref="JsonSerializerOptions.Web"/> with public fields.</param>
 /// <remarks>
 /// Both methods throw <see cref="NotSupportedException"/> for a type with a public member that JSON would not write or
 /// not read back. They also throw it for a value of a derived type, unless its base type names it with
 /// <see cref="System.Text.Json.Serialization.JsonDerivedTypeAttribute"/>. The message names the member and the remedy.
-/// Private fields are not stored.
+/// Private fields are not stored. A type without a usable constructor is written, and fails only when it is read.
 /// </remarks>
 public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = null) : IRegisterSerializer<T>
 {

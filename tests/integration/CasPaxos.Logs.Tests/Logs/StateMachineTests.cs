@@ -147,10 +147,40 @@ public sealed class StateMachineTests
         Assert.Equal("log", await reported.Task.WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
+    [Fact]
+    public async Task A_state_that_cannot_be_read_again_gets_no_snapshot_and_keeps_its_commands()
+    {
+        await using var logs = new LogClient(_cluster.Registers);
+        var reported = new TaskCompletionSource<Exception>();
+        logs.BackgroundFailed += (_, failure) => reported.TrySetResult(failure);
+
+        await NewMachine().ExecuteAsync(7);
+
+        Assert.Contains(nameof(Unconstructible), (await reported.Task.WaitAsync(TimeSpan.FromMinutes(1))).Message);
+        Assert.Equal(7, (await NewMachine().ReadAsync()).Sum);
+
+        ReplicatedStateMachine<Unconstructible, int> NewMachine() => new(
+            logs.GetLog("log"),
+            static () => Unconstructible.Of(0),
+            static (state, by) => Unconstructible.Of(state.Sum + by),
+            new() { SnapshotEvery = 1 });
+    }
+
     /// <summary>A race of 61 commands meets a snapshot, but no trim, which could leave an outcome unknown.</summary>
     private ReplicatedStateMachine<int, int> NewAccount() => new(
         _cluster.Open(),
         static () => 0,
         static (balance, by) => balance + by >= 0 ? balance + by : throw new InvalidOperationException("Overdrawn."),
         new() { SnapshotEvery = 31 });
+
+    private sealed class Unconstructible
+    {
+        private Unconstructible()
+        {
+        }
+
+        public int Sum { get; set; }
+
+        public static Unconstructible Of(int sum) => new() { Sum = sum };
+    }
 }
