@@ -19,7 +19,8 @@ try
     Console.WriteLine(inPostgres
         ? "Starting three PostgreSQL servers and three silos of the bank."
         : "Starting three silos of the bank, each with its own file.");
-    using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(10) };
+    using var handler = new SocketsHttpHandler { UseProxy = false };
+    using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(10) };
     await using IBankCluster cluster = inPostgres
         ? await DatabaseCluster.StartAsync(folder)
         : await NodeCluster.StartAsync(folder);

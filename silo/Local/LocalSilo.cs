@@ -57,7 +57,9 @@ internal sealed class LocalSilo : IDisposable
     /// <exception cref="LocalException">The silo has ended, or is not ready within the timeout.</exception>
     public async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(5) };
+        // .NET would send even a call to 127.0.0.1 through the proxy of HTTP_PROXY, which cannot reach this machine.
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(5) };
         var began = Stopwatch.GetTimestamp();
         while (!await IsReadyAsync(http, cancellationToken))
         {

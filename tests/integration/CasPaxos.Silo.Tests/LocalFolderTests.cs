@@ -60,8 +60,14 @@ public sealed class LocalFolderTests : IDisposable
         await AssertRefusedAsync("3 stores are lost");
     }
 
+    /// <summary>Many companies set a proxy. This one refuses all connections, and must not be used.</summary>
     private SiloProcess Start() => SiloProcess.Start(
-        new Dictionary<string, string> { ["CASPAXOS_CONTEXT"] = _folder.PathOf("context") },
+        new Dictionary<string, string>
+        {
+            ["CASPAXOS_CONTEXT"] = _folder.PathOf("context"),
+            ["http_proxy"] = $"http://127.0.0.1:{FreePorts.Next()}",
+            ["no_proxy"] = "nothing.test",
+        },
         _folder.PathOf($"{Guid.NewGuid():n}.log"),
         $"local --data {Data}");
 
