@@ -147,11 +147,11 @@ internal static class SqlCommand
         try
         {
             connection.Copy(partial);
-            File.Move(partial, path);
+            BusyFiles.Retry(() => File.Move(partial, path));
         }
         finally
         {
-            File.Delete(partial);
+            BusyFiles.Retry(() => File.Delete(partial));
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using CasPaxos.Orleans;
+using CasPaxos.Registers.Maintenance;
 
 namespace Orleans.TestingHost;
 
@@ -74,7 +75,7 @@ public sealed class CasPaxosTestNodes : IAsyncDisposable
                 _isDisposed = true;
                 TestNodesConfigurator.Remove(this);
                 await StopAllAsync();
-                _folder.Delete(recursive: true);
+                BusyFiles.Retry(() => _folder.Delete(recursive: true));
             }
         }
         finally

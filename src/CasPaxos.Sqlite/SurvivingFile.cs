@@ -75,7 +75,7 @@ internal sealed class SurvivingFile : ISurvivingStore
     public ValueTask DisposeAsync()
     {
         _connection?.Dispose();
-        _folder.Delete(recursive: true);
+        BusyFiles.Retry(() => _folder.Delete(recursive: true));
         return ValueTask.CompletedTask;
     }
 

@@ -222,8 +222,8 @@ internal sealed class Store : IDisposable
             session.Connection.Checkpoint(Checkpoint.Truncate);
         }
 
-        File.Delete($"{made}-wal");
-        File.Delete($"{made}-shm");
+        BusyFiles.Retry(() => File.Delete($"{made}-wal"));
+        BusyFiles.Retry(() => File.Delete($"{made}-shm"));
         DiskSync.Publish(new FileStream(made, FileMode.Open, FileAccess.Write, FileShare.ReadWrite), path);
     }
 
