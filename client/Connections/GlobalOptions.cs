@@ -118,8 +118,8 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> TlsAuthority = new("--tls-ca")
     {
-        Description = "Uses TLS, and trusts gateways with a certificate from an authority in this PEM file. " +
-            "CASPAXOS_TLS_CA. Default: the system's authorities.",
+        Description = "Uses TLS, and trusts the authorities in this PEM file, in addition to those of the system. " +
+            "CASPAXOS_TLS_CA.",
         HelpName = "FILE",
         Recursive = true,
     };
