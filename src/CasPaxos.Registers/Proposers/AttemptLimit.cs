@@ -31,7 +31,7 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
     /// </summary>
     private static readonly TimeSpan ColdMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The fastest attempt counts for one to two such periods.</summary>
+    /// <summary>The fastest attempt counts for one to two such periods, and longer while cold stores are late.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
     private double _limit = Math.Min(First, most);
@@ -64,13 +64,17 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
         var now = time.GetTimestamp();
         var duration = time.GetElapsedTime(began, now);
         Mean += (duration - Mean) / 64;
-        if (time.GetElapsedTime(_periodBegan, now) > Period)
+        var isLate = Mean > ColdMax && isCold?.Invoke() == true;
+
+        // Behind a queue at the disks, even the fastest attempt is slow. As a measure, it would let the queue grow.
+        var mayBeQueued = isLate && Current > ColdLeast;
+        if (!mayBeQueued && time.GetElapsedTime(_periodBegan, now) > Period)
         {
             (_quickestBefore, _quickest, _periodBegan) = (_quickest, TimeSpan.MaxValue, now);
         }
 
         _quickest = duration < _quickest ? duration : _quickest;
-        var isOverloaded = Mean > ColdMax && Mean > Slow && isCold?.Invoke() == true;
+        var isOverloaded = isLate && Mean > Slow;
         var slow = isOverloaded ? ColdMax : Slow;
         if (duration > slow)
         {

@@ -85,6 +85,35 @@ public sealed class AttemptLimitTests
     }
 
     [Fact]
+    public void A_queue_at_cold_disks_does_not_keep_growing_although_it_delays_every_attempt()
+    {
+        _isCold = true;
+        var highest = 0;
+
+        for (var i = 0; i < 20 * Most; i++)
+        {
+            End(_limit.Current * Quick);
+            highest = Math.Max(highest, _limit.Current);
+        }
+
+        Assert.InRange(highest, 16, Most / 2);
+    }
+
+    [Fact]
+    public void Cold_stores_that_have_moved_far_away_get_their_attempts_back()
+    {
+        _isCold = true;
+        End(Quick);
+
+        for (var i = 0; i < 500; i++)
+        {
+            End(2 * Slow);
+        }
+
+        Assert.InRange(_limit.Current, 128, Most);
+    }
+
+    [Fact]
     public void Attempts_that_were_slow_together_lower_it_once()
     {
         End(Quick, inside: 1);
