@@ -61,7 +61,7 @@ public sealed record StoreStatusInfo(
     public string? Zone { get; init; }
 
     /// <summary>How long requests have lately waited for uncached rows.</summary>
-    [Id(14)]
+    [Id(14), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal TimeSpan ReadWait { get; init; }
 
     internal static StoreStatusInfo? Of(StoreFigures? store) => store is null ? null

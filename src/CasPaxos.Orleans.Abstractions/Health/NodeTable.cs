@@ -31,12 +31,18 @@ internal static class NodeTable
 
     /// <summary>Returns what an operator should know about a node; null if there is nothing.</summary>
     public static string? FindWarning(int slot, StoreStatusInfo? store, DateTimeOffset now) =>
-        (store?.Warning
-            ?? Expiries.FindWarning("Its certificate", store?.CertificateExpiry, now)
-            ?? DiskOverload.FindWarning("Its disk", store?.ReadWait)) is { } warning
-            ? $"Slot {slot}: {warning}"
-            : null;
+        Join(slot, FindThreat(store, now), DiskOverload.FindWarning("Its disk", store?.ReadWait));
+
+    /// <summary>The same without an overload, which a node's own health check reports.</summary>
+    public static string? FindHealthWarning(int slot, StoreStatusInfo? store, DateTimeOffset now) =>
+        Join(slot, FindThreat(store, now));
 
     public static string Mebibytes(long? bytes) =>
         (bytes / 1048576.0)?.ToString("0.0", CultureInfo.InvariantCulture) ?? "-";
+
+    private static string? FindThreat(StoreStatusInfo? store, DateTimeOffset now) =>
+        store?.Warning ?? Expiries.FindWarning("Its certificate", store?.CertificateExpiry, now);
+
+    private static string? Join(int slot, params string?[] warnings) =>
+        string.Join(' ', warnings.OfType<string>()) is [_, ..] text ? $"Slot {slot}: {text}" : null;
 }

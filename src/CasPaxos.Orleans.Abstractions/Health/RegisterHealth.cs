@@ -71,6 +71,6 @@ public sealed record RegisterHealth(
         ?? string.Join(' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
 
     private static string? FindProblem(SlotHealth slot) => slot.Reachable
-        ? NodeTable.FindWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
+        ? NodeTable.FindHealthWarning(slot.Slot, slot.Store, TimeProvider.System.GetUtcNow())
         : $"Slot {slot.Slot}: {slot.Problem}";
 }

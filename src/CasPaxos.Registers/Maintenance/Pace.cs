@@ -12,7 +12,7 @@ namespace CasPaxos.Registers.Maintenance;
 internal sealed record JobProgress(long Done, long? Total, double? Rate)
 {
     /// <summary>True if the job keeps to a quarter of slow disks, because nobody has chosen its rate.</summary>
-    public bool SharesDisks { get; init; }
+    internal bool SharesDisks { get; init; } // Not public, so that it stays out of the JSON of the HTTP API.
 
     public long? SecondsLeft => Total > Done && Rate > 0 ? (long?)((Total - Done) / Rate) : null;
 }

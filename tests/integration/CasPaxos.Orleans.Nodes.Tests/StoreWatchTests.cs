@@ -1,5 +1,6 @@
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
 using Microsoft.Extensions.Logging;
@@ -40,12 +41,23 @@ public sealed class StoreWatchTests
     {
         var sent = (Well with { ReadWait = TimeSpan.FromMilliseconds(250) }).ToWire();
 
-        var store = StoreStatusInfo.Of(sent.ToFigures())!;
+        var store = Documents.Read<StoreStatusInfo>(Documents.Write(StoreStatusInfo.Of(sent.ToFigures())!));
 
         var warning = NodeTable.FindWarning(2, store, DateTimeOffset.UtcNow);
         Assert.StartsWith("Slot 2: Its disk is overloaded. Reads wait 250 ms", warning);
         Assert.Null(store.Warning);
         Assert.Null(NodeTable.FindWarning(2, StoreStatusInfo.Of(Well), DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
+    public void A_certificate_that_expires_soon_does_not_hide_an_overload()
+    {
+        var now = DateTimeOffset.UtcNow;
+        var figures = Well with { ReadWait = TimeSpan.FromMilliseconds(250), CertificateExpiry = now.AddDays(1) };
+
+        var warning = NodeTable.FindWarning(2, StoreStatusInfo.Of(figures), now);
+
+        Assert.Matches("^Slot 2: Its certificate expires .* Its disk is overloaded", warning);
     }
 
     [Fact]
