@@ -70,10 +70,10 @@ internal sealed class PageReader : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Shell.DisposeAsync();
-        if (_servers is not null)
+        // The shell goes last, because the servers may still write backups into its folder.
+        await using (Shell)
         {
-            await _servers.DisposeAsync();
+            await (_servers?.DisposeAsync() ?? ValueTask.CompletedTask);
         }
     }
 
