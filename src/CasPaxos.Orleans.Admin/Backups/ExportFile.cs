@@ -156,7 +156,9 @@ internal static class UserFiles
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            var advice = options.Share == FileShare.None && File.Exists(path)
+            var advice = failure is DirectoryNotFoundException
+                ? $" The folder '{Path.GetDirectoryName(path)}' does not exist. Create it, or correct its name."
+                : options.Share == FileShare.None && File.Exists(path)
                 ? " If another command writes it, wait for its end, or repeat the command with another name."
                 : "";
             throw AdminException.Invalid($"The file cannot be opened. {failure.Message}{advice}");
