@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures a restore, a backup, a query, a verification and the replacement of a node, without limits on their rates. In
-# the same run, the tools of PostgreSQL do the same work on one server. Needs a Release build.
+# the same run, the tools of PostgreSQL do the same work on one server. Needs a Release build and GNU time.
 #
 #   REGISTERS=3000000 bench/bulk.sh
 #   SKIP='sql verify' bench/bulk.sh     leaves out these two steps, or one of them
@@ -17,11 +17,14 @@ seconds() {
     since "$began"
 }
 
+# Runs a command of the client, and notes the most memory that it has used.
+caspaxos() { /usr/bin/time -f %M -o "$work/peak" dotnet client/bin/Release/net10.0/caspaxos-cli.dll "$@"; }
+
 # report WORK OURS [PEER]
 report() {
     local ratio=
     [ -z "${3:-}" ] || ratio=$(awk "BEGIN { printf \", %.1f times PostgreSQL's $3 s\", $2 / $3 }")
-    echo "$1: $2 s$ratio. Node 0 has used up to $(memory 0) MiB."
+    echo "$1: $2 s$ratio. Node 0 has used up to $(memory 0) MiB, the last command $(($(cat "$work/peak") / 1024)) MiB."
 }
 
 fill "$registers"
