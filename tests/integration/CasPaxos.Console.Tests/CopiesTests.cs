@@ -19,7 +19,7 @@ public sealed class CopiesTests : IDisposable
         var (place, keys) = (_folder.PathOf("place"), _folder.PathOf("keys"));
         await File.WriteAllTextAsync(keys, $"{Guid.NewGuid():n}{Guid.NewGuid():n}");
         using var silo = await new HostBuilder().UseOrleans(silo => silo
-            .UseCasPaxosLocalhostCluster(_folder.PathOf("data"))
+            .UseCasPaxosLocalhostCluster(_folder.PathOf("data"), FreePorts.Next(), gatewayPort: 0)
             .Configure<CasPaxosOptions>(options =>
             {
                 (options.ContinuousBackup, options.ContinuousBackupKeyFile) = (place, keys);

@@ -129,7 +129,9 @@ public sealed class GuestSilo : IAsyncLifetime, IDisposable
         silo.UseCasPaxosDurableJobs().AddCasPaxosStreams("news", options => options.Queues = 2);
 
     public IHost Build(Action<ISiloBuilder> configure, string data = "unused") =>
-        new HostBuilder().UseOrleans(silo => configure(silo.UseCasPaxosLocalhostCluster(_folder.PathOf(data)))).Build();
+        new HostBuilder().UseOrleans(silo =>
+            configure(silo.UseCasPaxosLocalhostCluster(_folder.PathOf(data), FreePorts.Next(), gatewayPort: 0)))
+            .Build();
 
     public async Task InitializeAsync()
     {
