@@ -31,7 +31,7 @@ internal sealed class AttemptLimit(int most, TimeProvider time, Func<bool>? isCo
     /// </summary>
     private static readonly TimeSpan ColdMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The fastest attempt counts for one to two such periods, and longer while cold stores are late.</summary>
+    /// <summary>The fastest attempt counts for one to two such periods, or while cold stores are late.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
     private double _limit = Math.Min(First, most);
