@@ -9,7 +9,8 @@ namespace CasPaxos.Registers;
 /// Both methods throw <see cref="NotSupportedException"/> for a type with a public member that JSON would not write or
 /// not read back. They also throw it for a value of a derived type, unless its base type names it with
 /// <see cref="System.Text.Json.Serialization.JsonDerivedTypeAttribute"/>. The message names the member and the remedy.
-/// Private fields are not stored. A type without a usable constructor is written, and fails only when it is read.
+/// Private fields are not stored. Only <see cref="Deserialize"/> notices a type without a usable constructor, so
+/// <see cref="Register{T}"/> calls it before each write.
 /// </remarks>
 public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = null) : IRegisterSerializer<T>
 {

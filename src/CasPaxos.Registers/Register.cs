@@ -11,6 +11,7 @@ namespace CasPaxos.Registers;
 /// <see cref="RegisterCanceledException"/> if the caller cancelled. A change of unknown outcome is first retried once
 /// under the same operation id, which never applies it twice.
 /// A change that the fence of the register refuses throws <see cref="RegisterFencedException"/>.
+/// Each value is read back before it is sent. If the serializer cannot read it, the write throws and changes nothing.
 /// </remarks>
 public sealed class Register<T>
 {
@@ -107,6 +108,11 @@ public sealed class Register<T>
 
     private async Task<WriteResult<T>> ChangeAsync(Change change, CancellationToken cancellationToken)
     {
+        if (PayloadOf(change) is { } payload)
+        {
+            RequireReadable(payload);
+        }
+
         var outcome = await _client.ExecuteAsync(Key, change, cancellationToken);
         if (outcome is Outcome.Unknown unknown)
         {
@@ -114,6 +120,19 @@ public sealed class Register<T>
         }
 
         return ToAttempted(change, outcome);
+    }
+
+    /// <summary>Otherwise the write would replace a sound value, and only then fail to read its own answer.</summary>
+    private void RequireReadable(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            _ = _serializer.Deserialize(payload);
+        }
+        catch (Exception failure) when (_serializer is JsonRegisterSerializer<T> && failure is not OutOfMemoryException)
+        {
+            throw JsonLosses.Unreadable(typeof(T), Key, failure);
+        }
     }
 
     private WriteResult<T> ToAttempted(Change change, Outcome outcome) => outcome switch
@@ -130,17 +149,17 @@ public sealed class Register<T>
     /// Returns the state that a recovered change made. The outcome shows the current state of the register instead,
     /// which others may have written. That value does not belong to the ETag of the change.
     /// </summary>
-    private static Snapshot Made(Change change, ETag etag)
+    private static Snapshot Made(Change change, ETag etag) =>
+        PayloadOf(change) is { } payload ? new(etag.IsAbsent ? Nameless : etag, payload) : Snapshot.Absent;
+
+    /// <summary>Returns the bytes that a change writes; null for a read or a deletion.</summary>
+    private static ReadOnlyMemory<byte>? PayloadOf(Change change) => change switch
     {
-        var name = etag.IsAbsent ? Nameless : etag;
-        return change switch
-        {
-            Change.Put put => new(name, put.Payload),
-            Change.Create create => new(name, create.Payload),
-            Change.CompareAndSwap swap => new(name, swap.Payload),
-            _ => Snapshot.Absent, // Deleted.
-        };
-    }
+        Change.Put put => put.Payload,
+        Change.Create create => create.Payload,
+        Change.CompareAndSwap swap => swap.Payload,
+        _ => default(ReadOnlyMemory<byte>?), // A plain null would become empty bytes.
+    };
 
     private RegisterState<T> Held(Snapshot snapshot) =>
         snapshot.Exists ? new(_serializer.Deserialize(snapshot.Payload), snapshot.ETag) : default;
