@@ -55,14 +55,21 @@ internal sealed class EventLog<TView, TEvent>(
         var record = records.OfEvent(raised);
         if (raised is not null && reports.ShouldCheck(raised.GetType()))
         {
+            // Not refused: a built-in provider with this serializer stores it too, and a lost field may be a cache.
+            var isRead = false;
             try
             {
-                StateGraph.RequireEqual(raised, records.ReadEvent<TEvent>(record));
+                var copy = records.ReadEvent<TEvent>(record);
+                isRead = true;
+                StateGraph.RequireEqual(raised, copy);
             }
-            catch (Exception loss)
+            catch (Exception loss) when (isRead)
             {
-                // Not refused: a built-in provider with this serializer stores it too, and the field may be a cache.
                 reports.Lossy(raised.GetType(), loss);
+            }
+            catch (Exception failure)
+            {
+                reports.Unreadable(raised.GetType(), failure);
             }
         }
 

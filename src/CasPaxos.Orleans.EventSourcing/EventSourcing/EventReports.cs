@@ -70,6 +70,12 @@ internal sealed partial class EventReports(ILogger logger)
         LogLossy(raised, loss.Message);
     }
 
+    public void Unreadable(Type raised, Exception failure)
+    {
+        _checks[raised] = ChecksMax;
+        LogUnreadable(raised, failure.Message);
+    }
+
     public void NoSnapshot(Type state, string log, Exception failure)
     {
         var level = Once(LogLevel.Warning, state);
@@ -131,6 +137,12 @@ internal sealed partial class EventReports(ILogger logger)
         "Events of type {Type} are not stored as they are raised, so a replay may give another state. Make their " +
         "fields public, or set another GrainStorageSerializer. {Reason}")]
     private partial void LogLossy(Type type, string reason);
+
+    [LoggerMessage(4869, LogLevel.Error,
+        "Events of type {Type} are stored, but cannot be read again, so an activation that replays one will fail. " +
+        "Give this class and those of its members [GenerateSerializer], and a constructor that the serializer can " +
+        "use. What is stored can then be read. {Reason}")]
+    private partial void LogUnreadable(Type type, string reason);
 
     [LoggerMessage(EventId = 4864, Message = "Grain {Grain} waits for its log, and tries again. {Reason}")]
     private partial void LogRetrying(LogLevel level, GrainId grain, string reason);

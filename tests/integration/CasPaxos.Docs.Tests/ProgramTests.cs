@@ -83,6 +83,18 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         Assert.Matches(@"\[4015\]\s+A state of the class Order .* \[GenerateSerializer\]", run.Log);
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_reader_who_forgets_the_attribute_of_an_event_is_told_at_the_first_start()
+    {
+        using var program = new ProgramRunner(Programs["docs/event-sourcing.md 1"].Replace("[GenerateSerializer]", ""));
+
+        var run = await program.RunAsync();
+
+        Assert.Equal(0, run.ExitCode);
+        Assert.Matches(@"\[4869\]\s+Events of type Deposited .* \[GenerateSerializer\]", run.Log);
+    }
+
     /// <summary>The page adds it to the first program of event sourcing.</summary>
     [SkippableFact]
     [Trait("Category", "Slow")]
