@@ -75,6 +75,14 @@ public sealed class ReadBackTests : IDisposable
         AssertToldAsync(new Prefilled(), "(4016, ", "Prefilled.Roles");
 
     [Fact]
+    public async Task A_stack_that_would_be_reversed_is_named_while_it_is_empty()
+    {
+        await AssertToldAsync(new Holder<Stack<int>>(new()), "(4016, ", "reverses the order of a Stack<Int32>");
+
+        Assert.Equal(1, (await RoundTripAsync(new Stack<int>([1, 2]))).Peek());
+    }
+
+    [Fact]
     public async Task A_flag_that_would_return_to_its_initial_value_is_named_before_it_is_cleared()
     {
         await AssertToldAsync(new Flag(), "(4016, ", "Flag.IsActive", "DefaultValueHandling.Include");

@@ -43,11 +43,18 @@ internal sealed partial class JsonClassRules(JsonSerializerSettings settings)
     /// <summary>Says what some values of a class would lose, each with its remedy.</summary>
     public List<string> FindProblems(Type root)
     {
-        var problems = ListContracts([root]).OfType<JsonObjectContract>()
+        var contracts = ListContracts([root]).ToList();
+        var problems = contracts.OfType<JsonObjectContract>()
             .Where(static one => !StateLayout.IsLibrary(one.UnderlyingType) && !IsOfOrleans(one.UnderlyingType))
             .SelectMany(FindLosses).ToList();
+        problems.AddRange(contracts.OfType<JsonArrayContract>().Select(static one => one.UnderlyingType).Where(IsStack)
+            .Select(static type => $"Each read reverses the order of a {MemberLoss.NameOf(type)}. Use a List."));
         return FindRefusal([root]) is { } refusal ? [refusal, .. problems] : problems;
     }
+
+    /// <summary>A stack is written with its top first, and a read pushes the items in that order.</summary>
+    private static bool IsStack(Type type) => StateLayout.IsLibrary(type)
+        && type.Name is "Stack" or "Stack`1" or "ConcurrentStack`1" or "ImmutableStack`1" or "IImmutableStack`1";
 
     private static IEnumerable<JsonProperty> ListStored(JsonObjectContract contract) => contract.Properties.Where(
         static one => one is { Ignored: false, Readable: true, Converter: null, ItemConverter: null });
