@@ -87,11 +87,12 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
     [Trait("Category", "Slow")]
     public async Task A_reader_who_forgets_the_attribute_of_an_event_is_told_at_the_first_start()
     {
-        using var program = new ProgramRunner(Programs["docs/event-sourcing.md 1"].Replace("[GenerateSerializer]", ""));
+        using var program = new ProgramRunner(Programs["docs/event-sourcing.md 1"]
+            .Replace("[GenerateSerializer]\npublic sealed record", "public sealed record"));
 
         var run = await program.RunAsync();
 
-        Assert.Equal(0, run.ExitCode);
+        Assert.True(run.ExitCode == 0, run.Log);
         Assert.Matches(@"\[4869\]\s+Events of type Deposited .* \[GenerateSerializer\]", run.Log);
     }
 
