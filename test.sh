@@ -175,6 +175,8 @@ install_programs() {
         scripts/kubernetes.sh || echo "The tests of Kubernetes will be skipped."
         { scripts/install.sh /usr/lib/wine/wine64=wine,wine64 /usr/bin/script=bsdutils && scripts/wine.sh; } ||
             missing=true
+        { scripts/install.sh /usr/sbin/debootstrap=debootstrap && CASPAXOS_WINE_10=1 scripts/wine.sh; } ||
+            echo "The test of silos that serve TLS under Wine will be skipped."
     fi
     if [ "$mode" != default ]; then
         scripts/install.sh ip=iproute2 /sbin/mkfs.ext4=e2fsprogs || missing=true

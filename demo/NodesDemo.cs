@@ -47,7 +47,7 @@ internal static class NodesDemo
             () => orders.KillAsync(() => cluster.LoseAsync(Lost))),
         new(
             seconds * 3 / 4,
-            $"a new silo with an empty file takes its place: caspaxos cluster replace --slot {Lost} --with …",
+            $"a new silo with an empty file takes its place: caspaxos cluster replace --slot {Lost} --with ...",
             () => cluster.ReplaceAsync(Lost, Lost)),
     ];
 }

@@ -7,17 +7,34 @@
 #   scripts/wine.sh PROGRAM [ARGUMENT...]     runs a Windows program, such as cmd
 #
 # CASPAXOS_WINE names the folder of the installation. Drive C: is its folder drive_c, and drive Z: is this machine.
+# CASPAXOS_WINE_10=1 chooses Wine 10, which can serve TLS. It needs root, and has a second folder that ends in "-10".
 # Libraries that scripts/precompile.sh has replaced run only on Linux.
 set -euo pipefail
 
 export WINEPREFIX=${CASPAXOS_WINE:-$HOME/.local/share/caspaxos-wine} WINEDEBUG=${WINEDEBUG:--all} LC_ALL=C.UTF-8
-wine=/usr/lib/wine/wine64
+wine=(/usr/lib/wine/wine64)
+if [ -n "${CASPAXOS_WINE_10:-}" ]; then
+    # It needs the libraries of Debian 13, so its processes see the /usr of that system.
+    WINEPREFIX+=-10
+    # shellcheck disable=SC2016 # The inner shell expands these.
+    wine=(unshare --mount sh -c 'mount --bind "$0" /usr && exec "$@"' "$WINEPREFIX/debian/usr" "${wine[0]}")
+fi
 runtime=$WINEPREFIX/drive_c/dotnet
 
 # Wine gets no display, devices, printers or menu entries, and starts no debugger.
 unset DISPLAY WAYLAND_DISPLAY
 export WINEDLLOVERRIDES=mshtml,winebus.sys,winedbg.exe,winemenubuilder.exe,wineusb.sys=
 export DBUS_SYSTEM_BUS_ADDRESS=unix:path=$WINEPREFIX/none CUPS_SERVER=$WINEPREFIX/none
+
+install_wine_10() {
+    local log=$WINEPREFIX/debootstrap.log
+    mkdir -p "$WINEPREFIX"
+
+    # In a namespace of its own, a killed installation leaves nothing mounted.
+    unshare --mount debootstrap --variant=minbase --include=wine,wine64,libgnutls30t64 trixie "$WINEPREFIX/debian" \
+        >"$log" 2>&1 || { echo "Wine 10 needs root and debootstrap, and was not installed. See $log." && exit 1; }
+    touch "$WINEPREFIX/debian/installed"
+}
 
 install_runtime() {
     local work version name
@@ -38,8 +55,8 @@ install_runtime() {
 END
     dotnet restore "$work" --packages "$work" -v quiet
     version=$(ls "$work/microsoft.netcore.app.host.win-x64")
-    WINEDLLOVERRIDES=mscoree,$WINEDLLOVERRIDES $wine wineboot --init >/dev/null 2>&1 # Without Wine's own .NET.
-    $wine winecfg -v win10 >/dev/null 2>&1
+    WINEDLLOVERRIDES=mscoree,$WINEDLLOVERRIDES "${wine[@]}" wineboot --init >/dev/null 2>&1 # Without Wine's own .NET.
+    "${wine[@]}" winecfg -v win10 >/dev/null 2>&1
     for name in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
         find "$work/${name,,}.runtime.win-x64/$version/runtimes" -type f \
             -exec install -D -t "$runtime/shared/$name/$version" {} +
@@ -58,7 +75,9 @@ write_exe() {
     mv "$exe.$$" "$exe"
 }
 
-if [ ! -x $wine ]; then
+if [ -n "${CASPAXOS_WINE_10:-}" ]; then
+    [ -e "$WINEPREFIX/debian/installed" ] || install_wine_10 </dev/null >&2
+elif [ ! -x "${wine[0]}" ]; then
     echo "Wine is missing. On Debian, this installs it: apt-get install wine wine64" >&2
     exit 1
 fi
@@ -81,4 +100,4 @@ esac
 # Under Wine 8, the runtime needs a limit for the addresses that it reserves, and is stable only with few collections.
 export DOTNET_GCHeapHardLimit=200000000 DOTNET_GCgen0size=30000000 DOTNET_gcServer=0 DOTNET_gcConcurrent=0
 export DOTNET_EnableWriteXorExecute=0 DOTNET_ROOT_X64='C:\dotnet'
-exec $wine "$@"
+exec "${wine[@]}" "$@"

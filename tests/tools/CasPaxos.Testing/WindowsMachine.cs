@@ -12,6 +12,9 @@ public sealed class WindowsMachine : IDisposable
 
     private static readonly string Home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
 
+    private static readonly string Installation =
+        Environment.GetEnvironmentVariable("CASPAXOS_WINE") ?? $"{Home}/.local/share/caspaxos-wine";
+
     private readonly TemporaryFolder _folder = new("caspaxos-windows-");
 
     public WindowsMachine()
@@ -22,11 +25,14 @@ public sealed class WindowsMachine : IDisposable
     }
 
     /// <summary>Null if Wine and the runtime are installed. Otherwise the reason to skip what needs them.</summary>
-    public static string? SkipReason => File.Exists("/usr/lib/wine/wine64") && File.Exists(Path.Combine(
-        Environment.GetEnvironmentVariable("CASPAXOS_WINE") ?? $"{Home}/.local/share/caspaxos-wine",
-        "drive_c/dotnet/apphost.exe"))
-            ? null
-            : "Install wine and wine64, and run scripts/wine.sh.";
+    public static string? SkipReason => File.Exists("/usr/lib/wine/wine64") && HasRuntime(Installation)
+        ? null
+        : "Install wine and wine64, and run scripts/wine.sh.";
+
+    /// <summary>The same for a test that calls <see cref="UseWine10"/>.</summary>
+    public static string? Wine10SkipReason => SkipReason ?? (HasRuntime($"{Installation}-10")
+        ? null
+        : "Install debootstrap, and run scripts/wine.sh as root, with CASPAXOS_WINE_10=1.");
 
     /// <summary>The environment of all that starts later.</summary>
     public Dictionary<string, string> Variables { get; } = [];
@@ -36,6 +42,9 @@ public sealed class WindowsMachine : IDisposable
 
     /// <summary>The same, as Windows programs write it.</summary>
     public string WindowsPathOf(params string[] parts) => ForWindows(PathOf(parts));
+
+    /// <summary>Starts all later programs under Wine 10. Wine 8 cannot serve TLS.</summary>
+    public void UseWine10() => Variables["CASPAXOS_WINE_10"] = "1";
 
     /// <summary>Makes a command of an assembly. In <c>cmd</c>, it is <c>%NAME%</c>.</summary>
     /// <param name="name">The name of the command.</param>
@@ -55,7 +64,9 @@ public sealed class WindowsMachine : IDisposable
         files.ToList().ForEach(one => File.CreateSymbolicLink(Path.Combine(folder, one.Key), one.Value));
 
         var exe = Path.Combine(folder, Path.ChangeExtension(file, "exe"));
-        await Processes.RunAsync(Processes.Command(Wine, "--exe", Path.Combine(folder, file)));
+        var programs = Directory.GetFiles(folder, "*.runtimeconfig.json") // A build gives each of these an .exe.
+            .Select(static settings => settings.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal));
+        await Processes.RunAsync(Processes.Command(Wine, ["--exe", .. programs]));
         await AddCommandAsync(name, $"'{exe}'");
         await AddCommandAsync("cmd", "cmd");
         Variables[name] = ForWindows(exe);
@@ -87,6 +98,8 @@ public sealed class WindowsMachine : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
+    private static bool HasRuntime(string installation) => File.Exists($"{installation}/drive_c/dotnet/apphost.exe");
+
     /// <summary>Wine prints a notice whenever a program asks for the file system of drive Z:.</summary>
     private static bool IsOwn(string line) => !line.StartsWith("wine: Read access denied", StringComparison.Ordinal);
 
@@ -101,7 +114,7 @@ public sealed class WindowsMachine : IDisposable
         [
             .. Directory.GetDirectories(Checkout.PathOf("src")),
             .. Directory.GetDirectories(Checkout.PathOf("tests", "tools")),
-            Checkout.PathOf("client"), Checkout.PathOf("silo"),
+            Checkout.PathOf("client"), Checkout.PathOf("demo"), Checkout.PathOf("silo"),
         ];
         return from library in deps["targets"]![(string)deps["runtimeTarget"]!["name"]!]!.AsObject()
                from file in library.Value!["runtime"]?.AsObject() ?? []

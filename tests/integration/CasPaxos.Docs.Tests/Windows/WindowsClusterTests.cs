@@ -4,7 +4,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Silos and applications as Windows programs, under Wine. TLS does not work there.</summary>
+/// <summary>Silos and applications as Windows programs, under Wine.</summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
 public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable

@@ -37,13 +37,7 @@ public sealed class WindowsOperatorTests : IDisposable
         _machine.Variables["hook"] = _machine.WindowsPathOf("hook.dll");
         return RunAsync(
             $$"""
-            issue() {
-                openssl req -x509 -newkey rsa:2048 -nodes -keyout $1.key -out $1.crt -subj /CN=$1 "${@:2}" 2>said
-            }
-            issue ca; issue other
-            issue silo -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:silo -addext basicConstraints=CA:FALSE \
-                -addext extendedKeyUsage=serverAuth,clientAuth
-            openssl pkcs12 -export -in silo.crt -inkey silo.key -out 'ж key.pfx' -passout pass:secret
+            {{WineTls.IssueCertificates}}
             sed 's/$/\r/' ca.crt | iconv -t UTF-16 >'ж ca.crt'
             url=https://127.0.0.1:{{_port}} gateway=127.0.0.1:{{_port + 2}}; unset CASPAXOS_DIRECT
             node $url a --CasPaxos:Cluster:Nodes:0=$url --Silo:Tls:CertificatePath=silo.crt --Silo:Tls:SiloName=silo \

@@ -1,8 +1,19 @@
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Gives a program under Wine 8 the one function of Windows that its TLS client lacks.</summary>
+/// <summary>What the tests of TLS under Wine share.</summary>
 internal static class WineTls
 {
+    /// <summary>A script that makes two authorities, and a silo's certificate as PEM and as PKCS#12.</summary>
+    public static string IssueCertificates => """
+        issue() {
+            openssl req -x509 -newkey rsa:2048 -nodes -keyout $1.key -out $1.crt -subj /CN=$1 "${@:2}" 2>said
+        }
+        issue ca; issue other
+        issue silo -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:silo -addext basicConstraints=CA:FALSE \
+            -addext extendedKeyUsage=serverAuth,clientAuth
+        openssl pkcs12 -export -in silo.crt -inkey silo.key -out 'ж key.pfx' -passout pass:secret
+        """;
+
     /// <summary>
     /// .NET turns the resumption of sessions off with <c>ApplyControlToken</c>, which Wine refuses. Wine never resumes
     /// a session, so this hook makes the function report success, in the memory of that one process.
