@@ -29,10 +29,11 @@ export DBUS_SYSTEM_BUS_ADDRESS=unix:path=$WINEPREFIX/none CUPS_SERVER=$WINEPREFI
 install_wine_10() {
     local log=$WINEPREFIX/debootstrap.log
     mkdir -p "$WINEPREFIX"
+    rm -rf --one-file-system "$WINEPREFIX/debian" # debootstrap refuses what a killed installation has left.
 
     # In a namespace of its own, a killed installation leaves nothing mounted.
     unshare --mount debootstrap --variant=minbase --include=wine,wine64,libgnutls30t64 trixie "$WINEPREFIX/debian" \
-        >"$log" 2>&1 || { echo "Wine 10 needs root and debootstrap, and was not installed. See $log." && exit 1; }
+        >"$log" 2>&1 || { echo "Wine 10 was not installed: $(tail -n 1 "$log") See $log." && exit 1; }
     touch "$WINEPREFIX/debian/installed"
 }
 

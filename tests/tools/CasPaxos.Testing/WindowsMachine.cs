@@ -30,9 +30,10 @@ public sealed class WindowsMachine : IDisposable
         : "Install wine and wine64, and run scripts/wine.sh.";
 
     /// <summary>The same for a test that calls <see cref="UseWine10"/>.</summary>
-    public static string? Wine10SkipReason => SkipReason ?? (HasRuntime($"{Installation}-10")
-        ? null
-        : "Install debootstrap, and run scripts/wine.sh as root, with CASPAXOS_WINE_10=1.");
+    public static string? Wine10SkipReason => SkipReason
+        ?? (Environment.IsPrivilegedProcess && HasRuntime($"{Installation}-10")
+            ? null
+            : "Run this test as root, after scripts/wine.sh with CASPAXOS_WINE_10=1, which needs debootstrap.");
 
     /// <summary>The environment of all that starts later.</summary>
     public Dictionary<string, string> Variables { get; } = [];
