@@ -28,15 +28,15 @@ internal static class JsonLosses
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Checked = new();
 
     /// <summary>
-    /// Returns the same options with the check and with <see cref="JsonStacks"/>. The result for given options is
-    /// always the same object, because metadata is made only once.
+    /// Returns the same options with the check. The result for given options is always the same object, because
+    /// metadata is made only once.
     /// </summary>
     public static JsonSerializerOptions Refuse(JsonSerializerOptions options) =>
-        Checked.GetValue(options, static plain => JsonStacks.KeepOrder(new JsonSerializerOptions(plain)
+        Checked.GetValue(options, static plain => new JsonSerializerOptions(plain)
         {
             TypeInfoResolver =
                 (plain.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(Check),
-        }));
+        });
 
     /// <summary>Explains why a value is not written that JSON has failed to read back.</summary>
     public static NotSupportedException Unreadable(Type type, RegisterKey key, Exception failure) => new(

@@ -10,7 +10,7 @@ namespace CasPaxos.Registers;
 /// not read back. They also throw it for a value of a derived type, unless its base type names it with
 /// <see cref="System.Text.Json.Serialization.JsonDerivedTypeAttribute"/>. The message names the member and the remedy.
 /// Private fields are not stored. Only <see cref="Deserialize"/> notices a type without a usable constructor, so
-/// <see cref="Register{T}"/> calls it before each write.
+/// <see cref="Register{T}"/> calls it before each write. A read reverses a stack, as System.Text.Json does.
 /// </remarks>
 public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = null) : IRegisterSerializer<T>
 {

@@ -67,6 +67,11 @@ public sealed class JsonRegisterSerializerTests
         Assert.Equal(["ada"], populated.Deserialize(populated.Serialize(new() { Names = { "ada" } })).Names);
     }
 
+    /// <summary>Another order would give the stored commands of a state machine another meaning.</summary>
+    [Fact]
+    public void A_stack_is_read_in_the_order_of_every_release() =>
+        Assert.Equal(1, new JsonRegisterSerializer<Stack<int>>().Deserialize("[2,1]"u8.ToArray()).Peek());
+
     private static T Copy<T>(T value)
     {
         var serializer = new JsonRegisterSerializer<T>();
