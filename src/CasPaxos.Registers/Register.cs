@@ -11,7 +11,7 @@ namespace CasPaxos.Registers;
 /// <see cref="RegisterCanceledException"/> if the caller cancelled. A change of unknown outcome is first retried once
 /// under the same operation id, which never applies it twice.
 /// A change that the fence of the register refuses throws <see cref="RegisterFencedException"/>.
-/// Each value is read back before it is sent. If the serializer cannot read it, the write throws and changes nothing.
+/// Each value is read back before it is sent. A write that would store an unreadable value throws instead.
 /// </remarks>
 public sealed class Register<T>
 {
@@ -110,16 +110,33 @@ public sealed class Register<T>
     {
         if (PayloadOf(change) is { } payload)
         {
-            RequireReadable(payload);
+            try
+            {
+                RequireReadable(payload);
+            }
+            catch (Exception) when (ExpectedBy(change) is { } expected)
+            {
+                // A write whose condition fails stores nothing, so a program may rely on its refusal.
+                var read = new Change.Read();
+                var seen = await ExecuteAsync(read, cancellationToken);
+                if (seen is Outcome.Applied applied && applied.Current.ETag == expected)
+                {
+                    throw;
+                }
+
+                return new(false, ToAttempted(read, seen).Current);
+            }
         }
 
+        return ToAttempted(change, await ExecuteAsync(change, cancellationToken));
+    }
+
+    private async ValueTask<Outcome> ExecuteAsync(Change change, CancellationToken cancellationToken)
+    {
         var outcome = await _client.ExecuteAsync(Key, change, cancellationToken);
-        if (outcome is Outcome.Unknown unknown)
-        {
-            outcome = await _client.RetryAsync(Key, change, unknown, cancellationToken);
-        }
-
-        return ToAttempted(change, outcome);
+        return outcome is Outcome.Unknown unknown
+            ? await _client.RetryAsync(Key, change, unknown, cancellationToken)
+            : outcome;
     }
 
     /// <summary>Otherwise the write would replace a sound value, and only then fail to read its own answer.</summary>
@@ -159,6 +176,14 @@ public sealed class Register<T>
         Change.Create create => create.Payload,
         Change.CompareAndSwap swap => swap.Payload,
         _ => default(ReadOnlyMemory<byte>?), // A plain null would become empty bytes.
+    };
+
+    /// <summary>Returns the ETag that a write requires; null if it has no condition.</summary>
+    private static ETag? ExpectedBy(Change change) => change switch
+    {
+        Change.Create => ETag.Absent,
+        Change.CompareAndSwap swap => swap.Expected,
+        _ => null,
     };
 
     private RegisterState<T> Held(Snapshot snapshot) =>

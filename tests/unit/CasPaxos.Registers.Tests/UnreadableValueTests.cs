@@ -46,6 +46,21 @@ public sealed class UnreadableValueTests
         Assert.Equal(etag, (await register.ReadAsync()).ETag);
     }
 
+    [Fact]
+    public async Task A_write_whose_condition_fails_returns_the_current_state_whatever_its_value_is()
+    {
+        var (register, unreadable) = (_client.Register<Order>(Key), new Order(null, new(1)));
+        var outdated = await register.WriteAsync(new(null, null));
+        var current = new RegisterState<Order>(new(null, null), await register.WriteAsync(new(null, null)));
+
+        Assert.Equal(new(false, current), await register.TryCreateAsync(unreadable));
+        Assert.Equal(new(false, current), await register.TryWriteAsync(unreadable, outdated));
+
+        await register.TryDeleteAsync();
+        Assert.Equal(new(false, default), await register.TryWriteAsync(unreadable, current.ETag));
+        await Assert.ThrowsAsync<NotSupportedException>(() => register.TryWriteAsync(unreadable, ETag.Absent));
+    }
+
     private async Task AssertRefusedAsync<T>(T value, string culprit)
     {
         var (register, text) = (_client.Register<T>(Key), _client.Register<string>(Key));
