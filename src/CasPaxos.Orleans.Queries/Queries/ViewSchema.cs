@@ -16,6 +16,9 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
     private const int Revision = 1;
     private const string Collate = $" COLLATE {Collations.Time}";
 
+    /// <summary>These enclose a time in a computed column. The comments tell them from the application's SQL.</summary>
+    private const string BeginTrim = "rtrim(/*kind*/", EndTrim = "/*kind*/)";
+
     /// <summary>Names a new file. Release 0.5 finds it under the same name.</summary>
     public string Identity => $"{source} {script}";
 
@@ -53,7 +56,7 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
         if (Run(connection, "PRAGMA user_version") is ["0"])
         {
             Run(connection, $"BEGIN; {(isEmpty ? script : "")}");
-            CollateTimes(writer, connection);
+            HideKinds(writer, connection);
 
             // Each key is mapped again in place, so a trimmed log keeps its rows.
             Run(connection, $"UPDATE {SqlLedger.Keys} SET build = @p0", EventCursor.Outdated);
@@ -64,22 +67,34 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
     }
 
     /// <summary>
-    /// Lets keys and indexes ignore the kind of a time. No stored time has one yet, so every index keeps its order, and
-    /// SQLite allows such a change in place: https://www.sqlite.org/lang_altertable.html#otheralter.
+    /// Lets keys, indexes and computed columns ignore the kind of a time. No stored time has one yet, so every index
+    /// keeps its order and every computed column its value. SQLite allows such a change in place:
+    /// https://www.sqlite.org/lang_altertable.html#otheralter.
     /// </summary>
-    private static void CollateTimes(DbContext writer, SqliteConnection connection)
+    private static void HideKinds(DbContext writer, SqliteConnection connection)
     {
         var version = Run(connection, "SELECT schema_version + 1 FROM pragma_schema_version").Single();
         Run(connection, "PRAGMA writable_schema = ON");
-        foreach (var column in writer.Model.GetRelationalModel().Tables.SelectMany(static table => table.Columns)
-            .Where(static column => ViewTypeMappings.CollationOf(column.StoreTypeMapping) == Collations.Time))
+        foreach (var column in writer.Model.GetRelationalModel().Tables.SelectMany(static table => table.Columns))
         {
-            var name = column.Name.Replace("\"", "\"\"", StringComparison.Ordinal);
-            Run(
+            var start = $"\n    \"{column.Name.Replace("\"", "\"\"", StringComparison.Ordinal)}\" ";
+            if (ViewTypeMappings.CollationOf(column.StoreTypeMapping) == Collations.Time)
+            {
+                // A computed time keeps the spaces, and so the kind, of the time that it is made from.
+                Replace(start + column.StoreType, start + column.StoreType + Collate);
+            }
+            else if (column.ComputedColumnSql is { } sql)
+            {
+                var trimmed = HandwrittenSql.RewriteTimes(sql, column.Table, static time => BeginTrim + time + EndTrim);
+                Replace($"{start}AS ({sql})", $"{start}AS ({trimmed})");
+            }
+
+            void Replace(string found, string wanted) => Run(
                 connection,
-                $"UPDATE sqlite_schema SET sql = replace(sql, @p1, @p1 || '{Collate}') WHERE name = @p0",
+                "UPDATE sqlite_schema SET sql = replace(sql, @p1, @p2) WHERE name = @p0",
                 column.Table.Name,
-                $"\n    \"{name}\" {column.StoreType}");
+                found,
+                wanted);
         }
 
         Run(connection, $"PRAGMA schema_version = {version}; PRAGMA writable_schema = RESET");
@@ -89,7 +104,9 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
     private static HashSet<string> Describe(SqliteConnection connection) =>
     [
         .. from definition in Run(connection, "SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'")
-           let lines = definition.Replace(Collate, "", StringComparison.Ordinal).Split('\n')
+           let lines = definition.Replace(Collate, "", StringComparison.Ordinal)
+               .Replace(BeginTrim, "", StringComparison.Ordinal).Replace(EndTrim, "", StringComparison.Ordinal)
+               .Split('\n')
            from line in lines
            select $"{lines[0].TrimEnd()} {line.TrimEnd(',', '\r')}",
     ];

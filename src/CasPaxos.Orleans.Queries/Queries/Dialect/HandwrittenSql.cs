@@ -36,6 +36,14 @@ internal sealed partial class HandwrittenSql(IModel model, ParametersCacheDecora
                 (RelationalTypeMapping)text.TypeMapping!.WithComposedConverter(Trimmer)))
             : select;
 
+    /// <summary>Rewrites each column of the table that is a time, in the SQL of one of its computed columns.</summary>
+    public static string RewriteTimes(string sql, ITable table, Func<string, string> rewrite) =>
+        Token().Replace(sql, token =>
+            token.Groups["column"] is { Success: true } name && !IsKeyword(token)
+            && !sql.AsSpan(token.Index + token.Length).TrimStart().StartsWith('(') && IsTimeColumn([table], name.Value)
+                ? rewrite(token.Value)
+                : token.Value);
+
     protected override Expression VisitExtension(Expression node)
     {
         if (node is not FromSqlExpression raw)
@@ -96,7 +104,8 @@ internal sealed partial class HandwrittenSql(IModel model, ParametersCacheDecora
         var bare = $"rtrim({token})";
         if (token.Groups["column"] is { Success: true } column)
         {
-            return next != '(' && IsUsedAsText() && IsTimeColumn(column.Value) && !IsKeyword() ? bare : token.Value;
+            return next != '(' && IsUsedAsText() && !IsKeyword(token)
+                && IsTimeColumn(model.GetRelationalModel().Tables, column.Value) ? bare : token.Value;
         }
 
         // IN takes its collation only from its left side.
@@ -106,12 +115,13 @@ internal sealed partial class HandwrittenSql(IModel model, ParametersCacheDecora
             : $"{token} COLLATE {Collations.Time}";
 
         bool IsUsedAsText() => BeforeText().IsMatch(sql, token.Index) || AfterText().IsMatch(sql, end);
-
-        bool IsKeyword() => token.Value.Equals("END", StringComparison.OrdinalIgnoreCase);
     }
 
+    private static bool IsKeyword(Match token) => token.Value.Equals("END", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>False if a column of another type has the same name, because its spaces may matter.</summary>
-    private bool IsTimeColumn(string name) => model.GetRelationalModel().Tables.SelectMany(static one => one.Columns)
+    private static bool IsTimeColumn(IEnumerable<ITable> tables, string name) => tables
+        .SelectMany(static one => one.Columns)
         .Where(column => column.Name.Equals(name.Trim('"', '`', '[', ']'), StringComparison.OrdinalIgnoreCase))
         .Select(static column => ViewTypeMappings.CollationOf(column.StoreTypeMapping))
         .Distinct().ToList() is [Collations.Time];
