@@ -1,4 +1,5 @@
 using System.Reflection.Metadata;
+using CasPaxos.Orleans;
 
 namespace CasPaxos.Usings;
 
@@ -37,7 +38,7 @@ internal sealed class MissingMembers(ReferencedLibraries libraries, Library user
 
     private static IEnumerable<string> ListSignatures(MetadataReader reader, TypeDefinition type, string name) =>
         type.GetMethods().Select(reader.GetMethodDefinition).Where(one => reader.StringComparer.Equals(one.Name, name))
-            .Select(static one => SignatureText.Of(one.DecodeSignature(SignatureText.Instance, null)))
+            .Select(static one => SignatureText.Of("", one.DecodeSignature(SignatureText.Instance, null)))
             .Concat(type.GetFields().Select(reader.GetFieldDefinition)
                 .Where(one => reader.StringComparer.Equals(one.Name, name))
                 .Select(static one => one.DecodeSignature(SignatureText.Instance, null)));
@@ -56,7 +57,7 @@ internal sealed class MissingMembers(ReferencedLibraries libraries, Library user
         from type in dependency.Types[owner!.Value.Name]
         let name = _uses.GetString(member.Name)
         let signature = member.GetKind() == MemberReferenceKind.Method
-            ? SignatureText.Of(member.DecodeMethodSignature(SignatureText.Instance, null))
+            ? SignatureText.Of("", member.DecodeMethodSignature(SignatureText.Instance, null))
             : member.DecodeFieldSignature(SignatureText.Instance, null)
         where !ListSignatures(dependency.Reader, type, name).Contains(signature)
         where name == ".ctor" || !MayInherit(dependency, type, name)

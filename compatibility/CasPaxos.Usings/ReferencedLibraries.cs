@@ -1,4 +1,5 @@
 using System.Reflection.Metadata;
+using CasPaxos.Orleans;
 using Microsoft.CodeAnalysis;
 
 namespace CasPaxos.Usings;

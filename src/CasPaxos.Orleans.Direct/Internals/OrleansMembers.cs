@@ -66,7 +66,7 @@ internal static class OrleansMembers
         return scope.Kind == HandleKind.AssemblyReference
             && reader.GetString(reader.GetAssemblyReference((AssemblyReferenceHandle)scope).Name) is var assembly
             && assembly.StartsWith("Orleans.", StringComparison.Ordinal)
-            ? new(assembly, SignatureText.Instance.GetTypeFromReference(reader, type, 0), Member: null)
+            ? new(assembly, SignatureText.NameOf(reader, type), Member: null)
             : null;
     }
 

@@ -13,22 +13,28 @@ internal sealed class SignatureText : ISignatureTypeProvider<string, object?>
         $"({string.Join(", ", method.ParameterTypes)}): {(method.Header.IsInstance ? "" : "static ")}" +
         method.ReturnType;
 
-    public string GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind)
+    public static string NameOf(MetadataReader reader, TypeDefinitionHandle handle)
     {
         var type = reader.GetTypeDefinition(handle);
         return type.IsNested
-            ? $"{GetTypeFromDefinition(reader, type.GetDeclaringType(), 0)}+{reader.GetString(type.Name)}"
+            ? $"{NameOf(reader, type.GetDeclaringType())}+{reader.GetString(type.Name)}"
             : $"{reader.GetString(type.Namespace)}.{reader.GetString(type.Name)}".TrimStart('.');
     }
 
-    public string GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind)
+    public static string NameOf(MetadataReader reader, TypeReferenceHandle handle)
     {
         var type = reader.GetTypeReference(handle);
         var (scope, name) = (type.ResolutionScope, reader.GetString(type.Name));
         return scope.Kind == HandleKind.TypeReference
-            ? $"{GetTypeFromReference(reader, (TypeReferenceHandle)scope, 0)}+{name}"
+            ? $"{NameOf(reader, (TypeReferenceHandle)scope)}+{name}"
             : $"{reader.GetString(type.Namespace)}.{name}".TrimStart('.');
     }
+
+    public string GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind) =>
+        NameOf(reader, handle);
+
+    public string GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind) =>
+        NameOf(reader, handle);
 
     public string GetTypeFromSpecification(
         MetadataReader reader, object? genericContext, TypeSpecificationHandle handle, byte rawTypeKind) =>
