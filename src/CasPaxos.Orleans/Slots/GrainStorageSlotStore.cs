@@ -143,10 +143,6 @@ internal sealed class GrainStorageSlotStore(
 
     private static SlotState<SlotRecord> NewRecord(StoredIdentity identity) => new(SlotRecord.From(identity));
 
-    private CancellationTokenSource Deadline(CancellationToken cancellationToken)
-    {
-        var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
-        return deadline;
-    }
+    private CancellationTokenSource Deadline(CancellationToken cancellationToken) =>
+        RunningTime.Limit(timeout, cancellationToken);
 }
