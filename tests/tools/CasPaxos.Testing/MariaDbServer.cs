@@ -134,6 +134,14 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
         }
     }
 
+    /// <summary>Restarts the server with its files on a modelled disk.</summary>
+    public Task MoveToAsync(Disks.CloudDisk disk)
+    {
+        ArgumentNullException.ThrowIfNull(disk);
+        disk.EnvironmentFor(DataFolder).ToList().ForEach(Environment.Add);
+        return RestartAsync();
+    }
+
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {

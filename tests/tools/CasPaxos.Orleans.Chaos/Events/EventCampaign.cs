@@ -9,6 +9,8 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
 
     public required int Cold { get; init; }
 
+    public required bool HasDatabases { get; init; }
+
     /// <returns>True if no round had a problem.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<Round> rounds)
     {
@@ -57,7 +59,7 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
             (Application.Defaults.AreKept ? $"{Application.Defaults.Variable}=1 " : "") +
             $"dotnet run -c Release --project tests/tools/CasPaxos.Orleans.Chaos -- events --seed {seed} {arguments} " +
             $"--patience {patience} --clock-hours {ClockHours}" + (teams == 1 ? "" : $" --teams {teams}") +
-            (Cold == 0 ? "" : $" --cold {Cold}") +
+            (Cold == 0 ? "" : $" --cold {Cold}") + (HasDatabases ? " --store adonet" : "") +
             (workloads.SequenceEqual(Workload.Names) ? "" : $" --workloads {string.Join(' ', workloads)}"));
     }
 
@@ -68,6 +70,11 @@ internal sealed class EventCampaign(SiloNetwork? network, string[] workloads, in
         var (begun, problems) = (0, new List<string>());
         var run = new EventRun(network, workloads, TimeSpan.FromSeconds(patience), Cold);
         run.Cluster.ClockHours = ClockHours;
+        if (HasDatabases)
+        {
+            run.Cluster.UseDatabases();
+        }
+
         try
         {
             await run.StartAsync(rounds, teams);

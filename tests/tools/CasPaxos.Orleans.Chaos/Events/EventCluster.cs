@@ -48,6 +48,9 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     /// <summary>The modelled network disk of each node, if they have such.</summary>
     public List<CloudDisk> CloudDisks { get; } = [];
 
+    /// <summary>Null if the replicas are in the nodes' files.</summary>
+    public EventDatabases? Databases { get; private set; }
+
     /// <summary>Gets the reason of each request that fails.</summary>
     public Action<string>? CallFailed { get; set; }
 
@@ -74,6 +77,23 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         }
     }
 
+    /// <summary>Puts the replicas into database servers. Call it before the start.</summary>
+    public void UseDatabases() => Databases = new(network?.Host ?? IPAddress.Loopback, CloudDisks);
+
+    /// <summary>Returns a machine's replica as settings and commands name it.</summary>
+    /// <param name="machine">The machine.</param>
+    /// <param name="proxy">Another address that leads to the replica; null for its own.</param>
+    public string ReplicaOf(Machine machine, Uri? proxy = null) =>
+        Databases?.ConnectionStringOf(machine, proxy ?? machine.Node)
+        ?? (proxy ?? machine.Node).GetLeftPart(UriPartial.Authority);
+
+    /// <summary>Deletes the replica of a machine that is held down. A database always gets a new address.</summary>
+    public Task WipeAsync(Machine machine, bool takesNewAddress)
+    {
+        machine.Wipe(takesNewAddress && Databases is null);
+        return machine == Guest ? Task.CompletedTask : Databases?.RenewAsync(machine) ?? Task.CompletedTask;
+    }
+
     /// <summary>Starts empty nodes, which wait for their initialisation.</summary>
     /// <param name="programs">The folder with the application. An earlier release begins with one team.</param>
     public async Task StartAsync(string programs, int teams, bool hasDisks, bool hasClock)
@@ -89,6 +109,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         Nodes = [.. all.Take(programs == present ? Places : TeamSize).Select(place => CreateMachine(place, programs))];
         _spares = [.. all.Skip(Nodes.Count).Select(place => CreateMachine(place, present))];
         await Task.WhenAll(_spares.Select(static spare => spare.HoldDownAsync()));
+        await Task.WhenAll(Nodes.Select(node => Databases?.RenewAsync(node) ?? Task.CompletedTask));
         _ = SuperviseAsync();
     }
 
@@ -171,6 +192,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         await Task.WhenAll(Nodes.Select(static node => node.HoldDownAsync()));
         await Task.WhenAll(_processes.Select(static process => process.DisposeAsync().AsTask()));
         await Task.WhenAll(Disks.Select(static disk => disk.DisposeAsync().AsTask()));
+        await (Databases?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (network?.JoinAllAsync() ?? Task.CompletedTask);
         _faked.ToList().ForEach(FakeClock.CleanUpAfter);
         CloudDisks.ForEach(static disk => disk.Dispose());
@@ -192,7 +214,15 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         var isSpare = _spares.Contains(machine);
         var named = isSpare ? Nodes : Nodes.Except(_spares); // Nobody changes the settings of the first nodes.
         var ofNodes = TestNodes.SettingsOf(
-            [.. named.Select(static node => node.Node)], isNode ? machine.Place : null, machine.DataDirectory);
+            [.. named.Select(static node => node.Node)],
+            isNode && Databases is null ? machine.Place : null,
+            machine.DataDirectory);
+        if (Databases is not null)
+        {
+            Nodes.ToList().ForEach(node => ofNodes[DatabaseSilos.SettingOf(node.Place)] = ReplicaOf(node));
+            ofNodes["CasPaxos:Slot"] = $"{machine.Place % TeamSize}";
+        }
+
         var ofDisk = CloudDisks.ElementAtOrDefault(machine.Place)?.EnvironmentFor(machine.DataDirectory) ?? [];
         var settings = new Dictionary<string, string>(application.Concat(ofNodes).Concat(ofDisk))
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -7,6 +8,7 @@ namespace CasPaxos.Orleans.Chaos;
 internal static class EventCommand
 {
     private const int CountDefault = 10;
+    private const string AdoNet = "adonet";
 
     private static readonly Option<string[]> Pairs = new("--pairs")
     {
@@ -59,6 +61,12 @@ internal static class EventCommand
         DefaultValueFactory = _ => 1,
     }.AcceptOnlyFromAmong("1", "2");
 
+    private static readonly Option<string> Store = new Option<string>("--store")
+    {
+        Description = "Where the replicas are: in the nodes' files, or in servers of MariaDB, PostgreSQL and MySQL.",
+        DefaultValueFactory = _ => "embedded",
+    }.AcceptOnlyFromAmong("embedded", AdoNet);
+
     private static readonly Option<string[]> Workloads = new Option<string[]>("--workloads")
     {
         Description = "What the application does.",
@@ -74,7 +82,7 @@ internal static class EventCommand
             "exit status is 1 if anything acknowledged is lost or reordered, if a journaled state is not the sum of " +
             "its events, or if the application does not recover.")
         {
-            Pairs, Count, Faults, Control, Patience, ClockHours, Cold, Teams, Workloads, seed,
+            Pairs, Count, Faults, Control, Patience, ClockHours, Cold, Teams, Store, Workloads, seed,
         };
         command.SetAction(async parsed =>
         {
@@ -95,7 +103,9 @@ internal static class EventCommand
             ? $"--clock-hours is {parsed.GetValue(ClockHours)}, but must be 1 to 100000."
         : parsed.GetValue(Patience) is < 1 or > 86_400
             ? $"--patience is {parsed.GetValue(Patience)}, but must be 1 to 86400."
-        : null;
+        : parsed.GetValue(Store) != AdoNet ? null
+        : parsed.GetValue(Teams) > 1 ? "--store adonet runs one shard. Leave out --teams."
+        : ReplicaServer.SkipReason;
 
     private static async Task<bool> RunAsync(ParseResult parsed, int seed)
     {
@@ -110,6 +120,9 @@ internal static class EventCommand
         rounds.AddRange(Round.Pairs(seed).Take(count));
         Skip(rounds, Incident.Clock, FakeClock.SkipReason);
         Skip(rounds, Incident.FullDisk, parsed.GetValue(Cold) > 0 ? "A modelled disk is never full." : null);
+        var hasDatabases = parsed.GetValue(Store) == AdoNet;
+        Skip(rounds, Incident.FullDisk, hasDatabases ? "It fills only the disks of nodes." : null);
+        Skip(rounds, Incident.Upgrade, hasDatabases ? "The latest release has no replicas in MariaDB." : null);
         if (rounds.Exists(static round => round.Has(Incident.FullDisk)))
         {
             Skip(rounds, Incident.FullDisk, await NodeDisk.SkipReasonAsync());
@@ -121,6 +134,7 @@ internal static class EventCommand
         {
             ClockHours = parsed.GetValue(ClockHours),
             Cold = parsed.GetValue(Cold),
+            HasDatabases = hasDatabases,
         };
         var isJudgeSound = !parsed.GetValue(Control) || await campaign.ControlAsync();
         return (rounds.Count == 0 || await campaign.RunAsync(rounds)) && isJudgeSound;

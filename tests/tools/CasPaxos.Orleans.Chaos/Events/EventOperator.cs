@@ -33,8 +33,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
 
     private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
 
-    public Task InitializeAsync() => cluster.Teams == 1
-        ? TestNodes.InitializeAsync(Addresses)
+    public Task InitializeAsync() => cluster.Databases is not null ? RunOnceAsync("init")
+        : cluster.Teams == 1 ? TestNodes.InitializeAsync(Addresses)
         : InsistAsync(() => RunAsync($"init --teams {cluster.Teams} --wait 170 --resume"));
 
     /// <summary>Connects to the present nodes, but not to a cluster that is being restored.</summary>
@@ -128,14 +128,14 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         await _restoring;
         var (restores, lost) = (_restores, node.Node);
         await node.HoldDownAsync();
-        node.Wipe(takesNewAddress: true);
+        await cluster.WipeAsync(node, takesNewAddress: true);
         node.Release();
         await InsistAsync(async () =>
         {
             await (cluster.Teams > 1 && restores == _restores ? AbortHandOverAsync() : Task.CompletedTask);
 
             // A restore makes a new cluster of the present nodes, so nothing is left to replace.
-            var replace = $"cluster replace --slot {slot} --with {node.Node.GetLeftPart(UriPartial.Authority)}";
+            var replace = $"cluster replace --slot {slot} --with {cluster.ReplicaOf(node)}";
             var result = restores == _restores ? await RunAsync(replace) : (ExitCode: 0, Output: "");
             return result.ExitCode != 0 && restores == _restores && (await RunAsync("cluster resume")).ExitCode == 0
                 && await RunAsync("cluster show --json") is (0, var members) && SlotOf(lost, members) is null
@@ -164,7 +164,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         shown[shown.IndexOf('{', StringComparison.Ordinal)..(shown.LastIndexOf('}') + 1)])![name]!.AsArray();
 
     private static string? SlotOf(Uri node, string shown) => ListOf("members", shown)
-        .FirstOrDefault(member => new Uri((string)member!["address"]!) == node)?["slot"]?.ToString();
+        .FirstOrDefault(member => ((string)member!["address"]!).Split('/').Contains(node.Authority))
+        ?["slot"]?.ToString();
 
     /// <summary>A cluster has one change at a time, and a hand-over cannot end without the lost node.</summary>
     private async Task AbortHandOverAsync()
@@ -188,7 +189,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
             timeline.Rollbacks.Enqueue(new(_backup, (began, Timeline.Now), IsRestore: true, Conflicts: []));
         }
 
-        machines.ForEach(static machine => machine.Wipe(takesNewAddress: false));
+        await Task.WhenAll(machines.Select(machine => cluster.WipeAsync(machine, takesNewAddress: false)));
         machines.ForEach(static machine => machine.Release());
         await InsistAsync(() => RunAsync($"restore {Backup} --init --teams {cluster.Teams}"));
     }
@@ -222,9 +223,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         var log = Path.Combine(cluster.Folder.FullName, $"{DateTime.Now:HHmmss.ffff}-{command.Split(' ')[0]}.log");
         var cables = cluster.Nodes.Where(_ => isFar).Select(static node =>
             new TcpProxy(node.Node.Port) { Target = IPAddress.Parse(node.Node.Host), Delay = Distance }).ToList();
-        var addresses = isFar
-            ? cables.Select(static cable => $"http://127.0.0.1:{cable.Port}")
-            : cluster.Nodes.Select(static node => node.Node.GetLeftPart(UriPartial.Authority));
+        var addresses = cluster.Nodes.Select(node =>
+            cluster.ReplicaOf(node, isFar ? new Uri($"http://127.0.0.1:{cables[node.Place].Port}") : null));
         var process = SiloProcess.Start(
             new Dictionary<string, string>
             {

@@ -50,12 +50,14 @@ internal sealed class EventRun : IAsyncDisposable
                 : AppContext.BaseDirectory,
             teams,
             hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
-                && _archive is null && await NodeDisk.SkipReasonAsync() is null,
+                && _archive is null && Cluster.Databases is null && await NodeDisk.SkipReasonAsync() is null,
             hasClock: rounds.Any(static round => round.Has(Incident.Clock)));
         await _commands.InitializeAsync();
         await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
         await (_archive?.FillAsync() ?? Task.CompletedTask);
-        Cluster.CloudDisks.ForEach(disk => disk.TurnOn(cacheBytes: Cluster.StoreBytes / 10));
+
+        // A database server has a cache of its own.
+        Cluster.CloudDisks.ForEach(disk => disk.TurnOn(Cluster.Databases is null ? Cluster.StoreBytes / 10 : 0));
     }
 
     /// <param name="isControl">True to keep a restore from the judge.</param>

@@ -94,9 +94,9 @@ internal sealed class Incidents(
         });
         return incident switch
         {
-            Incident.Kill => await HoldDownAsync([victim], fault),
+            Incident.Kill => await KillAsync([victim], fault),
             Incident.Stop => await HoldDownAsync([victim], fault, isOrderly: true),
-            Incident.KillAll => await HoldDownAsync([.. cluster.Nodes], fault / 3),
+            Incident.KillAll => await KillAsync([.. cluster.Nodes], fault / 3),
             Incident.Cut when cluster.Network is not null => await CutAsync([victim], fault),
             Incident.Pause or Incident.Cut => Pause([victim], fault),
             Incident.Outage => await LoseQuorumAsync(two, variant),
@@ -122,8 +122,32 @@ internal sealed class Incidents(
         return After(duration, () => set(false));
     }
 
+    /// <summary>Kills silos, together with their databases if they have such.</summary>
+    private async Task<Func<Task>> KillAsync(Machine[] machines, TimeSpan duration)
+    {
+        var end = await HoldDownAsync(machines, duration);
+        var restarted = cluster.Databases is { } databases
+            ? await databases.InterruptAsync(machines, duration, isKill: true)
+            : Task.CompletedTask;
+        return () => Task.WhenAll(end(), restarted);
+    }
+
+    /// <summary>The acceptor grain of a lost silo moves to another one, so only lost databases end a quorum.</summary>
+    private async Task<Func<Task>> LoseDatabasesAsync(EventDatabases databases, Machine[] two, bool isKill)
+    {
+        var ended = await databases.InterruptAsync(two, Timeouts.Outage, isKill);
+        timeline.AddOutage(Timeouts.Outage);
+        EventRun.Report($"    Databases {two[0].Place} and {two[1].Place} are {(isKill ? "killed" : "paused")}.");
+        return Until(ended);
+    }
+
     private async Task<Func<Task>> LoseQuorumAsync(Machine[] two, int variant)
     {
+        if (cluster.Databases is { } databases)
+        {
+            return await LoseDatabasesAsync(databases, two, isKill: variant % 2 == 1);
+        }
+
         // If only one team fails, the other one rightly goes on acknowledging.
         var isTotal = cluster.Teams == 1 || random.Next(2) == 0;
         Machine[] lost = [.. two, .. cluster.Nodes.Where(node => isTotal && node.Team != two[0].Team).Take(2)];

@@ -25,7 +25,8 @@ internal sealed class Machine(int place, IPAddress address, string directory, Fu
 
     public Uri HttpUrl { get; } = new($"http://{address}:{FreePorts.Next()}");
 
-    public Uri Node { get; private set; } = new($"http://{address}:{FreePorts.Next()}");
+    /// <summary>The address of its replica: its own node, or a database server.</summary>
+    public Uri Node { get; set; } = new($"http://{address}:{FreePorts.Next()}");
 
     public int SiloPort { get; set; } = FreePorts.Next();
 
