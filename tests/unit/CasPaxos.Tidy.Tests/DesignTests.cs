@@ -3,18 +3,24 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Tidy.Tests;
 
 /// <summary>
-/// Comments and tests cite safety rules and traps by number. docs/design.md explains them, and names the tests of each
-/// one. <see cref="TidyTests"/> checks for all pages that linked files exist.
+/// Comments and tests cite safety rules and traps by number. docs/design.md explains the rules, and
+/// docs/reference/rule-tests.md names the tests of each rule and trap. <see cref="TidyTests"/> checks for all pages
+/// that linked files exist.
 /// </summary>
 public sealed partial class DesignTests
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "design.md"));
+    private static readonly string Design = File.ReadAllText(Path.Combine(Repository.Root, "docs", "design.md"));
+
+    private static readonly string Catalog =
+        File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "rule-tests.md"));
+
+    /// <summary>The rules whose rows say that they have no test yet.</summary>
+    private static readonly string[] Untested = ["F3"];
 
     [Fact]
-    public void Every_rule_and_trap_that_is_cited_is_on_the_page()
+    public void Every_rule_and_trap_that_is_cited_is_explained()
     {
-        var explained = Rule().Matches(Page).Concat(Trap().Matches(Page)).Select(match => match.Groups["code"].Value)
-            .ToHashSet();
+        var explained = Codes(Rule().Matches(Design).Concat(Trap().Matches(Catalog))).ToHashSet();
 
         var unknown = from file in Repository.Files("*.cs", "*.sql", "*.md", "*.sh", "*.txt")
                       from Match citation in Citation().Matches(File.ReadAllText(file))
@@ -26,14 +32,12 @@ public sealed partial class DesignTests
     }
 
     [Fact]
-    public void Every_test_and_mutant_that_the_page_names_exists()
+    public void Every_test_and_mutant_that_the_pages_name_exists()
     {
-        var tests = string.Concat(Repository.Files("*.cs")
-            .Where(file => Repository.Relative(file).StartsWith("tests/", StringComparison.Ordinal))
-            .Select(File.ReadAllText));
+        var tests = string.Concat(SourcesBelow("tests/"));
 
         // Tests are named in full or by the beginning of the name, mutants by their names in quotation marks.
-        var missing = from Match name in Name().Matches(Page)
+        var missing = from Match name in Name().Matches(Design + Catalog)
                       let text = name.Groups["name"].Value
                       let isMutant = text.Contains('-', StringComparison.Ordinal)
                       where !(isMutant
@@ -45,30 +49,57 @@ public sealed partial class DesignTests
     }
 
     [Fact]
-    public void Every_rule_names_a_test_and_every_trap_one_that_cites_it()
+    public void Every_rule_has_a_row_that_names_a_test_or_a_mutant()
     {
-        var rules = Rule().Matches(Page)
-            .Where(rule => !Link().IsMatch(rule.Value) && !Name().IsMatch(rule.Value))
-            .Select(rule => rule.Groups["code"].Value);
-        var traps = from Match trap in Trap().Matches(Page)
+        var rows = Row().Matches(Catalog);
+
+        var untested = rows.Where(row => !Link().IsMatch(row.Value) && !Name().IsMatch(row.Value));
+
+        Assert.Equal(Codes(Rule().Matches(Design)), Codes(rows));
+        Assert.Equal(Untested, Codes(untested));
+    }
+
+    [Fact]
+    public void Every_mutant_of_the_simulator_is_named()
+    {
+        var mutants = SourcesBelow("tests/tools/CasPaxos.Simulation/Mutants/")
+            .SelectMany(source => Mutant().Matches(source)).Select(match => match.Groups["name"].Value).ToList();
+
+        Assert.Contains("no-fence", mutants);
+        Assert.Equal([], mutants.Where(name => !Catalog.Contains($"`{name}`", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Every_trap_names_tests_that_cite_it()
+    {
+        var traps = from Match trap in Trap().Matches(Catalog)
                     let code = trap.Groups["code"].Value
                     let files = Link().Matches(trap.Value).Select(link => link.Groups["file"].Value).ToList()
                     where files.Count == 0 || files.Exists(file => !Cites(file, code))
                     select code;
 
-        Assert.Equal([], rules.Concat(traps));
+        Assert.Equal([], traps);
     }
+
+    private static IEnumerable<string> Codes(IEnumerable<Match> matches) =>
+        matches.Select(match => match.Groups["code"].Value);
+
+    private static IEnumerable<string> SourcesBelow(string folder) => Repository.Files("*.cs")
+        .Where(file => Repository.Relative(file).StartsWith(folder, StringComparison.Ordinal))
+        .Select(File.ReadAllText);
 
     private static bool Cites(string file, string code) =>
         Regex.IsMatch(File.ReadAllText(Path.Combine(Repository.Root, file)), $@"{code}\b");
 
-    /// <summary>A rule of the page, up to the next rule or heading.</summary>
-    [GeneratedRegex(
-        @"^((?<code>\d+)\. \*\*|- \*\*(?<code>M\d+)\. ).*?(?=^\d+\. |^- |^#)",
-        RegexOptions.Multiline | RegexOptions.Singleline)]
+    /// <summary>The beginning of a rule in the design.</summary>
+    [GeneratedRegex(@"^((?<code>\d+)\. \*\*|- \*\*(?<code>[A-Z]\d+)\. )", RegexOptions.Multiline)]
     private static partial Regex Rule();
 
-    /// <summary>A trap of the page, which is a row of a table.</summary>
+    /// <summary>The row of a rule in the catalog.</summary>
+    [GeneratedRegex(@"^\| (?<code>[A-Z]?\d+) \|.*$", RegexOptions.Multiline)]
+    private static partial Regex Row();
+
+    /// <summary>The row of a trap in the catalog.</summary>
     [GeneratedRegex(@"^\| (?<code>T-[A-Z]\d+) \|.*$", RegexOptions.Multiline)]
     private static partial Regex Trap();
 
@@ -76,7 +107,7 @@ public sealed partial class DesignTests
     /// For example rules 2 to 4, rules 1, 6 and 19, a test of rule 09, or a trap. It may continue on the next line.
     /// </summary>
     [GeneratedRegex(
-        @"\b[Rr]ules?[\s/]+(?<code>M?\d+)((,| and| to)[\s/]+(?<code>M?\d+))*"
+        @"\b[Rr]ules?[\s/]+(?<code>[A-Z]?\d+)((,| and| to)[\s/]+(?<code>[A-Z]?\d+))*"
         + @"|\bRule_(?<code>\d+)_|\b(?<code>T-[A-Z]\d+)\b")]
     private static partial Regex Citation();
 
@@ -84,7 +115,11 @@ public sealed partial class DesignTests
     [GeneratedRegex("`(?<name>[A-Za-z0-9]+(_[A-Za-z0-9]+)+|[a-z]+(-[a-z]+)+)`")]
     private static partial Regex Name();
 
+    /// <summary>A mutant in the simulator's lists, which begins with its name.</summary>
+    [GeneratedRegex(@"new( Mutant)?\(\s*""(?<name>[a-z]+(-[a-z]+)+)""")]
+    private static partial Regex Mutant();
+
     /// <summary>A link to a test.</summary>
-    [GeneratedRegex(@"\]\(\.\./(?<file>tests/[^)]+\.cs)\)")]
+    [GeneratedRegex(@"\]\(\.\./\.\./(?<file>tests/[^)]+\.cs)\)")]
     private static partial Regex Link();
 }
