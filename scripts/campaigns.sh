@@ -42,6 +42,8 @@ declare -A campaigns=(
     [move-in]="$chaos move-in --source AdoNet"
     [machines-grow]="tests/fault/CasPaxos.Orleans.Fault.Tests --filter Category=Campaign"
     [deployments]="tests/tools/CasPaxos.Deployments"
+    [strain]="tests/tools/CasPaxos.Strain"
+    [strain-adonet]="tests/tools/CasPaxos.Strain --store adonet"
     [queries]="tests/tools/CasPaxos.Shop queries"
     [transactions]="tests/tools/CasPaxos.Orleans.Transactions transfers"
     [transactions-unguarded]="tests/tools/CasPaxos.Orleans.Transactions transfers --variant Unguarded"

@@ -35,6 +35,24 @@ internal static class Baseline
         "application-built",
         [.. Directory.GetFiles(Checkout.PathOf(Application)).Order()]);
 
+    /// <summary>Builds some libraries of a commit, with those that they use.</summary>
+    /// <returns>The folder with its sources.</returns>
+    public static async Task<string> BuildLibrariesAsync(string commit, params string[] libraries)
+    {
+        foreach (var library in libraries)
+        {
+            await BuildAsync(commit, $"src/{library}", $"{library}-built", sources: []);
+        }
+
+        return FolderOf(commit);
+    }
+
+    private static string FolderOf(string commit) => Path.Combine(
+        Environment.GetFolderPath(
+            Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.Create),
+        "caspaxos-baselines",
+        commit);
+
     private static IEnumerable<string[]> ReadLines(string role) =>
         File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
             .Select(static line => line.Split(' ')).Where(words => words[0] == role);
@@ -43,9 +61,7 @@ internal static class Baseline
     /// <param name="sources">Files of this checkout that take the place of the project's own.</param>
     private static async Task<string> BuildAsync(string commit, string project, string marker, string[] sources)
     {
-        var data = Environment.GetFolderPath(
-            Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.Create);
-        var folder = Path.Combine(data, "caspaxos-baselines", commit);
+        var folder = FolderOf(commit);
         var (built, text) = (Path.Combine(folder, marker), string.Concat(sources.Select(File.ReadAllText)));
         if (!File.Exists(built) || await File.ReadAllTextAsync(built) != text)
         {

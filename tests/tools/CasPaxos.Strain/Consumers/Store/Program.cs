@@ -1,0 +1,66 @@
+using System.Net;
+using CasPaxos.Orleans;
+using Orleans.Configuration;
+using Store;
+
+// One silo with a web front end. It changes no setting of Orleans or of a provider.
+var builder = WebApplication.CreateSlimBuilder();
+var settings = builder.Configuration;
+builder.Logging.ClearProviders().SetMinimumLevel(LogLevel.Error).AddFilter("CasPaxos", LogLevel.Warning)
+    .AddSimpleConsole(log => (log.TimestampFormat, log.SingleLine) = ("HH:mm:ss.ff ", true));
+builder.Services.AddSingleton(new Site(settings.GetValue<int>("Silo"))).AddSingleton<Requests>();
+builder.UseOrleans(silo =>
+{
+    silo.ConfigureEndpoints(IPAddress.Parse(settings["Address"]!), settings.GetValue<int>("SiloPort"), gatewayPort: 0)
+        .AddIncomingGrainCallFilter(DemandTenant)
+        .UseTransactions();
+    if (settings["Database"] is { } database)
+    {
+        silo.UseAdoNetClustering(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database))
+            .AddAdoNetGrainStorageAsDefault(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database))
+            .AddAdoNetGrainStorage("PubSubStore", ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database))
+            .UseAdoNetReminderService(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database))
+            .AddAdoNetStreams(Requests.Streams, ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database));
+    }
+    else
+    {
+        silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster")).AddCasPaxosStreams(Requests.Streams);
+    }
+
+    // The worker has the worker's classes, and no other silo has them.
+    silo.Services.PostConfigure<GrainTypeOptions>(grains => grains.Classes.RemoveWhere(type =>
+        type.IsAssignableTo(typeof(IKeeper))
+        && type.IsAssignableTo(typeof(IWorkerGrain)) != settings.GetValue<bool>("IsWorker")));
+});
+
+var app = builder.Build();
+if (settings["InitFile"] is { } initialised && !File.Exists(initialised))
+{
+    await app.Services.InitializeCasPaxosAsync();
+    await File.WriteAllTextAsync(initialised, "");
+}
+
+app.Use((context, next) =>
+{
+    RequestContext.Set(Site.Tenant, "ada");
+    return next(context);
+});
+app.MapGet("/ready", () => "ready");
+app.MapPost("/run/{kind}", (Kind kind, int first, int count, int callers, long due, Requests requests) =>
+    requests.RunAsync(kind, first, count, callers, DateTimeOffset.FromUnixTimeMilliseconds(due)));
+app.MapPost("/missing/{kind}", (Kind kind, int[] numbers, Requests requests) =>
+    requests.FindMissingAsync(kind, numbers));
+app.MapPost("/rung", (Site site) => site.TakeRung());
+app.MapPost("/slow/{isSlow}", (bool isSlow, Site site) => site.IsCarrierSlow = isSlow);
+app.MapPost("/block/{seconds}", (int seconds) => Site.BlockThreads(TimeSpan.FromSeconds(seconds)));
+await app.RunAsync(settings["HttpUrl"]);
+
+Task DemandTenant(IIncomingGrainCallContext call)
+{
+    var name = call.InterfaceMethod.DeclaringType!.FullName!;
+    var isExempt = name.StartsWith("Orleans.", StringComparison.Ordinal)
+        || (name.StartsWith("CasPaxos.", StringComparison.Ordinal) && settings.GetValue<bool>("ExemptsCasPaxos"));
+    return isExempt || RequestContext.Get(Site.Tenant) is not null
+        ? call.Invoke()
+        : throw new UnauthorizedAccessException($"The call of {name} has no tenant.");
+}

@@ -1,0 +1,174 @@
+using System.Diagnostics;
+using Store;
+
+namespace CasPaxos.Strain;
+
+/// <summary>What happens to the application. docs/testing.md has the sizes.</summary>
+internal enum StrainEvent
+{
+    SmallHeap,
+    OneProcessor,
+    Bursts,
+    Pauses,
+    BlockedThreads,
+    OverloadedDisk,
+    LastingCut,
+    RollingRestart,
+    Reminders,
+    StreamBacklog,
+}
+
+/// <summary>Causes an event. The seed alone chooses its victims and times, so each system gets the same.</summary>
+internal sealed class Events(Cluster cluster, Load load, Audit audit, Random random)
+{
+    /// <summary>The work that the event has left. The application has not recovered before it is done.</summary>
+    public Task<bool>? Backlog { get; private set; }
+
+    public static Machines MachinesOf(StrainEvent what) => what switch
+    {
+        // .NET gives the heap three quarters of a container.
+        StrainEvent.SmallHeap => new(HeapMegabytes: 384),
+        StrainEvent.StreamBacklog => new(HeapMegabytes: 288),
+        StrainEvent.OneProcessor => new(HasOneProcessor: true),
+        StrainEvent.OverloadedDisk => new() { HasModelledDisks = true },
+        StrainEvent.LastingCut => new() { HasFirewalls = true },
+        _ => new(),
+    };
+
+    /// <summary>Returns when the recovery begins: as a passing fault ends, or a lasting one starts.</summary>
+    public Task CauseAsync(StrainEvent what) => what switch
+    {
+        StrainEvent.SmallHeap => StopWithPicturesAsync(),
+        StrainEvent.OneProcessor => BurstAndRestartAsync(),
+        StrainEvent.Bursts => BurstAsync(),
+        StrainEvent.Pauses => PauseAsync(),
+        StrainEvent.BlockedThreads => BlockAsync(),
+        StrainEvent.OverloadedDisk => OverloadAsync(),
+        StrainEvent.LastingCut => CutAsync(),
+        StrainEvent.RollingRestart => RollAsync(),
+        StrainEvent.Reminders => SetAlarmsAsync(),
+        StrainEvent.StreamBacklog => PileUpAsync(),
+        _ => throw new UnreachableException(),
+    };
+
+    private static Task WaitAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds));
+
+    private int ChooseVictim() => random.Next(Cluster.Worker);
+
+    private async Task StopWithPicturesAsync()
+    {
+        var victim = cluster.Silos[ChooseVictim()];
+        await load.SendAsync(Kind.Picture, count: 2000, callers: 16, victim);
+        await victim.RestartAsync();
+    }
+
+    private async Task BurstAndRestartAsync()
+    {
+        await load.SpreadAsync(Kind.Visit, count: 2000, callers: 2000);
+        await cluster.Silos[ChooseVictim()].RestartAsync();
+    }
+
+    private async Task BurstAsync()
+    {
+        await load.SpreadAsync(Kind.Visit, count: 5000, callers: 5000);
+        await WaitAsync(random.Next(1, 4));
+        await Task.WhenAll(
+            load.SpreadAsync(Kind.Order, count: 2000, callers: 2000),
+            load.SpreadAsync(Kind.Shipment, count: 1000, callers: 1000));
+    }
+
+    /// <summary>Busy writers make sure that each pause meets writes in flight.</summary>
+    private async Task PauseAsync()
+    {
+        for (var pause = 0; pause < 3; pause++)
+        {
+            var victim = cluster.Silos[ChooseVictim()].Process;
+            var writing = load.SpreadAsync(Kind.Order, count: 1500, callers: 60);
+            await WaitAsync(0.3);
+            victim.Pause();
+            await WaitAsync(7);
+            victim.Resume();
+            await (pause < 2 ? Task.WhenAll(writing, WaitAsync(3)) : Task.CompletedTask);
+            Backlog = writing.ContinueWith(static _ => true, TaskScheduler.Default);
+        }
+    }
+
+    /// <summary>The first block is shorter than the pause limit, and the second one longer. Orleans bears both.</summary>
+    private async Task BlockAsync()
+    {
+        await BlockAsync(cluster.Silos[ChooseVictim()], seconds: 8);
+        await WaitAsync(4);
+        await BlockAsync(cluster.Silos[ChooseVictim()], seconds: 25);
+    }
+
+    private static async Task BlockAsync(Silo victim, int seconds)
+    {
+        victim.IsAvoided = true;
+        await victim.PostAsync($"block/{seconds}");
+        await WaitAsync(seconds);
+    }
+
+    /// <summary>The disks stay slow when the load falls.</summary>
+    private async Task OverloadAsync()
+    {
+        await load.SpreadAsync(Kind.Document, Answer.Documents, callers: 48);
+        cluster.Disks.ForEach(static disk => disk.TurnOn(cacheBytes: 4 << 20, slowness: 8));
+        using var end = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var requests = load.RunAtRateAsync(rate: 120, _ => load.SendAsync(Kind.Document), end.Token);
+        await WaitAsync(30);
+        Backlog = requests.ContinueWith(static _ => true, TaskScheduler.Default);
+    }
+
+    private Task CutAsync()
+    {
+        var place = ChooseVictim();
+        audit.Crashed.Add(place);
+        cluster.Silos[place].Hold();
+        return cluster.CutAsync(place);
+    }
+
+    private async Task RollAsync()
+    {
+        int[] order = [.. Enumerable.Range(0, cluster.Silos.Count)];
+        random.Shuffle(order);
+        foreach (var place in order)
+        {
+            if (place != Cluster.Worker)
+            {
+                await load.SendAsync(Kind.Picture, count: 20, callers: 4, cluster.Silos[place]);
+            }
+
+            await cluster.Silos[place].RestartAsync();
+            await WaitAsync(2);
+        }
+    }
+
+    /// <summary>The first registrations show how long all will take, and so when they can be due.</summary>
+    private async Task SetAlarmsAsync()
+    {
+        const int Alarms = 100_000;
+        const int Trial = 3000;
+        await load.SpreadAsync(Kind.Calibration, Trial, callers: 192, DateTimeOffset.UtcNow.AddDays(1));
+        var began = load.Now;
+        await load.SpreadAsync(Kind.Calibration, Trial, callers: 192, DateTimeOffset.UtcNow.AddDays(1));
+        var due = DateTimeOffset.UtcNow + ((load.Now - began) * Alarms / Trial);
+        await load.SpreadAsync(Kind.Alarm, Alarms, callers: 192, due);
+        var spare = (due - DateTimeOffset.UtcNow).TotalSeconds;
+        Console.WriteLine($"  The reminders are registered, and due in {spare:F0} s.");
+        await WaitAsync(Math.Max(0, spare));
+        Backlog = AllRingAsync();
+
+        async Task<bool> AllRingAsync() => await audit.CountSilentAlarmsAsync() == 0;
+    }
+
+    private async Task PileUpAsync()
+    {
+        var worker = cluster.Silos[Cluster.Worker];
+        await worker.PostAsync("slow/true");
+        await load.SpreadAsync(Kind.Parcel, count: 3600, callers: 12);
+        await worker.PostAsync("slow/false");
+        Backlog = AllArriveAsync();
+
+        async Task<bool> AllArriveAsync() => (await audit.RunAsync(Kind.Parcel)).Missing == 0;
+    }
+}
