@@ -51,7 +51,10 @@ internal enum WeatherEvent
 internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? seconds)
 {
     private const string Drop = "drop";
-    private const string SiloPorts = "tcp sport != 7070 tcp dport != 7070 drop";
+
+    /// <summary>Without the set, nftables 1.0.6 merges the comparisons, and drops the nodes' packets too.</summary>
+    private const string SiloPorts = "tcp sport != { 0, 7070 } tcp dport != 7070 drop";
+
     private const string Reset = "tcp flags & rst == 0 reject with tcp reset";
 
     /// <summary>For the eviction of dead silos, beyond the limit. This gives 30 s at the default.</summary>
