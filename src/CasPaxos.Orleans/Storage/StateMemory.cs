@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -6,8 +7,9 @@ using Orleans.Concurrency;
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
-/// Keeps a burst of writes from exhausting the memory. A write serializes its state within its call, as with other
-/// providers. Only while serialized states fill their share does it wait before that. Safe for concurrent use.
+/// Keeps a burst of writes from exhausting the memory. A write serializes its state within its call. Only while
+/// serialized states fill their share does it wait before that, as Orleans' ADO.NET storage does for a connection. Safe
+/// for concurrent use.
 /// </summary>
 /// <param name="registers">The registers of the storage.</param>
 /// <param name="options">Its options.</param>
@@ -15,6 +17,7 @@ namespace CasPaxos.Orleans.Storage;
 internal sealed class StateMemory(
     IRegisterClient registers, CasPaxosGrainStorageOptions options, Func<object?> findGrain)
 {
+    private readonly ConcurrentDictionary<Type, bool> _interleaving = [];
     private volatile int _latestBytes = 1;
 
     /// <summary>Null while the registers are closed, and if they have no proposers in this process.</summary>
@@ -36,8 +39,9 @@ internal sealed class StateMemory(
     }
 
     /// <summary>Another call of such a grain could be in the middle of a change when the wait ends.</summary>
-    private static bool Interleaves(object? grain) => grain?.GetType() is { } type
-        && (type.IsDefined(typeof(ReentrantAttribute), inherit: true)
+    private bool Interleaves(object? grain) => grain is not null && _interleaving.GetOrAdd(
+        grain.GetType(),
+        static type => type.IsDefined(typeof(ReentrantAttribute), inherit: true)
             || type.IsDefined(typeof(MayInterleaveAttribute), inherit: true)
             || type.GetInterfaces().SelectMany(static one => one.GetMethods())
                 .Any(static method => method.IsDefined(typeof(AlwaysInterleaveAttribute), inherit: false)
