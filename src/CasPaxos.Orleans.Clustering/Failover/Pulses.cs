@@ -25,6 +25,8 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
     /// <summary>Null until the first lifeline to a silo has opened, and then true while one is open.</summary>
     private readonly ConcurrentDictionary<SiloAddress, bool?> _watchers = [];
 
+    private readonly SparePulses _spare = new();
+
     private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
 
     private IClusterMembershipService Membership => field ??= services.GetRequiredService<IClusterMembershipService>();
@@ -34,13 +36,19 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
 
     protected override async Task RunAsync(CancellationToken stop)
     {
-        if (!services.GetRequiredService<ProbeSettings>().Applies)
+        var settings = services.GetRequiredService<ProbeSettings>();
+        if (!settings.Applies)
         {
             return;
         }
 
         // The lifelines outlast this stage of the stop, until the silo has declared itself dead.
         var end = services.GetRequiredService<Lifelines>().Ended;
+        if (!settings.IsExplicit)
+        {
+            _spare.Start(end);
+        }
+
         await foreach (var _ in services.GetRequiredService<IClusterManifestProvider>().Updates.WithCancellation(stop))
         {
             foreach (var silo in Witnesses.FindOthers(SiloStatus.Active).Take(ReachRules.LifelinesMax))
@@ -99,10 +107,19 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
         _watchers[watcher] = true;
         using var rounds = new PeriodicTimer(Suspicion.Round);
         var pulse = new byte[1];
-        while (await rounds.WaitForNextTickAsync(end) && IsMember(watcher))
+        try
         {
-            await Task.Yield(); // Timers can pass the queue of a starved thread pool, and calls cannot.
-            await socket.SendAsync(pulse, end);
+            _spare.OnPulse(socket, Witnesses.Now);
+            while (await rounds.WaitForNextTickAsync(end) && IsMember(watcher))
+            {
+                await Task.Yield(); // Timers can pass the queue of a starved thread pool, and calls cannot.
+                await socket.SendAsync(pulse, end);
+                _spare.OnPulse(socket, Witnesses.Now);
+            }
+        }
+        finally
+        {
+            _spare.Forget(socket);
         }
     }
 
