@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Concurrency;
 using Orleans.Placement;
 using Orleans.Streams;
@@ -44,8 +45,12 @@ internal sealed class TallyGrain([PersistentState("tally")] IPersistentState<Tal
 internal sealed class PurseGrain([TransactionalState("purse")] ITransactionalState<TallyState> purse)
     : Grain, IPurseGrain
 {
+    /// <summary>The purses that have been active in this process.</summary>
+    public static ConcurrentDictionary<GrainId, bool> Activated { get; } = [];
+
     public async Task AddAsync(int amount, IPurseGrain? payer)
     {
+        Activated[this.GetGrainId()] = true;
         await purse.PerformUpdate(state => state.Value += amount);
         await (payer?.AddAsync(-amount, payer: null) ?? Task.CompletedTask);
     }

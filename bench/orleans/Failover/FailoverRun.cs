@@ -23,6 +23,9 @@ internal enum FailoverSystem
 internal enum FailoverEvent
 {
     Kill,
+
+    /// <summary>The kill meets a transaction that the silo coordinates, and another silo has prepared.</summary>
+    KillInCommit,
     Freeze,
     Stop,
     Rolling,
@@ -48,6 +51,8 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
 
     private string Flag => _folder.PathOf("load");
 
+    private string Trigger => _folder.PathOf("trigger");
+
     public async Task<FailoverResult> MeasureAsync(FailoverEvent what)
     {
         var cluster = await StartAsync();
@@ -56,6 +61,12 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
         var continues = true;
         var load = new FailoverLoad(cluster, _clientCalls.Enqueue).RunInClientAsync(() => continues);
         await Task.Delay(WarmUp);
+
+        if (what == FailoverEvent.KillInCommit)
+        {
+            await File.WriteAllTextAsync(Trigger, "");
+            await _silos[^1].WaitForExitAsync();
+        }
 
         var began = TimedCall.Now;
         await CauseAsync(what);
@@ -106,7 +117,7 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
     {
         switch (what)
         {
-            case FailoverEvent.Kill:
+            case FailoverEvent.Kill or FailoverEvent.KillInCommit:
                 await _silos[^1].KillAsync();
                 break;
             case FailoverEvent.Freeze:
@@ -145,6 +156,7 @@ internal sealed class FailoverRun(FailoverSystem system, string[] settings) : IA
                     "dotnet", "exec", typeof(FailoverSilo).Assembly.Location, FailoverSilo.Command,
                     .. own.Concat(shared).Select(static setting => $"{setting.Key}={setting.Value}"), .. settings,
                     .. i == 0 ? [$"Load={Flag}"] : Array.Empty<string>(),
+                    .. i == Silos - 1 ? [$"Trigger={Trigger}"] : Array.Empty<string>(),
                 ]));
             _silos[i].Start();
         }

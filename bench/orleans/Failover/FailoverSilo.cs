@@ -42,6 +42,11 @@ internal static class FailoverSilo
             .Configure<ClusterMembershipOptions>(settings.GetSection("Membership"))
             .Configure<ReminderOptions>(static reminders => reminders.MinimumReminderPeriod = AlarmGrain.Period)
             .UseTransactions();
+        if (settings["Trigger"] is { } trigger)
+        {
+            silo.AddIncomingGrainCallFilter(new CommitKiller(trigger));
+        }
+
         if (settings["Database"] is not { } database)
         {
             silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster")).AddCasPaxosStreams(StreamSilo.Provider);

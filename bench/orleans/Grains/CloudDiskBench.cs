@@ -17,6 +17,7 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
     private enum Part
     {
         Calls,
+        Overload,
         Stores,
         Replacement,
     }
@@ -27,7 +28,7 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         var seconds = NumberOption.Create("--seconds", $"Length of each of the {Turns} turns.", standard: 8);
         var slowness = NumberOption.Create(
             "--slowness", "Makes all disks so many times slower, if the cores would limit the run.", standard: 1);
-        var only = new Option<Part?>("--only") { Description = "Measures only this part." };
+        var only = new Option<Part?>("--only") { Description = "Measures only this part. Overload runs only so." };
         var command = new Command("cloud-disk", "Compares nodes with ADO.NET on a model of a network disk. Needs gcc.")
         {
             stored, seconds, slowness, only,
@@ -89,10 +90,17 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         {
             await application.StartAsync();
             await Parallel.ForAsync(0, ActiveGrains, async (number, _) => await WriteActiveAsync(application, number));
-            await (only is null or Part.Calls ? application.FillAsync(numbers)
+            await (only is null or Part.Calls or Part.Overload ? application.FillAsync(numbers)
                 : application.Postgres is null ? FillAndChangeAsync(application, numbers)
                 : FillByCopiesAsync(application, numbers));
             application.Disks.ForEach(disk => disk.TurnOn(cacheBytes: null, slowness));
+        }
+
+        if (only == Part.Overload)
+        {
+            await CacheATenthAsync();
+            await new ColdOverloadBench(UpdateAsync, turn).RunAsync(applications);
+            return 0;
         }
 
         await (only >= Part.Stores ? CacheATenthAsync() : MeasureCallsAsync());
