@@ -14,7 +14,7 @@ internal static class FailoverBench
 
     private static readonly Option<FailoverEvent[]> Events = new("--events")
     {
-        Description = "SIGKILL at any time or in a commit, SIGSTOP or SIGTERM of one silo, or a restart of each in turn.",
+        Description = "SIGKILL, also in a commit, SIGSTOP or SIGTERM of one silo, or a restart of each in turn.",
         DefaultValueFactory = _ => Enum.GetValues<FailoverEvent>(),
         AllowMultipleArgumentsPerToken = true,
     };

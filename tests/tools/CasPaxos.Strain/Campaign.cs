@@ -70,7 +70,9 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
             new Cluster(system, Events.MachinesOf(what), Path.Combine(logs, $"{what}-{NameOf(system)}"));
         await cluster.StartAsync(program, ExemptsCasPaxos);
         var result = await new Trial(cluster, what, seed).RunAsync();
-        Console.WriteLine($"  {result}");
+        Console.WriteLine(
+            $"  {result.Answered} answered, {result.Failed} failed, {result.Lost} lost. " +
+            (result.Recovery is { } seconds ? $"Recovered after {seconds:F1} s." : "Not recovered."));
         await File.WriteAllTextAsync(PathOf(what, system), JsonSerializer.Serialize(result));
     }
 

@@ -93,7 +93,7 @@ internal sealed class Events(Cluster cluster, Load load, Audit audit, Random ran
         }
     }
 
-    /// <summary>The first block is shorter than the pause limit, and the second one longer. Orleans bears both.</summary>
+    /// <summary>One block is shorter than the pause limit, and one longer. Orleans evicts for neither.</summary>
     private async Task BlockAsync()
     {
         await BlockAsync(cluster.Silos[ChooseVictim()], seconds: 8);
@@ -166,7 +166,9 @@ internal sealed class Events(Cluster cluster, Load load, Audit audit, Random ran
         var worker = cluster.Silos[Cluster.Worker];
         await worker.PostAsync("slow/true");
         await load.SpreadAsync(Kind.Parcel, count: 3600, callers: 12);
-        await worker.PostAsync("slow/false");
+
+        // A worker that has run out of memory starts again without the delay.
+        await worker.PostAsync("slow/false").ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Backlog = AllArriveAsync();
 
         async Task<bool> AllArriveAsync() => (await audit.RunAsync(Kind.Parcel)).Missing == 0;
