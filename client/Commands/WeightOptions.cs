@@ -28,7 +28,7 @@ internal static class WeightOptions
 
     public static Option<bool> NoSilos { get; } = new("--no-silos")
     {
-        Description = "Confirms that no silo uses a cluster whose members are no silos, and that its users are " +
+        Description = "Confirms that no silo uses a cluster whose members are not silos, and that its users are " +
             "upgraded.",
     };
 

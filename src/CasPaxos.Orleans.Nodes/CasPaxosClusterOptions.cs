@@ -83,9 +83,9 @@ public sealed class CasPaxosClusterOptions
     public TimeSpan CatchUpInterval { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// True to make this node a spare whenever it is no member. A spare runs grains like any silo, and its store stays
-    /// empty until it takes the place of a dead node. If the node returns after it was replaced, it sets its old files
-    /// aside and is a spare again. Default false.
+    /// True to make this node a spare whenever it is not a member. A spare runs grains like any silo, and its store
+    /// stays empty until it takes the place of a dead node. If the node returns after it was replaced, it sets its old
+    /// files aside and is a spare again. Default false.
     /// </summary>
     public bool CanBeSpare { get; set; }
 

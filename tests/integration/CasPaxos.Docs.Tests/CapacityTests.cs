@@ -34,7 +34,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
         Compare("memory of the proposers", sizes[0]);
         Compare("record of a register", sizes[1]);
         Compare("log and reserve of a node", sizes[2]);
-        Compare($"file of a node, {(_variables["R"] <= 512 ? "small" : "large")}", sizes[3]);
+        Compare($"node's data file, {(_variables["R"] <= 512 ? "small" : "large")}", sizes[3]);
     }
 
     [SkippableTheory]
