@@ -23,7 +23,12 @@ internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeS
         cancellationToken);
 
     public Task HoldAsync(Guid snapshot, TimeSpan limit, CancellationToken cancellationToken) => AskAsync(
-        new SnapshotStep { Kind = Kind.Hold, Id = snapshot.ToWire(), HoldMilliseconds = (int)limit.TotalMilliseconds },
+        new SnapshotStep
+        {
+            Kind = Kind.Hold,
+            Id = snapshot.ToWire(),
+            HoldMilliseconds = (int)Math.Min(limit.TotalMilliseconds, Hold.LimitMax.TotalMilliseconds),
+        },
         StateOf,
         cancellationToken);
 

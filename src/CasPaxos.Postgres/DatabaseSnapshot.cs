@@ -63,7 +63,10 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
         reason => new AcceptorUnavailableException(
             $"{place}: {reason} In a database, it also ends with the process that took it.",
             mayHaveTakenEffect: false),
-        TimeProvider.System);
+        TimeProvider.System)
+        {
+            IsDatabase = true,
+        };
 
     private static async Task<IStoreSnapshot> OpenAsync(
         SharedConnections connections, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)

@@ -47,7 +47,10 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             epoch => AdoNetSnapshot.OpenAsync(this, _pool, place, epoch),
             reason => new AcceptorUnavailableException(
                 $"{place}: {reason} In a database, it also ends with the process that took it.", false),
-            TimeProvider.System);
+            TimeProvider.System)
+        {
+            IsDatabase = true,
+        };
         servers.Add(identity.Incarnation, this);
     }
 

@@ -87,6 +87,17 @@ internal sealed class CutSlot
         return isAnswered && !IsGone;
     }
 
+    /// <summary>Returns false if the store has not answered in time. That is not recorded as a failure.</summary>
+    public async Task<bool> PingAsync(TimeSpan timeout)
+    {
+        using var deadline = new CancellationTokenSource(timeout, _time);
+        var ping = DropNothingAsync();
+        await ping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return ping.IsCompletedSuccessfully;
+
+        async Task DropNothingAsync() => await _store!.DropAsync(Guid.NewGuid(), deadline.Token);
+    }
+
     /// <summary>A store that does not get this ends the snapshot later by itself.</summary>
     public Task DropAsync() =>
         TryAsync((store, token) => store.DropAsync(Snapshot, token), TimeSpan.FromSeconds(2), CancellationToken.None);

@@ -10,7 +10,8 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
     private const int OutagesMax = 3;
 
     /// <summary>
-    /// The limits of the holds, by attempt, in milliseconds. Writes pause for long only where short holds fail.
+    /// The limits of the holds beyond the distance, by attempt, in milliseconds. Writes pause for long only where short
+    /// holds fail.
     /// </summary>
     private static readonly int[] Limits = [75, 75, 75, 75, 150, 150, 300, 300, 300, 300, 300, 300];
 
@@ -18,6 +19,9 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
 
     /// <summary>The pause between attempts, and the wait for further stores while nothing stands still.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>What the messages of a hold and its release take. A store stands still at least for so long.</summary>
+    private TimeSpan _distance;
 
     /// <exception cref="CutException">No cut is possible now.</exception>
     public async Task<Cut> TakeAsync()
@@ -67,7 +71,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             $"{after.PrepareQuorum} of the {after.Votes} after it"
         : configuration.Halves[0].Describe(configuration.PrepareQuorum);
 
-    private async Task<Cut> TryAsync(Configuration configuration, TimeSpan limit)
+    private async Task<Cut> TryAsync(Configuration configuration, TimeSpan margin)
     {
         var slots = new List<CutSlot>();
         foreach (var number in SlotSet.UnionOf(configuration.Views.Select(static view => view.All)))
@@ -89,7 +93,8 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
                 throw Refuse(configuration, slots);
             }
 
-            var moment = await HoldAsync(configuration, ready, limit, counted);
+            await MeasureDistanceAsync(configuration, ready);
+            var moment = await HoldAsync(configuration, ready, margin, counted);
             return new Cut(registers, configuration, moment, counted);
         }
         finally
@@ -109,12 +114,28 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         }
     }
 
+    /// <summary>Times a round trip to a quorum of nodes. The request names no snapshot, so it has no effect.</summary>
+    private async Task MeasureDistanceAsync(Configuration configuration, List<CutSlot> ready)
+    {
+        var (began, answered) = (registers.Time.GetTimestamp(), new List<CutSlot>());
+        await GatherAsync(
+            ready,
+            static slot => slot.PingAsync(Pause),
+            answered.Add,
+            () => CutAttempt.AreEnough(configuration, CutSlot.SetOf(answered)),
+            grace: TimeSpan.Zero);
+        RaiseDistance(registers.Time.GetElapsedTime(began));
+    }
+
+    private void RaiseDistance(TimeSpan seen) => _distance = seen > _distance ? seen : _distance;
+
     /// <summary>Makes the stores stand still together, and adds those that did to the counted ones.</summary>
     /// <returns>The moment.</returns>
     private async Task<DateTimeOffset> HoldAsync(
-        Configuration configuration, List<CutSlot> ready, TimeSpan limit, List<CutSlot> counted)
+        Configuration configuration, List<CutSlot> ready, TimeSpan margin, List<CutSlot> counted)
     {
         var attempt = new CutAttempt(configuration);
+        var (limit, began) = (_distance + margin, registers.Time.GetTimestamp());
 
         // A store beyond the quorum is worth a short wait: it stands in if another one fails during the backup.
         await GatherAsync(
@@ -123,8 +144,8 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
                 (store, token) => store.HoldAsync(slot.Snapshot, limit, token), Patience, CancellationToken.None),
             slot => attempt.OnHeld(slot.Slot),
             () => attempt.IsHeld,
-            grace: limit / 5);
-        var moment = registers.Time.GetUtcNow();
+            grace: margin / 5);
+        var (moment, took) = (registers.Time.GetUtcNow(), registers.Time.GetElapsedTime(began));
         attempt.BeginRelease();
         await GatherAsync(
             ready,
@@ -134,13 +155,15 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             Pause);
         if (!attempt.IsComplete)
         {
+            // A database takes several round trips for a hold, and as many for the release. Only an attempt shows that.
+            RaiseDistance(2 * took);
             throw new CutException(
                 CutProblem.TooSlow,
                 (configuration.Teams.Length > 1
                     ? "No quorums of all shards"
                     : configuration.IsWeighted ? "No quorum"
                     : $"No {configuration.PrepareQuorum} replicas") +
-                $" stood still together within {limit.TotalMilliseconds} ms. " +
+                $" stood still together: their holds took {took.TotalMilliseconds:0} ms to begin. " +
                 $"Run the backup nearer to the replicas, or when they have less load. {CutSlot.Explain(ready)}".Trim());
         }
 

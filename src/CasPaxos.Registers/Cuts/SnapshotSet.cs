@@ -26,12 +26,17 @@ internal sealed class SnapshotSet(
     private readonly List<Entry> _entries = []; // The one that was used last is at the end.
     private bool _isDisposed;
 
+    /// <summary>True for a database, whose hold lasts several round trips of the coordinator instead of one.</summary>
+    public bool IsDatabase { get; init; }
+
+    private TimeSpan HoldMax => IsDatabase ? TimeSpan.FromSeconds(2) : Hold.LimitMax;
+
     public Task<Guid> OpenAsync(long epoch, CancellationToken cancellationToken) =>
         AddAsync(epoch).WaitAsync(cancellationToken);
 
     public async Task HoldAsync(Guid snapshot, TimeSpan limit, CancellationToken cancellationToken) =>
         await (Use(snapshot, UnreleasedMax) ?? throw Unknown())
-            .HoldAsync(limit < Hold.LimitMax ? limit : Hold.LimitMax).WaitAsync(cancellationToken);
+            .HoldAsync(limit < HoldMax ? limit : HoldMax).WaitAsync(cancellationToken);
 
     public async Task<bool> ReleaseAsync(Guid snapshot, CancellationToken cancellationToken) =>
         Use(snapshot, IdleMax) is { } found && await found.ReleaseAsync().WaitAsync(cancellationToken);

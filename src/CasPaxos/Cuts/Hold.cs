@@ -20,7 +20,7 @@ public sealed class Hold(long epoch)
         Ended,
     }
 
-    /// <summary>The longest time for which a store stands still. Then it calls <see cref="Expire"/>.</summary>
+    /// <summary>The longest time for which a node stands still. Then it calls <see cref="Expire"/>.</summary>
     public static TimeSpan LimitMax { get; } = TimeSpan.FromMilliseconds(300);
 
     /// <summary>True while the store must queue all changes, also erasures and new configurations.</summary>
