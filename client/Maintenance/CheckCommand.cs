@@ -14,6 +14,10 @@ internal static class CheckCommand
     private const int CommitBytes = 8 * 1024;
     private const int LogBytes = 4 * 1024 * 1024;
     private const int SecondsMax = 3600;
+    private const int RoundTripMs = 50;
+
+    /// <summary>Beyond this, a node's hold for a backup may end before its release arrives.</summary>
+    private const int RegionsRoundTripMs = 250;
 
     private static readonly TimeSpan BetweenConnections = TimeSpan.FromMilliseconds(50);
 
@@ -32,8 +36,18 @@ internal static class CheckCommand
     private static readonly Option<double> Seconds = Number("--seconds", "How long to measure.", 10);
     private static readonly Option<double> SyncMax = Number("--sync-ms", "The highest p99 of a sync that passes.", 10);
 
-    private static readonly Option<double> RoundTripMax =
-        Number("--round-trip-ms", "The highest p99 of a round trip that passes.", 50);
+    private static readonly Option<double?> RoundTripMax = new("--round-trip-ms")
+    {
+        Description = $"The highest p99 of a round trip that passes. Default {RoundTripMs}, and " +
+            $"{RegionsRoundTripMs} with --regions.",
+        HelpName = "N",
+    };
+
+    private static readonly Option<bool> Regions = new("--regions")
+    {
+        Description = "For a cluster that spans regions. Give one --peer for each other replica of the shard. Fails " +
+            "if the other regions have no majority without this one.",
+    };
 
     private static readonly Option<bool> AnyFileSystem = new("--allow-any-file-system")
     {
@@ -47,7 +61,7 @@ internal static class CheckCommand
             "Measures the syncs and uncached reads of a disk, and the round trips to other machines. Exit code 9 if " +
             "a check fails.",
             RunAsync,
-            Folder, Peer, Seconds, SyncMax, RoundTripMax, AnyFileSystem),
+            Folder, Peer, Seconds, SyncMax, RoundTripMax, Regions, AnyFileSystem),
         CheckFileCommand.Create(),
         ProductionCommand.Create(),
     };
@@ -62,6 +76,11 @@ internal static class CheckCommand
             : throw CommandFailedException.Usage(
                 $"--seconds is {context.Get(Seconds)}, but must be above 0 and at most {SecondsMax}.");
         var peers = (context.Get(Peer) ?? []).Select(ReadPeer).ToList();
+        if (context.Get(Regions) && peers.Count == 0)
+        {
+            throw CommandFailedException.Usage("--regions needs one --peer for each other replica.");
+        }
+
         var folder = Path.GetFullPath(context.Get(Folder)!);
         await using var file = UserFiles.Open(
             Path.Combine(folder, $"caspaxos-check-{Guid.NewGuid():n}"),
@@ -82,6 +101,19 @@ internal static class CheckCommand
 
         // How many reads a node needs depends on its workload, so they get no verdict.
         var uncachedReads = await UncachedReads.MeasureAsync(file.Name, time / 5, context.Token);
+        return Report(context, checks, uncachedReads);
+    }
+
+    /// <param name="context">The command.</param>
+    /// <param name="checks">The disk, and then each peer.</param>
+    /// <param name="uncachedReads">Null if they cannot be measured.</param>
+    private static int Report(CommandContext context, Check[] checks, UncachedReads? uncachedReads)
+    {
+        var peers = checks[1..];
+        var regions = context.Get(Regions) && Array.TrueForAll(peers, static one => one.Problem is null)
+            ? RegionTrips.Of([.. peers.Select(static one => one.MedianMs)], checks[0].MedianMs)
+            : null;
+        var mayBeRegions = !context.Get(Regions) && Array.Exists(peers, static one => one.MedianMs > one.LimitMs);
         var table = new TextTable("VERDICT", "CHECK", "SAMPLES", "MEDIAN (ms)", "P99 (ms)", "LIMIT (ms)");
         foreach (var one in checks)
         {
@@ -90,16 +122,17 @@ internal static class CheckCommand
                 $"{one.LimitMs}");
         }
 
-        var passed = Array.TrueForAll(checks, static one => one.Passed);
+        var passed = Array.TrueForAll(checks, static one => one.Passed) && regions?.SurvivesLoss != false;
         return context.Finish(
             passed ? ExitCodes.Applied : ExitCodes.Problems,
-            new { passed, checks, uncachedReads },
+            new { passed, checks, uncachedReads, regions },
             [
                 .. table.Lines(),
                 uncachedReads?.ToString() ?? "Uncached reads cannot be measured in this directory.",
                 .. checks.Where(static one => one.Problem is not null)
                     .Select(static one => $"{one.Name}: {one.Problem}"),
-                (passed ? "PASS" : "FAIL") + (peers.Count == 0 ? ". The network was not measured: add --peer." : ""),
+                .. regions?.Lines() ?? (mayBeRegions ? ["If the peers are in other regions, add --regions."] : []),
+                (passed ? "PASS" : "FAIL") + (peers.Length == 0 ? ". The network was not measured: add --peer." : ""),
             ]);
     }
 
@@ -166,7 +199,8 @@ internal static class CheckCommand
             problem = failure.Message;
         }
 
-        return Check.Of($"round trip to {peer.Host}:{peer.Port}", latencies, context.Get(RoundTripMax), problem);
+        var limit = context.Get(RoundTripMax) ?? (context.Get(Regions) ? RegionsRoundTripMs : RoundTripMs);
+        return Check.Of($"round trip to {peer.Host}:{peer.Port}", latencies, limit, problem);
     }
 
     private static async Task<(EndPoint Address, TimeSpan Took)> ConnectAsync(CommandContext context, EndPoint address)

@@ -15,7 +15,7 @@ internal static class ProductionCommand
         ("disks", MachineChecks.Disks), ("clocks", MachineChecks.Clocks), ("secrets", SetupChecks.Secrets),
         ("access", SetupChecks.Access), ("tls", SetupChecks.Tls), ("backup", SetupChecks.Backup),
         ("settings", SetupChecks.Settings), ("agreement", AgreementChecks.Agreement),
-        ("health", AgreementChecks.Health),
+        ("health", AgreementChecks.Health), ("regions", RegionCheck.Regions),
     ];
 
     private static readonly string[] Names = Array.ConvertAll(Checks, static check => check.Name);

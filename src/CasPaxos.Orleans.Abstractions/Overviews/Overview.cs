@@ -154,6 +154,9 @@ internal sealed record QueryView(string Name, double LagSeconds, long FailedKeys
 /// <param name="HasAcceptor">True if an acceptor grain of the slot runs on this silo.</param>
 internal sealed record Way(int Slot, double? Milliseconds, bool HasAcceptor)
 {
+    /// <summary>The shortest time in which the slot has ever voted for this silo; null if that is not known.</summary>
+    public double? TripMilliseconds { get; init; }
+
     public override string ToString() =>
         (Milliseconds is { } time ? Invariant($"{time:0.0} ms") : "unusable") + (HasAcceptor ? ", acceptor here" : "");
 }

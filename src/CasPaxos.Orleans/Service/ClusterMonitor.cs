@@ -113,8 +113,13 @@ internal sealed class ClusterMonitor(
             : call.Exception?.InnerException?.Message ?? $"It did not answer within {SlotTimeout.TotalSeconds} s.")
             .OfType<string>().FirstOrDefault();
         var isHere = Array.Exists(found, store => store?.Silo == $"{self.SiloAddress}");
-        return new(
-            new(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere), problem, found[0]);
+        var way = new Way(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere)
+        {
+            TripMilliseconds = registers.Client.Configurations.Shards
+                .Select(shard => shard.Find(configuration, slot)?.Health.Trip.TotalMilliseconds)
+                .Where(static trip => trip > 0).Min(),
+        };
+        return new(way, problem, found[0]);
     }
 
     private async Task<Overview> TakeAsync()

@@ -141,6 +141,39 @@ public sealed class ProductionCheckTests
         Assert.Contains("instead of --direct", AgreementChecks.Agreement(good with { Overview = null }).Note);
     }
 
+    [Theory]
+    [InlineData(1, 2, false, "Pass", "in one region")]
+    [InlineData(22, 169, true, "Pass", "up to 169 ms. It survives the loss of any one region. Note: $")]
+    [InlineData(22, 169, false, "Pass", "Note: Grains are placed regardless of distance")]
+    [InlineData(2, 80, false, "Pass", "Note: The loss of the region of second .* replicas 0, 1")]
+    [InlineData(2, 80, true, "Fail", "The loss of the region of second .* replicas 0, 1. Note: $")]
+    [InlineData(null, 80, true, "Skipped", "No silo has reported")]
+    public void A_region_with_a_majority_fails_only_with_a_setting_that_older_scripts_cannot_have(
+        int? second, int third, bool isPlaced, string verdict, string words)
+    {
+        var facts = Facts(Good with { Shared = [new("Clustering:PlaceGrainsInCallerZone", $"{isPlaced}")] });
+        Way[] ways = [.. new[] { 0.1, second, third }.Select(
+            (trip, slot) => new Way(slot, 1, false) { TripMilliseconds = trip })];
+        SiloView[] silos = [facts.Silos[0], facts.Silos[1] with { Ways = ways }];
+
+        var found = RegionCheck.Regions(facts with { Overview = facts.Overview! with { Silos = silos } });
+
+        Assert.Equal(verdict, $"{found.Result}");
+        Assert.Matches(words, $"{found.Detail} Note: {found.Note}");
+    }
+
+    [Theory]
+    [InlineData(new[] { 169.0, 22 }, 23, true)]
+    [InlineData(new[] { 1.0, 80 }, 2, false)]
+    [InlineData(new[] { 1.0, 80, 80 }, 81, false)]
+    [InlineData(new[] { 1.0, 30, 30, 80 }, 31, true)]
+    public void The_round_trips_of_a_machine_show_its_nearest_majority(double[] trips, double write, bool survives)
+    {
+        var found = Client.RegionTrips.Of(trips, syncMs: 1);
+
+        Assert.Equal((write, survives), (found.WriteMs, found.SurvivesLoss));
+    }
+
     private static string Judge(ClusterFacts facts) => string.Join(", ", Checks
         .Where(check => check(facts).Result != Verdict.Pass)
         .Select(check => $"{check.Method.Name} {check(facts).Result}"));
