@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (c2de6c2261d4e309). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (183329a1cf097c83). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
@@ -101,6 +101,8 @@ spec:
             - {name: CasPaxos__Cluster__Nodes__0, value: "http://caspaxos-0.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__1, value: "http://caspaxos-1.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__2, value: "http://caspaxos-2.caspaxos-nodes:7070"}
+            - name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster}}}
             - {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: "caspaxos", key: client}}}
             - {name: CasPaxos__Access__0__Name, value: admin}
@@ -120,8 +122,6 @@ spec:
             - {name: CasPaxos__Cluster__Node, value: "http://$(POD).caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
             - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
-            - name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: CasPaxos__Cluster__ClusterSecrets__1
               valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster-next, optional: true}}
             - name: CasPaxos__Cluster__ClientSecrets__1

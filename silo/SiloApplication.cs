@@ -180,6 +180,12 @@ internal static class SiloApplication
     private static void AddClustering(
         ISiloBuilder silo, SiloHostOptions options, SiloTls? tls, ConfigurationManager configuration)
     {
+        if (!string.IsNullOrWhiteSpace(options.Zone) && options.Clustering != ClusteringKind.CasPaxos)
+        {
+            SettingsWarnings.Add(
+                options, "Silo:Zone applies only to the clustering CasPaxos. With nodes, set CasPaxos:Cluster:Zone.");
+        }
+
         switch (options.Clustering)
         {
             case ClusteringKind.CasPaxos:
@@ -193,6 +199,7 @@ internal static class SiloApplication
 
                     clustering.ClusterId = options.ClusteringDatabases.Count == 0 ? registers.ClusterId : null;
                     clustering.PauseLimit = options.PauseLimit ?? clustering.PauseLimit;
+                    clustering.Zone = options.Zone;
                     clustering.StartTimeout = registers.StartTimeout;
                     clustering.AllowSharedServer = registers.AllowSharedServer;
                 });

@@ -70,6 +70,12 @@ public sealed class SiloHostOptions
     public TimeSpan? PauseLimit { get; set; }
 
     /// <summary>
+    /// With the clustering <c>CasPaxos</c>: the zone or region of this silo. Clients of that zone prefer its gateway.
+    /// Default null. Nodes have this setting in <c>CasPaxos:Cluster</c>.
+    /// </summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
     /// The time between two probes of a silo by others, and the wait for an answer, until Orleans has measured the
     /// response times. It then uses between half of this value and four times it. Default 5 s; 0.5 s to 1 min.
     /// If this or <see cref="MissedProbesMax"/> is set, they replace <c>PauseLimit</c>.

@@ -11,6 +11,9 @@ internal sealed record OrleansIds(string ServiceId, string ClusterId)
 /// <param name="NodesClusterId">The Orleans cluster of the node itself; empty if its release does not say.</param>
 internal sealed record FoundGateways(IReadOnlyList<Uri> Uris, string NodesClusterId)
 {
+    /// <summary>The number of each gateway's zone, or 0. Empty if the node's release does not say.</summary>
+    public IReadOnlyList<int> Zones { get; init; } = [];
+
     /// <summary>Says what to check if there are no gateways; null if the nodes' own cluster was asked for.</summary>
     public string? ExplainOther(OrleansIds asked) =>
         asked.ClusterId.Length == 0 || NodesClusterId.Length == 0 || asked.ClusterId == NodesClusterId

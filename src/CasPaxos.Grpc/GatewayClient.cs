@@ -108,7 +108,7 @@ public sealed class GatewayClient : IDisposable
         // The given nodes stay, because this client may reach them only by these addresses.
         var members = list.Nodes.Where(node => _options.FindProblem(node) is null).Select(node => new Uri(node));
         Use(_given.Concat(members), list.Epoch);
-        return new([.. list.Uris.Select(uri => new Uri(uri))], list.OwnClusterId);
+        return new([.. list.Uris.Select(uri => new Uri(uri))], list.OwnClusterId) { Zones = list.Zones };
     }
 
     /// <exception cref="AcceptorUnavailableException">

@@ -22,6 +22,19 @@ public sealed class CasPaxosClusteringOptions : DirectRegisterOptions
     /// </summary>
     public TimeSpan PauseLimit { get; set; } = ProbeSettings.PauseLimitDefault;
 
+    /// <summary>
+    /// The zone or region of this silo or client, such as <c>eu-west</c>. A client uses only the gateways of its zone
+    /// while one of them answers. Default null: no zone.
+    /// </summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
+    /// For silos: true to activate a grain in the <see cref="Zone"/> of its caller, if a silo there can run it. It
+    /// narrows the default placement, and not that of an attribute. Also call
+    /// <c>UseCasPaxosGrainDirectoryAsDefault</c>. Default false.
+    /// </summary>
+    public bool PlaceGrainsInCallerZone { get; set; }
+
     /// <summary>Reports every invalid setting, so that an operator sees all of them at once.</summary>
     internal sealed class Validator(IOptions<ClusterOptions> cluster, IServiceProvider services)
         : IValidateOptions<CasPaxosClusteringOptions>

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Zones;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -12,7 +13,9 @@ internal sealed class CasPaxosGatewayList(
     IOptions<GatewayOptions> gateways,
     IServiceProvider services,
     ILogger<CasPaxosGatewayList> logger)
-    : KeptGatewayList(gateways.Value.GatewayListRefreshPeriod, logger), IDisposable
+    : KeptGatewayList(
+        gateways.Value.GatewayListRefreshPeriod, ZoneGateways.For(options.Value.Zone, services, logger), logger),
+    IDisposable
 {
     private readonly RegisterHost _host = new(options.Value.ToHostOptions("gateways"), services, logger);
     private readonly RegisterKey _table = new MembershipKeys(cluster.Value).Table;
@@ -22,7 +25,7 @@ internal sealed class CasPaxosGatewayList(
 
     public void Dispose() => _host.Dispose();
 
-    protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken) =>
+    protected override async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindAsync(CancellationToken cancellationToken) =>
         MembershipRecord.Decode(
             _table, await _host.Registers.ReadAsync(_table, options.Value.TimeLimit, cancellationToken)).Gateways;
 }

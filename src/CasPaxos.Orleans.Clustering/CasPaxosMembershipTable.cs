@@ -43,6 +43,9 @@ internal partial class CasPaxosMembershipTable(
     /// <summary>Decides about evictions, and writes them. Null outside of silos.</summary>
     public Func<Eviction, CancellationToken, Task<bool>>? Guard { get; init; }
 
+    /// <summary>The number of this silo's zone, by which clients choose their gateways; 0 for none.</summary>
+    public int Zone { get; init; }
+
     /// <summary>Nothing needs to be created.</summary>
     public Task InitializeMembershipTableAsync(
         bool tryInitTableVersion, CancellationToken cancellationToken = default) => Task.CompletedTask;
@@ -70,10 +73,6 @@ internal partial class CasPaxosMembershipTable(
     public async Task<MembershipRecord?> ReadRecordAsync(CancellationToken cancellationToken) =>
         await ReadTableAsync(cancellationToken) is var (table, etag) && etag.IsAbsent ? null : table;
 
-    /// <summary>Where clients can connect now.</summary>
-    public async Task<IReadOnlyList<Uri>> ReadGatewaysAsync(CancellationToken cancellationToken) =>
-        (await ReadTableAsync(cancellationToken)).Table.Gateways;
-
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
         var (table, etag) = await ReadTableAsync(cancellationToken);
@@ -94,6 +93,7 @@ internal partial class CasPaxosMembershipTable(
             entry.StartTime = entry.IAmAliveTime;
         }
 
+        entry.FaultZone = Zone != 0 && entry.SiloAddress.Equals(_self) ? Zone : entry.FaultZone;
         _restored ??= RestoredMembership.VersionOf(
             (await registers.ReadAsync(RestoredMembership.Key, timeout, cancellationToken)).Payload);
         var version = Math.Max(tableVersion.Version, _restored.Value + 1);

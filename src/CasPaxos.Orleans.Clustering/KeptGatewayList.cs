@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Zones;
 using Microsoft.Extensions.Logging;
 using Orleans.Messaging;
 
@@ -8,10 +9,12 @@ namespace CasPaxos.Orleans;
 /// of it, and clients need not either.
 /// </summary>
 /// <param name="maxStaleness">How often a client looks for gateways.</param>
+/// <param name="zone">Null for a client without a zone.</param>
 /// <param name="logger">Told when the known ones are kept.</param>
-internal abstract partial class KeptGatewayList(TimeSpan maxStaleness, ILogger logger) : IGatewayListProvider
+internal abstract partial class KeptGatewayList(TimeSpan maxStaleness, ZoneGateways? zone, ILogger logger)
+    : IGatewayListProvider
 {
-    private List<Uri>? _last;
+    private List<(Uri Uri, int Zone)>? _last;
 
     public TimeSpan MaxStaleness => maxStaleness;
 
@@ -39,13 +42,15 @@ internal abstract partial class KeptGatewayList(TimeSpan maxStaleness, ILogger l
             LogKept(_last.Count, failure.Message);
         }
 
-        return [.. _last];
+        return zone is null
+            ? [.. _last.Select(static gateway => gateway.Uri)]
+            : await zone.ChooseAsync(_last, cancellationToken);
     }
 
     /// <summary>Looks for gateways.</summary>
     /// <exception cref="RegisterGrainException">Nobody can tell now.</exception>
     /// <exception cref="InvalidDataException">What is told makes no sense.</exception>
-    protected abstract Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken);
+    protected abstract Task<IReadOnlyList<(Uri Uri, int Zone)>> FindAsync(CancellationToken cancellationToken);
 
     [LoggerMessage(3005, LogLevel.Warning, "The {Count} gateways that were known last are kept: {Reason}")]
     private partial void LogKept(int count, string reason);

@@ -46,7 +46,7 @@ internal sealed class ServiceMembership(IRegisterClient registers, ClusterOption
     }
 
     /// <summary>Returns the gateways of a cluster; none if it has no table.</summary>
-    public async Task<IReadOnlyList<Uri>> ReadGatewaysAsync(
+    public async Task<IReadOnlyList<(Uri Uri, int Zone)>> ReadGatewaysAsync(
         string serviceId, string clusterId, CancellationToken cancellationToken)
     {
         RegisterKey table;

@@ -29,6 +29,12 @@ public sealed class CasPaxosClientClusterOptions
     /// </summary>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// The zone or region of this client, as in <see cref="CasPaxosClusterOptions.Zone"/> of the silos. The client uses
+    /// only the gateways of that zone while one of them answers. Default null: it uses all gateways.
+    /// </summary>
+    public string? Zone { get; set; }
+
     /// <summary>Returns the settings of the connections to nodes.</summary>
     /// <param name="secrets">
     /// Returns the current <see cref="ClientSecrets"/>. It is called at the start of each session.

@@ -97,10 +97,18 @@ public sealed class CasPaxosClusterOptions
     public bool PlaceGrainsNearState { get; set; }
 
     /// <summary>
-    /// The zone of this node, such as a rack or an availability zone. Self-healing keeps the members in different zones
-    /// as far as the spares allow. Up to 63 characters. Default null: each machine is a zone of its own.
+    /// The zone of this silo, such as a rack, an availability zone or a region. Self-healing keeps the members in
+    /// different zones as far as the spares allow, and clients of a zone prefer its gateways. Up to 63 characters.
+    /// Default null: each machine is a zone of its own.
     /// </summary>
     public string? Zone { get; set; }
+
+    /// <summary>
+    /// True to activate a grain in the <see cref="Zone"/> of its caller, if a silo there can run it. It narrows the
+    /// default placement, and not that of an attribute. It also makes <c>Registers</c> the default of
+    /// <see cref="GrainDirectory"/>, so that no call depends on a silo of another zone. Default false.
+    /// </summary>
+    public bool PlaceGrainsInCallerZone { get; set; }
 
     /// <summary>
     /// How long a node may be down before a spare takes its place. Use the same value on every silo, and make it longer

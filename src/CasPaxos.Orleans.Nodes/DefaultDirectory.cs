@@ -51,7 +51,13 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
             LogIgnored(ignored);
         }
 
-        asked = added is CasPaxosGrainDirectory ? GrainDirectoryKind.Registers : asked;
+        // Orleans' own directory would make each activation depend on a silo in any zone.
+        var isZoned = services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.PlaceGrainsInCallerZone;
+        if (added is CasPaxosGrainDirectory || (isZoned && asked is null && !isReplaced))
+        {
+            asked = GrainDirectoryKind.Registers;
+        }
+
         var chosen = asked ?? GrainDirectoryKind.Registers; // With another membership, nothing records a choice.
         if (services.GetRequiredService<IMembershipTable>() is CasPaxosMembershipTable table)
         {
@@ -141,7 +147,8 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
                         $"This silo asks for the grain directory {asked}, but the cluster uses {recorded}, and these " +
                         $"silos run: {string.Join(", ", living.Select(static silo => silo.Silo))}. Grains would be " +
                         "activated twice. To change the directory, stop all silos first. Otherwise remove " +
-                        "CasPaxos:Cluster:GrainDirectory or UseCasPaxosGrainDirectoryAsDefault from this one.");
+                        "CasPaxos:Cluster:GrainDirectory or UseCasPaxosGrainDirectoryAsDefault from this one. With " +
+                        $"PlaceGrainsInCallerZone, set GrainDirectory to {recorded} instead.");
                 }
 
                 await table.CallRollAsync(cancellationToken);

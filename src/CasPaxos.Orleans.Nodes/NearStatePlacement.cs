@@ -2,6 +2,7 @@ using System.Text;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Zones;
 using CasPaxos.Partitions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -20,13 +21,10 @@ internal sealed class NearStatePlacement : PlacementStrategy
     {
         services.AddPlacementDirector<NearStatePlacement, NearStateDirector>();
         services.AddTransient<IConfigurationValidator, Validator>();
-        var usual = services.Last(
-            static service => service.ServiceType == typeof(PlacementStrategy) && !service.IsKeyedService);
-        services.AddSingleton(
-            provider => provider.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.PlaceGrainsNearState
-            ? new NearStatePlacement()
-            : (PlacementStrategy)(usual.ImplementationInstance ?? usual.ImplementationFactory?.Invoke(provider)
-                ?? ActivatorUtilities.CreateInstance(provider, usual.ImplementationType!)));
+        DefaultPlacement.Replace(services, static (provider, usual) =>
+            provider.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.PlaceGrainsNearState
+                ? new NearStatePlacement()
+                : usual);
     }
 
     /// <summary>A default placement that the application registers later would win without a word.</summary>
@@ -35,7 +33,8 @@ internal sealed class NearStatePlacement : PlacementStrategy
     {
         public void ValidateConfiguration()
         {
-            if (options.Value.PlaceGrainsNearState && used is not NearStatePlacement)
+            if (options.Value.PlaceGrainsNearState
+                && used is not (NearStatePlacement or CallerZonePlacement { Within: NearStatePlacement }))
             {
                 throw new OrleansConfigurationException(
                     "The setting PlaceGrainsNearState has no effect, because the silo registers " +

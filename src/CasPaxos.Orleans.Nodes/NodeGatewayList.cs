@@ -1,4 +1,5 @@
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Zones;
 using CasPaxos.Registers.Acceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -12,8 +13,11 @@ internal sealed partial class NodeGatewayList(
     IOptions<ClusterOptions> ids,
     IOptions<GatewayOptions> gateways,
     ILogger<NodeGatewayList> logger,
-    ILoggerFactory loggers)
-    : KeptGatewayList(gateways.Value.GatewayListRefreshPeriod, logger), IDisposable
+    ILoggerFactory loggers,
+    IServiceProvider services)
+    : KeptGatewayList(
+        gateways.Value.GatewayListRefreshPeriod, ZoneGateways.For(options.CurrentValue.Zone, services, logger), logger),
+    IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
 
@@ -74,8 +78,11 @@ internal sealed partial class NodeGatewayList(
         }
     }
 
-    protected override async Task<IReadOnlyList<Uri>> FindAsync(CancellationToken cancellationToken) =>
-        (await AskAsync(cancellationToken)).Uris;
+    protected override async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindAsync(CancellationToken cancellationToken)
+    {
+        var found = await AskAsync(cancellationToken);
+        return [.. found.Uris.Select((uri, place) => (uri, found.Zones.ElementAtOrDefault(place)))];
+    }
 
     private async Task<FoundGateways> AskAsync(CancellationToken cancellationToken)
     {

@@ -22,7 +22,10 @@ internal sealed class NodeGateways(SiloNode node, IServiceProvider services)
                 : asked.ClusterId.Length == 0 || asked.ClusterId == own.ClusterId
                 ? await FindOwnAsync(cancellationToken)
                 : await FindOthersAsync(asked, own, cancellationToken);
-            return new(found, own.ClusterId);
+            return new([.. found.Select(static one => one.Uri)], own.ClusterId)
+            {
+                Zones = [.. found.Select(static one => one.Zone)],
+            };
         }
         catch (Exception failure) when (failure is RegisterGrainException or InvalidDataException)
         {
@@ -31,13 +34,13 @@ internal sealed class NodeGateways(SiloNode node, IServiceProvider services)
         }
     }
 
-    private async Task<IReadOnlyList<Uri>> FindOwnAsync(CancellationToken cancellationToken) =>
+    private async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindOwnAsync(CancellationToken cancellationToken) =>
         services.GetRequiredService<IMembershipTable>() is CasPaxosMembershipTable table
-            ? await table.ReadGatewaysAsync(cancellationToken)
+            ? (await table.ReadRecordAsync(cancellationToken))?.Gateways ?? []
             : []; // Clients ask the provider that has the membership.
 
     /// <remarks>Gateways compare only the cluster id, so clients and tools often name no service id.</remarks>
-    private async Task<IReadOnlyList<Uri>> FindOthersAsync(
+    private async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindOthersAsync(
         OrleansIds asked, ClusterOptions own, CancellationToken cancellationToken)
     {
         var tables = services.GetService<ServiceMembership>()

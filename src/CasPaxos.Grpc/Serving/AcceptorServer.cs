@@ -224,6 +224,7 @@ internal sealed class GatewayService(
         var list = new GatewayList
         {
             Uris = { found.Uris.Select(uri => uri.AbsoluteUri) },
+            Zones = { found.Zones },
             OwnClusterId = found.NodesClusterId,
         };
         if ((await slot.Store.ProbeAsync(cancellationToken)).Identity?.Configuration is { } configuration)

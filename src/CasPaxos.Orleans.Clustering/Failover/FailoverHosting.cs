@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
+using CasPaxos.Orleans.Zones;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -15,8 +16,12 @@ internal static class FailoverHosting
     /// <summary>A client sends calls to a frozen gateway until it reads the list again.</summary>
     private static readonly TimeSpan GatewayRefresh = TimeSpan.FromSeconds(5);
 
-    public static void AddToClient(IServiceCollection services) =>
+    public static void AddToClient(IServiceCollection services)
+    {
         services.AddDefault<GatewayOptions>(static gateways => gateways.GatewayListRefreshPeriod = GatewayRefresh);
+        services.AddSingleton<ZoneGateways.Connections>().AddSingleton<IClusterConnectionStatusObserver>(
+            static provider => provider.GetRequiredService<ZoneGateways.Connections>());
+    }
 
     /// <summary>Makes the registered <see cref="CasPaxosMembershipTable"/> that of Orleans.</summary>
     public static void AddToSilo(IServiceCollection services)

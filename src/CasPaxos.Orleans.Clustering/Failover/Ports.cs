@@ -12,6 +12,9 @@ internal static class Ports
     public static async Task<bool> RefusesAsync(EndPoint port, CancellationToken cancellationToken) =>
         await VisitAsync(port, static (_, _) => Task.FromResult(Finding.Unsure), cancellationToken) == Finding.Refuses;
 
+    public static async Task<bool> AcceptsAsync(EndPoint port, CancellationToken cancellationToken) =>
+        await VisitAsync(port, static (_, _) => Task.FromResult(Finding.Answers), cancellationToken) == Finding.Answers;
+
     /// <summary>Asks whether this very silo runs. The kernel also accepts for a frozen one, or a stranger.</summary>
     public static Task<Finding> KnockAsync(SiloAddress silo) => VisitAsync(
         silo.Endpoint,

@@ -2,11 +2,13 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Orleans.Zones;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.GrainDirectory;
 using Orleans.Messaging;
 using Orleans.Providers;
 
@@ -50,6 +52,9 @@ public static class CasPaxosClusteringExtensions
             static services => services.GetRequiredService<ServiceMembership>());
         builder.Services.AddSingleton(Make);
         FailoverHosting.AddToSilo(builder.Services);
+        CallerZonePlacement.AddTo(builder.Services);
+        builder.Services.PostConfigure<CasPaxosClusteringOptions>(
+            options => WarnOfDirectory(options, builder.Services));
         return builder;
     }
 
@@ -82,6 +87,21 @@ public static class CasPaxosClusteringExtensions
         return builder;
     }
 
+    private static void WarnOfDirectory(CasPaxosClusteringOptions options, IServiceCollection services)
+    {
+        // Nodes choose the directory themselves.
+        if (options.PlaceGrainsInCallerZone && !services.Any(static one => one.ServiceType == typeof(INodeSlots)
+            || (one.ServiceType == typeof(IGrainDirectory)
+                && one.ServiceKey is GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY)))
+        {
+            SettingsWarnings.Add(
+                options,
+                "PlaceGrainsInCallerZone is true, but Orleans' own grain directory spreads over the silos of all " +
+                "zones, so the loss of one zone fails calls in the others. Stop all silos, and add " +
+                "UseCasPaxosGrainDirectoryAsDefault.");
+        }
+    }
+
     private static CasPaxosMembershipTable Make(IServiceProvider services) => new(
         services.GetRequiredService<ServiceMembership>().Registers,
         services.GetRequiredService<IOptions<ClusterOptions>>().Value,
@@ -91,6 +111,7 @@ public static class CasPaxosClusteringExtensions
     {
         // Resolved late, because the guard needs Orleans' membership, which needs this table.
         Guard = (eviction, stop) => services.GetRequiredService<EvictionGuard>().TryEvictAsync(eviction, stop),
+        Zone = ZoneName.NumberOf(services.GetRequiredService<IOptions<CasPaxosClusteringOptions>>().Value.Zone),
     };
 
     private static ServiceMembership Connect(IServiceProvider services)

@@ -11,7 +11,8 @@ internal static class OrleansHooks
     private const BindingFlags Hidden = BindingFlags.NonPublic | BindingFlags.Instance;
 
     /// <summary>Whoever uses one of these types asks <see cref="Fits"/> first, or copes with its absence.</summary>
-    private static readonly string[] OptionalTypes = [Calls.Directory, Calls.Locator, Calls.Client, JobManager];
+    private static readonly string[] OptionalTypes =
+        [Calls.Directory, Calls.Locator, Calls.Client, JobManager, ClientGateways.TypeName];
 
     private const string JobManager = "Orleans.DurableJobs.LocalDurableJobManager";
 
@@ -32,6 +33,12 @@ internal static class OrleansHooks
             "find the jobs of another cluster at once",
             static type => type.GetField(Jobs.ShardCheckSignal, Hidden)?.FieldType == typeof(SemaphoreSlim),
             "CasPaxos.Orleans.Journaling"),
+        new(
+            "Orleans.Core",
+            ClientGateways.TypeName,
+            "let a client return to its zone without failed calls",
+            static type => type.GetMethod(ClientGateways.AvoidMethod, [typeof(SiloAddress)]) is not null,
+            "CasPaxos.Orleans.Clustering"),
     ];
 
     public static IEnumerable<OrleansAssumption> Optional => All.Where(static one => OptionalTypes.Contains(one.Type));

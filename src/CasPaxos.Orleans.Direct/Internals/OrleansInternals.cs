@@ -31,6 +31,7 @@ namespace CasPaxos.Orleans;
 /// <item>An activation ends only when no call runs, and until then runs the local messages first in its queue.</item>
 /// <item>While it deactivates, it runs nothing behind the first message in its queue that is not local.</item>
 /// <item>A silo changes its status only after the stage <c>Active</c> has stopped.</item>
+/// <item>A client closes its connection to a gateway that is marked as dead only after it has got the next list.</item>
 /// </list>
 /// </remarks>
 internal static class OrleansInternals
@@ -85,6 +86,13 @@ internal static class OrleansInternals
         public static object? Read(object owner, string member) => owner.GetType().GetProperty(member, Any) is { } found
             ? found.GetValue(owner)
             : owner.GetType().GetField(member, Any)!.GetValue(owner);
+    }
+
+    /// <summary>Where a client keeps its gateways. The method stops new calls through one of them.</summary>
+    public static class ClientGateways
+    {
+        public const string TypeName = "Orleans.Messaging.GatewayManager";
+        public const string AvoidMethod = "MarkAsDead";
     }
 
     /// <summary>Where a pulling agent keeps its streams. A stream provider checks these when it is created.</summary>

@@ -45,14 +45,15 @@ internal sealed record MembershipRecord(int Format, int Version, ImmutableArray<
         TypeInfoResolver = FormattedJson.Resolver,
     };
 
-    /// <summary>Where clients can connect.</summary>
+    /// <summary>Where clients can connect, with the number of each silo's zone.</summary>
     [JsonIgnore]
-    public List<Uri> Gateways =>
+    public List<(Uri Uri, int Zone)> Gateways =>
     [
         .. from row in Rows
            where row is { Status: SiloStatus.Active, ProxyPort: > 0 }
            let silo = row.Address
-           select SiloAddress.New(silo.Endpoint.Address, row.ProxyPort, silo.Generation).ToGatewayUri(),
+           let gateway = SiloAddress.New(silo.Endpoint.Address, row.ProxyPort, silo.Generation)
+           select (gateway.ToGatewayUri(), row.FaultZone),
     ];
 
     /// <summary>

@@ -89,6 +89,14 @@ public static class CasPaxosClusterExtensions
                 "directory as it is. It applies with UseCasPaxosCluster.");
         }
 
+        if (cluster.PlaceGrainsInCallerZone && !OwnsMembership(services))
+        {
+            SettingsWarnings.Add(
+                cluster,
+                "The setting PlaceGrainsInCallerZone has no effect, because UseCasPaxosNodes leaves the directory as " +
+                "it is. It applies with UseCasPaxosCluster.");
+        }
+
         if (cluster.PauseLimit != ProbeSettings.PauseLimitDefault && !OwnsMembership(services))
         {
             SettingsWarnings.Add(
@@ -141,6 +149,12 @@ public static class CasPaxosClusterExtensions
 
         AddNode(builder);
         ApplyPauseLimit(services);
+        services.AddOptions<CasPaxosClusteringOptions>().PostConfigure<IOptions<CasPaxosClusterOptions>>(
+            static (clustering, cluster) =>
+            {
+                clustering.Zone = cluster.Value.Zone ?? clustering.Zone;
+                clustering.PlaceGrainsInCallerZone |= cluster.Value.PlaceGrainsInCallerZone;
+            });
         DefaultDirectory.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SiloHeartbeat>();
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);

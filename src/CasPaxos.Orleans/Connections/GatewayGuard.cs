@@ -85,6 +85,10 @@ internal sealed partial class GatewayGuard(
                 problem => Report(client, remote, problem, ++refusals));
             connection.Transport = new GuardedTransport(reader, connection.Transport.Output);
         }
+        catch (EndOfStreamException)
+        {
+            return; // Clients and commands connect without a word, to see whether the gateway listens.
+        }
         catch (Exception failure)
             when (failure is OperationCanceledException or IOException or UnauthenticatedPeerException)
         {
@@ -158,7 +162,9 @@ internal sealed partial class GatewayGuard(
             input.AdvanceTo(bytes.Start, bytes.End);
             if (read.IsCompleted || read.IsCanceled)
             {
-                throw new UnauthenticatedPeerException("it ended before the client identified itself");
+                throw bytes.IsEmpty
+                    ? new EndOfStreamException()
+                    : new UnauthenticatedPeerException("it ended before the client identified itself");
             }
         }
     }

@@ -34,7 +34,7 @@ internal sealed class SharedSettings(
             [nameof(CasPaxosOptions)] = ("CasPaxos",
                 ["Placement", "Shards", "ValueBytesMax", "TombstoneAge", "ClientsMayUseReservedKeys", "Changes"]),
             ["CasPaxosClusterOptions"] = ("CasPaxos:Cluster", ["ReplaceAfter", "PlaceGrainsNearState"]),
-            ["CasPaxosClusteringOptions"] = ("Clustering", ["PauseLimit"]),
+            ["CasPaxosClusteringOptions"] = ("Clustering", ["PauseLimit", "PlaceGrainsInCallerZone"]),
             [nameof(CasPaxosGrainStorageOptions)] = ("GrainStorage",
             [
                 "KeyPrefix", "GrainStorageSerializer", "SealedReads", "GuardTransactions", "MovePhase", "MoveFrom",

@@ -30,10 +30,11 @@ public enum ProxyMode
 public sealed class TcpProxy : IAsyncDisposable
 {
     private readonly int _target;
-    private readonly TcpListener _listener;
+    private readonly IPAddress _address;
     private readonly CancellationTokenSource _end = new();
     private readonly ConcurrentDictionary<Link, byte> _links = new();
-    private readonly Task _accepting;
+    private TcpListener _listener;
+    private Task _accepting;
     private int _mode;
     private long _delayTicks;
     private int _cuts;
@@ -43,11 +44,11 @@ public sealed class TcpProxy : IAsyncDisposable
     /// <param name="address">The address on which the proxy listens; null for 127.0.0.1.</param>
     public TcpProxy(int targetPort, IPAddress? address = null)
     {
-        _target = targetPort;
-        _listener = new TcpListener(address ?? IPAddress.Loopback, 0);
+        (_target, _address) = (targetPort, address ?? IPAddress.Loopback);
+        _listener = new TcpListener(_address, 0);
         _listener.Start();
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
-        _accepting = AcceptAsync();
+        _accepting = AcceptAsync(_listener);
     }
 
     /// <summary>The address of the server, if it is not 127.0.0.1.</summary>
@@ -89,6 +90,21 @@ public sealed class TcpProxy : IAsyncDisposable
         }
     }
 
+    /// <summary>Closes all connections. New ones are refused by the system, until <see cref="ListenAgain"/>.</summary>
+    public void StopListening()
+    {
+        _listener.Stop();
+        CutAll();
+    }
+
+    /// <summary>Undoes <see cref="StopListening"/>.</summary>
+    public void ListenAgain()
+    {
+        _listener = new TcpListener(_address, Port);
+        _listener.Start();
+        _accepting = AcceptAsync(_listener);
+    }
+
     /// <summary>Stops listening, and closes all connections.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -100,19 +116,23 @@ public sealed class TcpProxy : IAsyncDisposable
         _end.Dispose();
     }
 
-    private async Task AcceptAsync()
+    private async Task AcceptAsync(TcpListener listener)
     {
         while (!_end.IsCancellationRequested)
         {
             try
             {
-                var client = await _listener.AcceptTcpClientAsync(_end.Token);
+                var client = await listener.AcceptTcpClientAsync(_end.Token);
                 _ = CarryAsync(client);
             }
             catch (Exception failure) when (failure is OperationCanceledException or SocketException
                 or ObjectDisposedException)
             {
                 // The proxy was disposed, or the client closed its connection before it was accepted.
+            }
+            catch (InvalidOperationException)
+            {
+                return; // It no longer listens.
             }
         }
     }

@@ -27,6 +27,8 @@
 {{- if .Values.allowSharedServer }}
 - {name: CasPaxos__Cluster__AllowSharedServer, value: "true"}
 {{- end }}
+- name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
 - {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: cluster}}}
 - {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: client}}}
 - {name: CasPaxos__Access__0__Name, value: admin}
@@ -54,8 +56,6 @@
 - {name: CasPaxos__Cluster__Node, value: {{ include "caspaxos.address" (list . "$(POD)") | quote }}}
 - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
 - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
-- name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
-  valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
 {{- if eq .Values.nodes.updateStrategy "RollingUpdate" }}
 - {name: CasPaxos__Cluster__StopDelayMax, value: "{{ .Values.nodes.stopDelaySeconds }}s"}
 {{- end }}
