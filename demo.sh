@@ -9,6 +9,7 @@
 #   ./demo.sh --store adonet                    in MariaDB and PostgreSQL, with a freeze, a replacement and a restore
 #   ./demo.sh --machines                        as root: an application from the packages, on three machines and a spare
 #   ./demo.sh --grow                            as root: it grows from 3 to 9 machines and back, with load and kills
+#   ./demo.sh --regions                         as root: it runs in three distant regions, and loses one under load
 #
 # Without Bash: dotnet run -c Release --project demo -- [OPTION...]
 set -euo pipefail

@@ -31,6 +31,9 @@ internal static class DemoCommand
         + "with kills. It must lose nothing, its history must be linearizable, and a backup from the middle of a "
         + "hand-over must restore.";
 
+    private const string InRegions = "Instead, run that application in three regions, measure its writes, cut one "
+        + "region off, and bring it back. No call may fail in the other regions, and nothing may be lost.";
+
     /// <summary>Runs the demonstration. Returns 0 only if it succeeds.</summary>
     public static Task<int> RunAsync(string[] arguments)
     {
@@ -64,6 +67,7 @@ internal static class DemoCommand
         var export = ExportOption();
         var root = new RootCommand(Purpose) { store, seconds, registers, workers, seed, export };
         var (machines, grow) = (AddAlone(root, "--machines", OnMachines), AddAlone(root, "--grow", Growing));
+        var regions = AddAlone(root, "--regions", InRegions);
         root.SetAction(async (parsed, signal) =>
         {
             using var told = signal.Register(static () => DemoRun.Fail("a signal has interrupted the demonstration."));
@@ -75,6 +79,7 @@ internal static class DemoCommand
                 parsed.GetValue(export));
             var isFine = parsed.GetValue(machines) ? MachinesDemo.RunAsync()
                 : parsed.GetValue(grow) ? GrowDemo.RunAsync()
+                : parsed.GetValue(regions) ? RegionsDemo.RunAsync()
                 : parsed.GetValue(store) == Postgres ? PostgresDemo.RunAsync(settings)
                 : parsed.GetValue(store) == AdoNet ? AdoNetDemo.RunAsync(settings)
                 : NodesDemo.RunAsync(settings);

@@ -8,6 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 simulator=tests/tools/CasPaxos.Simulation
 chaos=tests/tools/CasPaxos.Orleans.Chaos
+faults=tests/fault/CasPaxos.Orleans.Fault.Tests
 declare -A campaigns=(
     [seeds]="$simulator --seeds 1000000"
     [rare-mutants]="$simulator --mutants --rare"
@@ -40,7 +41,8 @@ declare -A campaigns=(
     [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"
-    [machines-grow]="tests/fault/CasPaxos.Orleans.Fault.Tests --filter Category=Campaign"
+    [machines-grow]="$faults --filter Category=Campaign&FullyQualifiedName!~regions"
+    [regions]="$faults --filter Category=Campaign&FullyQualifiedName~regions"
     [deployments]="tests/tools/CasPaxos.Deployments"
     [strain]="tests/tools/CasPaxos.Strain"
     [strain-adonet]="tests/tools/CasPaxos.Strain --store adonet"

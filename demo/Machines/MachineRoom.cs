@@ -50,13 +50,16 @@ internal sealed class MachineRoom : IAsyncDisposable
 
     public IPAddress AddressOf(string machine) => _network.AddressOf(Array.IndexOf(_names, machine));
 
+    /// <summary>Returns the command that runs a program in a machine's network. It ends with that one's name.</summary>
+    public IReadOnlyList<string> NetworkOf(string machine) => _network.LauncherOf(Array.IndexOf(_names, machine));
+
     /// <summary>Starts a .NET program on a machine. It reads its settings from the environment.</summary>
     public SiloProcess Start(
         string machine, string program, IReadOnlyDictionary<string, string> settings, string arguments = "")
     {
         string[] launcher =
         [
-            .. _network.LauncherOf(Array.IndexOf(_names, machine)),
+            .. NetworkOf(machine),
             "unshare", "--mount", "--uts", "--propagation", "private", "sh", "-ec", Boot, "sh", machine,
             _folder.PathOf(),
         ];

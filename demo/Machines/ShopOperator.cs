@@ -36,6 +36,35 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
     public SiloProcess StartClient(string machine, string[] nodes) =>
         room.Start(machine, shop, OfClient(nodes), $"{Web} --OnlyClient=true");
 
+    /// <summary>Starts the shop beside others on its machine, which is also its zone.</summary>
+    /// <param name="machine">The machine.</param>
+    /// <param name="nodes">The machines with nodes.</param>
+    /// <param name="place">0 for the client, 1 for the node, and 2 for a silo without a replica.</param>
+    public SiloProcess StartInRegion(string machine, string[] nodes, int place)
+    {
+        var settings = place == 1 ? OfNode(machine, nodes) : OfClient(nodes);
+        settings[$"{Section}Zone"] = machine;
+        if (place > 0)
+        {
+            settings[$"{Section}PlaceGrainsInCallerZone"] = "true";
+            settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
+            settings["Orleans:Endpoints:AdvertisedIPAddress"] = $"{room.AddressOf(machine)}";
+            settings["Orleans:Endpoints:SiloPort"] = $"{11110 + place}";
+            settings["Orleans:Endpoints:GatewayPort"] = $"{30000 + place}";
+        }
+
+        return room.Start(
+            machine, shop, settings, $"{Web} --urls=http://*:{Customers.Port + place} --OnlyClient={place == 0}");
+    }
+
+    /// <summary>Starts <c>caspaxos</c> as a client of the silos, and does not wait for it.</summary>
+    public SiloProcess BeginClientCommand(string machine, string arguments) => Begin(
+        machine,
+        "caspaxos",
+        Cli,
+        $"{arguments} --nodes {UrlOf(machine)}",
+        new() { ["CASPAXOS_SECRET"] = _clientSecret });
+
     /// <summary>Runs <c>caspaxos-silo init</c> with the settings of the first node.</summary>
     public Task InitializeAsync(string machine, string[] nodes) =>
         RunAsync(machine, "caspaxos-silo", "caspaxos-silo.dll", "init", OfNode(nodes[0], nodes));

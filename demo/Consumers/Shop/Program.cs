@@ -21,4 +21,6 @@ app.MapPut("/baskets/{id}/items/{item}", (IGrainFactory grains, long id, string 
     grains.GetGrain<IBasketGrain>(id).AddAsync(item));
 app.MapPut("/baskets/{id}/wish/{wish}", (IGrainFactory grains, long id, string wish) =>
     grains.GetGrain<IBasketGrain>(id).WishAsync(wish));
+app.MapGet("/tills/{id}", (IGrainFactory grains, string id) => grains.GetGrain<ITillGrain>(id).CountAsync());
+app.MapPost("/tills/{id}", (IGrainFactory grains, string id) => grains.GetGrain<ITillGrain>(id).SellAsync());
 await app.RunAsync();

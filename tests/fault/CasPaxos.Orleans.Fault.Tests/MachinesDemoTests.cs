@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
-/// <summary>The program that <c>./demo.sh --machines</c> and <c>./demo.sh --grow</c> run.</summary>
+/// <summary>What <c>./demo.sh</c> runs with <c>--machines</c>, <c>--grow</c> and <c>--regions</c>.</summary>
 [Collection(FaultCollection.Name)]
 public sealed class MachinesDemoTests(ITestOutputHelper output)
 {
@@ -35,9 +35,26 @@ public sealed class MachinesDemoTests(ITestOutputHelper output)
         Assert.Matches("( +50>33%){6}( +0>33%){3}", printed);
     }
 
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Campaign")]
+    public async Task An_application_from_the_packages_loses_one_of_three_regions_without_harm_to_the_others()
+    {
+        var reason = await SiloNetwork.SkipReasonAsync();
+        Skip.If(reason is not null, reason);
+
+        var (exitCode, printed) = await RunAsync("--regions");
+
+        Assert.Equal(0, exitCode);
+        Assert.Matches("regions +pass +The cluster spans regions.* It survives the loss of any one region", printed);
+        Assert.Contains("This region has 1 of 3 replicas", printed, StringComparison.Ordinal);
+        Assert.Matches("The shop in west: [1-9].*\n.*The shop in middle: 0 of .*\n.*The shop in east: 0 of", printed);
+    }
+
     [Theory]
     [InlineData("--machines")]
     [InlineData("--grow")]
+    [InlineData("--regions")]
     public async Task An_option_of_the_other_demonstration_is_refused(string demonstration)
     {
         var (exitCode, printed) = await RunAsync(demonstration, "--store", "postgres");

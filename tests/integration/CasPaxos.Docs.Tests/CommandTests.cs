@@ -29,6 +29,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["dotnet new caspaxos -o ~/Shop"] = "installs packages for the user; TutorialTests does that in a new home",
         ["http://localhost:5080/baskets/ada"] = "needs the template's application; TemplateTests runs these lines",
         ["dotnet run -- --CasPaxos:Slot=0"] = "starts the program of its page, which ProgramTests runs",
+        ["dotnet out/Tills.dll"] = "starts the program of its page, which ProgramTests runs; ZoneTests has its steps",
         ["caspaxos mirror-adonet"] = "never ends by itself; RoundTripTests runs it with all steps of its page",
         ["--project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };

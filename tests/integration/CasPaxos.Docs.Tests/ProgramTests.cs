@@ -40,6 +40,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         ["\"counted\""] = ("counted", "counted"),
         ["{entry.Data.Length} bytes"] = ("0: 4 bytes", "1: 4 bytes"),
         ["Silo start {"] = ("Silo start 1", "Silo start 2"),
+        ["The till says"] = ("", ""), // Only as a client.
         ["Visit {"] = ("Visit 1", "Visit 2"),
         ["\"added\""] = ("added", "added"),
         ["\"promised\""] = ("promised", "promised"),
