@@ -14,20 +14,23 @@ namespace CasPaxos.Sqlite.Snapshots;
 /// </summary>
 internal sealed class FileSnapshot : IStoreSnapshot
 {
+    private const int LatestMax = 4096;
+    private const int KeysAtOnce = 100;
+
     private readonly object _gate = new(); // The writer waits on it during the hold.
+    private readonly HashSet<RegisterKey> _latest = []; // Some of the keys that are saved. Only the writer uses it.
     private readonly Store _store;
     private readonly Hold _hold;
-    private readonly SavedRows _saved;
+    private readonly RowSaver _saver;
     private string _end = "its snapshot has ended.";
-    private int _isDisposed;
 
     /// <exception cref="StoreException">The store cannot take part in the cut.</exception>
-    public FileSnapshot(Store store, long epoch, long bytesMax)
+    public FileSnapshot(Store store, long epoch, SqliteAcceptorOptions options)
     {
         (_store, _hold) = (store, new Hold(epoch));
-        _saved = _hold.FindRefusal(new StoreState(store.Identity.Incarnation, store.Identity.Configuration)) is { } no
+        _saver = _hold.FindRefusal(new StoreState(store.Identity.Incarnation, store.Identity.Configuration)) is { } no
             ? throw new StoreException(no)
-            : new SavedRows(store.Path, bytesMax);
+            : new RowSaver(new SavedRows(store.Path, options.SavedBytesMax), options.Memory.Group, End);
     }
 
     public Task HoldAsync(TimeSpan limit)
@@ -55,20 +58,15 @@ internal sealed class FileSnapshot : IStoreSnapshot
 
         // A row that is saved between two steps has changed after the live page was read, which therefore has it too.
         var (saved, bytes) = (new List<CutRow>(), 0L);
+        RegisterKey? until = live.Complete ? null : live.Rows[^1].Key;
         while (true)
         {
-            CutPage step;
-            lock (_gate)
-            {
-                step = _hold.IsKept ? _saved.Read(after) : throw new StoreException(_end);
-            }
-
+            var step = await ReadSavedAsync(rows => rows.Read(after, until));
             foreach (var row in step.Rows)
             {
                 saved.Add(row);
                 (after, bytes) = (row.Key, bytes + row.Value.Length);
-                if (saved.Count == limit || bytes >= ScanRequest.ValueBytesMax
-                    || (!live.Complete && row.Key >= live.Rows[^1].Key))
+                if (saved.Count == limit || bytes >= ScanRequest.ValueBytesMax || row.Key >= until)
                 {
                     return CutPage.Overlay(live, new CutPage(saved, Complete: false));
                 }
@@ -78,8 +76,6 @@ internal sealed class FileSnapshot : IStoreSnapshot
             {
                 return CutPage.Overlay(live, new CutPage(saved, Complete: true));
             }
-
-            await Task.Yield(); // The lock is not fair, and the writer must get it.
         }
     }
 
@@ -87,18 +83,19 @@ internal sealed class FileSnapshot : IStoreSnapshot
     public async Task<IReadOnlyList<CutRow>> ReadAsync(IReadOnlyList<RegisterKey> keys)
     {
         var (rows, bytes) = (new List<CutRow>(keys.Count), 0L);
-        foreach (var live in await FollowingStore.ReadRowsAsync(_store, epoch: null, keys, withValues: true))
+        var current = await FollowingStore.ReadRowsAsync(_store, epoch: null, keys, withValues: true);
+        foreach (var some in current.Chunk(KeysAtOnce).TakeWhile(_ => bytes < ScanRequest.ValueBytesMax))
         {
-            lock (_gate)
+            await ReadSavedAsync(saved =>
             {
-                rows.Add(!_hold.IsKept ? throw new StoreException(_end)
-                    : _saved.Find(live.Key) ?? new CutRow(live.Key, live.Accepted, live.Value));
-            }
+                foreach (var live in some.TakeWhile(_ => bytes < ScanRequest.ValueBytesMax))
+                {
+                    rows.Add(saved.Find(live.Key) ?? new CutRow(live.Key, live.Accepted, live.Value));
+                    bytes += rows[^1].Value.Length;
+                }
 
-            if ((bytes += rows[^1].Value.Length) >= ScanRequest.ValueBytesMax)
-            {
-                break;
-            }
+                return true;
+            });
         }
 
         return rows;
@@ -112,21 +109,31 @@ internal sealed class FileSnapshot : IStoreSnapshot
     {
         lock (_gate)
         {
-            try
+            if (_hold.IsEnded)
             {
-                if (!_hold.IsEnded && key.ToUtf8() is var utf8 && !_saved.Contains(utf8))
-                {
-                    _saved.Add(utf8, transaction.ReadCommitted(key));
-                }
+                return false;
             }
-            catch (Exception failure) when (failure is StoreException or OutOfMemoryException)
+        }
+
+        try
+        {
+            if (_latest.Count == LatestMax)
             {
-                _hold.End();
-                _end = $"its snapshot has ended: {failure.Message}";
-                _ = Detached.Start(() => Task.Run(Dispose)); // To delete a large file takes time.
+                _latest.Clear(); // The saver ignores a further row of a key.
             }
 
-            return !_hold.IsEnded;
+            if (_latest.Add(key))
+            {
+                _saver.Add(key, transaction.ReadCommitted(key));
+            }
+
+            return true;
+        }
+        catch (Exception failure) when (failure is StoreException or OutOfMemoryException)
+        {
+            End(failure);
+            _ = Detached.Start(() => Task.Run(Dispose)); // To delete a large file takes time.
+            return false;
         }
     }
 
@@ -138,9 +145,24 @@ internal sealed class FileSnapshot : IStoreSnapshot
             Monitor.Pulse(_gate);
         }
 
-        if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        _saver.Dispose();
+    }
+
+    private void End(Exception failure)
+    {
+        lock (_gate)
         {
-            _saved.Dispose();
+            _hold.End();
+            _end = $"its snapshot has ended: {failure.Message}";
+        }
+    }
+
+    /// <summary>Call it after the live rows were read. Only a kept snapshot has saved all of their changes.</summary>
+    private Task<T> ReadSavedAsync<T>(Func<SavedRows, T> read)
+    {
+        lock (_gate)
+        {
+            return _hold.IsKept ? _saver.ReadAsync(read) : throw new StoreException(_end);
         }
     }
 

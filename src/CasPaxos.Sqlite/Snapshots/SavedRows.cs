@@ -122,8 +122,10 @@ internal sealed class SavedRows : IDisposable
         _add.Bind(1, key).Bind(2, accepted.Counter).Bind(3, accepted.Proposer.Value).Bind(4, value.Span).Run();
     }
 
-    /// <summary>Reads a few rows, because the writer of the store may wait meanwhile.</summary>
-    public CutPage Read(RegisterKey? after)
+    /// <summary>Reads a few rows, because rows that are to be saved wait in memory meanwhile.</summary>
+    /// <param name="after">Only keys above this one; null for all.</param>
+    /// <param name="until">It ends with the first key from this one on, because each row may cost a disk read.</param>
+    public CutPage Read(RegisterKey? after, RegisterKey? until)
     {
         var (rows, bytes) = (new List<CutRow>(), 0L);
         _scan.Bind(1, (after?.ToUtf8() ?? []).AsSpan());
@@ -131,7 +133,7 @@ internal sealed class SavedRows : IDisposable
         {
             while (_scan.Step())
             {
-                if (rows.Count == ReadRowsMax || bytes >= ReadBytesMax)
+                if (rows.Count == ReadRowsMax || bytes >= ReadBytesMax || (rows.Count > 0 && rows[^1].Key >= until))
                 {
                     return new CutPage(rows, Complete: false);
                 }

@@ -83,7 +83,7 @@ internal sealed class Store : IDisposable
 
         Snapshots = new SnapshotSet(
             epoch => Detached.Start(
-                () => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options.SavedBytesMax))),
+                () => Task.Run<IStoreSnapshot>(() => new FileSnapshot(this, epoch, options))),
             static reason => new StoreException(reason),
             TimeProvider.System);
         Scanner = new StoreScanner(this, options.AnswerTimeout / 2);

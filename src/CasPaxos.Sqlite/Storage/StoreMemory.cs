@@ -21,7 +21,10 @@ internal readonly record struct StoreMemory(long Total)
     /// <summary>The promises that are not written.</summary>
     public long Promises => Math.Clamp(Total / 64, Mebibyte, 16 * Mebibyte);
 
-    /// <summary>The values of one commit. SQLite keeps their pages in memory until its end.</summary>
+    /// <summary>
+    /// The values of one commit, whose pages SQLite keeps in memory until its end. Also the old rows that wait for the
+    /// file of a snapshot.
+    /// </summary>
     public long Group => Math.Clamp(Total / 128, Mebibyte, 8 * Mebibyte);
 
     /// <summary>The buffers of a spool, while a long scan reads a slow disk.</summary>

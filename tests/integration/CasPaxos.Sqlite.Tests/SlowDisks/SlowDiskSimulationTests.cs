@@ -2,11 +2,12 @@ using CasPaxos.Simulation;
 
 namespace CasPaxos.Sqlite.Tests.SlowDisks;
 
-/// <summary>Nothing that a store does for a slow disk changes an answer (rules D1 to D5).</summary>
+/// <summary>Nothing that a store does for a slow disk changes an answer (rules D1 to D5, and 33).</summary>
 public sealed class SlowDiskSimulationTests
 {
     private const string Jobs = "jobs/JobQueue.cs";
     private const string Cache = "disks/PageCache.cs";
+    private const string Saver = "savers/RowSaver.cs";
 
     private static readonly Mutant[] All =
     [
@@ -62,6 +63,23 @@ public sealed class SlowDiskSimulationTests
             "sparse-page-lacks-its-end",
             "A sparse page leaves its last row out too.",
             new Patch("disks/TableScan.cs", "isLast || !_request", "!_request")),
+        new(
+            "saver-reads-before-rows",
+            "A read of a snapshot passes the old rows that wait for the file.",
+            new Patch(Saver, "var result =", "if (_bytes > 0) return Task.FromResult(read(_saved)); var result =")),
+        new(
+            "saver-keeps-later-row",
+            "A later row of a key replaces the saved one.",
+            new Patch(Saver, " && !_saved.Contains(utf8)", ""),
+            new Patch("savers/SavedRows.cs", "INSERT INTO saved", "REPLACE INTO saved")),
+        new(
+            "saver-outlasts-lost-row",
+            "A snapshot is read although a row could not be saved.",
+            new Patch(Saver, "End($\"its snapshot has ended: {failure.Message}\");", "")),
+        new(
+            "saver-hides-further-rows",
+            "A page of saved rows that ends early counts as complete.",
+            new Patch("savers/SavedRows.cs", "Complete: false", "Complete: true")),
     ];
 
     public static TheoryData<string> Mutants => [.. All.Select(static mutant => mutant.Name)];
@@ -87,6 +105,10 @@ public sealed class SlowDiskSimulationTests
         SeedLoop.Require(CheckpointRun.Run, first: 0, count: 5), static run => Assert.True(run.LogBytes > 0));
 
     [Fact]
+    public void A_read_finds_the_first_saved_row_of_each_key_or_fails() =>
+        Assert.All(SeedLoop.Require(SaverRun.Run, first: 0, count: 50), static run => Assert.True(run.Reads > 3));
+
+    [Fact]
     public void Every_patch_fits() => Assert.All(All, static mutant => Assert.NotEmpty(MutantCompiler.Apply(mutant)));
 
     [Fact]
@@ -103,6 +125,7 @@ public sealed class SlowDiskSimulationTests
         {
             "job" => typeof(QueueRun),
             "cache" => typeof(CacheRun),
+            "saver" => typeof(SaverRun),
             "log" => typeof(CheckpointRun),
             "sparse" => typeof(SparseRun),
             _ => typeof(SpoolRun),
