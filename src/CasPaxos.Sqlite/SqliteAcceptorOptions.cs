@@ -85,6 +85,9 @@ public sealed record SqliteAcceptorOptions
     /// <summary>Whether reads count as slow; null to measure it. Other values are only for tests.</summary>
     internal bool? IsCold { get; init; }
 
+    /// <summary>False to shrink the file only when a caller asks for it. Only for tests and benchmarks.</summary>
+    internal bool ShrinksByItself { get; init; } = true;
+
     /// <summary>A layer between the store and the operating system. Only for tests.</summary>
     internal FileLayer? Files { get; init; }
 

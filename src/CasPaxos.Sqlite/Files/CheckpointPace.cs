@@ -33,9 +33,11 @@ internal sealed class CheckpointPace
 
     public void Synced(TimeSpan took)
     {
-        if (_written - _synced >= _pages)
+        // A portion that was learned from adjacent pages, or on a faster disk, may be larger than a whole checkpoint.
+        var pages = Math.Min(_pages, _written - _synced);
+        if (pages == _pages || (pages >= 4 * PagesMin && took > 10 * SyncTime))
         {
-            _pages = Math.Clamp((int)(_pages * Math.Min(2, SyncTime / took)), PagesMin, PagesMax);
+            _pages = Math.Clamp((int)(pages * Math.Min(2, SyncTime / took)), PagesMin, PagesMax);
         }
 
         _synced = _written;

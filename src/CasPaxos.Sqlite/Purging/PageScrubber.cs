@@ -12,16 +12,17 @@ namespace CasPaxos.Sqlite.Purging;
 /// <param name="read">Returns a page of one unchanging state of the file. The first page is 1.</param>
 internal sealed class PageScrubber(Func<uint, byte[]> read)
 {
+    public const uint MapDistance = (Usable / MapEntryBytes) + 1; // A pointer map, and the pages that it describes.
+
+    // The kinds of pages in a pointer map.
+    public const byte Root = 1, Free = 2, FirstOverflow = 3, LaterOverflow = 4, Tree = 5;
+
     private const int Usable = LogFormat.PageBytes - CheckedFiles.ReservedBytes;
     private const int MapEntryBytes = 5;
-    private const uint MapDistance = (Usable / MapEntryBytes) + 1; // A pointer map, and the pages that it describes.
     private const uint LockPage = ((1 << 30) / LogFormat.PageBytes) + 1; // SQLite never uses it.
     private const int OverflowBytes = Usable - sizeof(uint);
     private const int TrunkHeadBytes = 8;
     private const int LeavesMax = (Usable - TrunkHeadBytes) / sizeof(uint);
-
-    // The kinds of pages in a pointer map.
-    private const byte Root = 1, Free = 2, FirstOverflow = 3, LaterOverflow = 4, Tree = 5;
 
     // The first byte of a tree's page.
     private const byte InnerIndex = (byte)PageKind.IndexInterior, InnerTable = (byte)PageKind.TableInterior;
@@ -32,6 +33,17 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
 
     /// <summary>The number of pages in the file.</summary>
     public uint Count => NumberAt(ReadChecked(1), 28);
+
+    /// <summary>Returns where the pointer maps describe a page. The offset is negative for a map itself.</summary>
+    public static (uint Map, int Offset) FindEntry(uint number)
+    {
+        var place = (number - 2) % MapDistance;
+        return (number - place, MapEntryBytes * ((int)place - 1));
+    }
+
+    /// <summary>Returns the first further page of each row that does not fit into a page of a tree.</summary>
+    public static List<uint> ListOverflows(uint number, byte[] page) =>
+        [.. ListCells(number, page).Select(static cell => cell.Overflow).Where(static first => first != 0)];
 
     /// <summary>Returns a page with zeros in all unused bytes, and without a checksum; null if it has them.</summary>
     /// <exception cref="StoreException">The page is damaged. A new checksum would hide that.</exception>
@@ -170,8 +182,8 @@ internal sealed class PageScrubber(Func<uint, byte[]> read)
 
     private (byte Use, uint Parent) FindUse(uint number)
     {
-        var place = (number - 2) % MapDistance;
-        var (map, offset) = (ReadChecked(number - place), MapEntryBytes * ((int)place - 1));
+        var (place, offset) = FindEntry(number);
+        var map = ReadChecked(place);
         return (map[offset], NumberAt(map, offset + 1));
     }
 

@@ -25,6 +25,15 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
 
     public bool IsNeeded => prefetcher.IsNeeded;
 
+    /// <summary>Divides the ids of a generation's entries into ranges for short reads.</summary>
+    public static List<(long After, long Through)> PartsOf((long After, long Through) entries)
+    {
+        var count = Math.Min(entries.Through - entries.After, EntriesMax);
+        return [.. Enumerable.Range(0, EntryParts).Select(part => (EndOf(part), EndOf(part + 1)))];
+
+        long EndOf(int parts) => entries.Through - count + (count * parts / EntryParts);
+    }
+
     /// <summary>Queues a job. The writer passes it over until its rows are fetched.</summary>
     public void Add(StoreJob job)
     {
@@ -52,7 +61,7 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
         }
         else if (isCold && mover.IsMoving && through > after && through != _entries.Through)
         {
-            _entries = (through, FetchEntriesAsync(Math.Min(through - after, EntriesMax), through));
+            _entries = (through, FetchEntriesAsync(PartsOf((after, through))));
         }
 
         transaction.IsCold = isCold;
@@ -60,10 +69,8 @@ internal sealed class WriterPrefetch(Prefetcher prefetcher, RecentRows recent, J
     }
 
     /// <summary>SQLite reads all pages of the entries that it removes.</summary>
-    private Task FetchEntriesAsync(long count, long through) => prefetcher.CacheAllAsync(
-        EntryParts,
-        (session, part) => session.Recent.Touch(
-            through - count + (count * part / EntryParts), through - count + (count * (part + 1) / EntryParts)));
+    private Task FetchEntriesAsync(List<(long After, long Through)> parts) => prefetcher.CacheAllAsync(
+        parts.Count, (session, part) => session.Recent.Touch(parts[part].After, parts[part].Through));
 
     private bool MayBeCold(RegisterKey key) => !recent.TryFind(key, out _) && _latest.Add(key);
 }

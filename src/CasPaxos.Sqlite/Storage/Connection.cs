@@ -133,6 +133,10 @@ internal sealed class Connection : IDisposable
         return statement.Step() ? statement.Text(0) : null;
     }
 
+    /// <summary>Returns the size of the pages that a pragma counts, such as <c>page_count</c>.</summary>
+    public long BytesOf(string pages) =>
+        LogFormat.PageBytes * long.Parse(Ask($"PRAGMA {pages}")!, CultureInfo.InvariantCulture);
+
     /// <summary>Copies all tables into an empty file.</summary>
     public void Copy(string path)
     {

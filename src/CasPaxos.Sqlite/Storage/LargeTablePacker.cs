@@ -21,6 +21,9 @@ internal static class LargeTablePacker
     private const int WindowRows = 96;
     private const int Windows = 4;
 
+    /// <summary>A statement holds the log while it waits for the disk.</summary>
+    private const int RowsAtOnce = 16;
+
     /// <summary>Estimates the share of rows that follow a gap, from a few places of the table.</summary>
     public static double EstimateGapShare(Connection connection) =>
         FindLastId(connection) is > 0 and var last && Number(connection.Ask("SELECT min(id) FROM large")) is var first
@@ -32,41 +35,67 @@ internal static class LargeTablePacker
     /// <summary>Returns the greatest id; 0 if the table is empty.</summary>
     public static long FindLastId(Connection connection) => Number(connection.Ask("SELECT max(id) FROM large"));
 
-    /// <summary>Moves the next rows to the end, if they have many gaps.</summary>
-    /// <param name="connection">The writer's connection, in a transaction.</param>
-    /// <param name="after">The id at which the last step has ended; 0 at first.</param>
+    /// <summary>Returns the ids of the next rows that should move, and the id up to which it has looked.</summary>
+    /// <param name="connection">Any connection.</param>
+    /// <param name="after">The id up to which the last call has looked; 0 at first.</param>
     /// <param name="through">The last id when the packing began. Later rows have no gaps yet.</param>
-    /// <returns>The id at which this step has ended.</returns>
-    public static long Step(Connection connection, long after, long through)
+    public static (List<long> Ids, long End) Choose(Connection connection, long after, long through)
     {
         var rows = ReadWindow(connection, after, through);
-        if (GapShareOf(rows) >= GapShareMin)
-        {
-            rows.Where(static row => row.SharesPage).ToList().ForEach(row => Move(connection, row.Id));
-        }
-
-        return rows.Count < WindowRows ? through : rows[^1].Id;
+        return (
+            GapShareOf(rows) >= GapShareMin ? [.. from row in rows where row.SharesPage select row.Id] : [],
+            rows.Count < WindowRows ? through : rows[^1].Id);
     }
 
-    private static void Move(Connection connection, long id)
+    /// <summary>Reads the pages that <see cref="Move(Connection, IEnumerable{long})"/> will need.</summary>
+    /// <returns>The size of the rows.</returns>
+    public static long Fetch(StoreSession session, long[] ids)
+    {
+        _ = ReadRows(session.Connection, ids[^1], long.MaxValue); // SQLite joins an emptied page with its neighbours.
+        _ = FindLastId(session.Connection);
+        return ids.Sum(id => session.Registers.Large.Peek(id) is var (key, _) ? session.Registers.Touch(key) : 0L);
+    }
+
+    /// <summary>Moves rows to the end. They may have changed since they were chosen, or be gone.</summary>
+    /// <param name="connection">The writer's connection, in a transaction.</param>
+    /// <param name="ids">The rows.</param>
+    /// <returns>How many have moved.</returns>
+    public static int Move(Connection connection, IEnumerable<long> ids) => ids.Count(id => Move(connection, id));
+
+    private static bool Move(Connection connection, long id)
     {
         var target = FindLastId(connection) + 1;
         connection.Execute($"""
             UPDATE register SET value = {target} WHERE value = {id} AND key = (SELECT key FROM large WHERE id = {id})
             """);
-        if (connection.Changes == 1) // Otherwise a key is damaged, and the row must stay where its register points.
+        if (connection.Changes != 1)
         {
-            connection.Execute($"UPDATE large SET id = {target} WHERE id = {id}");
+            return false; // The row is gone. Or its key is damaged, and it must stay where its register points.
         }
+
+        connection.Execute($"UPDATE large SET id = {target} WHERE id = {id}");
+        return true;
+    }
+
+    private static List<(long Id, bool SharesPage)> ReadWindow(Connection connection, long after, long through)
+    {
+        var rows = new List<(long Id, bool SharesPage)>();
+        while (rows.Count < WindowRows && ReadRows(connection, after, through) is [.., var last] some)
+        {
+            rows.AddRange(some);
+            after = last.Id;
+        }
+
+        return rows;
     }
 
     /// <summary>A value of more than a page leaves whole pages free, which SQLite uses again.</summary>
-    private static List<(long Id, bool SharesPage)> ReadWindow(Connection connection, long after, long through) =>
+    private static List<(long Id, bool SharesPage)> ReadRows(Connection connection, long after, long through) =>
     [
         .. (connection.Ask($"""
             SELECT group_concat(iif(length < {LogFormat.PageBytes}, id, -id))
             FROM (SELECT id, length(value) AS length FROM large
-                WHERE id > {after} AND id <= {through} ORDER BY id LIMIT {WindowRows})
+                WHERE id > {after} AND id <= {through} ORDER BY id LIMIT {RowsAtOnce})
             """)?.Split(',') ?? []).Select(Number).Select(static id => (Math.Abs(id), id > 0)).Order(),
     ];
 

@@ -32,13 +32,17 @@ internal sealed class RecentMover(StoreSession session, RecentRows recent, int g
     /// <summary>Counts bytes for the young generation.</summary>
     public void Grow(int bytes) => _next.Bytes += bytes;
 
+    /// <summary>Returns the keys that the next <see cref="Move"/> will probably write.</summary>
+    public List<RegisterKey> ListNextMoves(int most) =>
+        [.. Unmoved.Select(static row => row.Key).Where(MustMove).Take(most)];
+
     /// <summary>Writes rows of the old generation into the table. Removes its entries after the last row.</summary>
     public void Move(int most, bool isHurried)
     {
         for (; _next.Moved < _old.Length && most > 0; _next.Moved++)
         {
             var (key, row) = _old[_next.Moved];
-            if (recent.FindGenerations(key) is (var isYoung, IsOld: true) && (!isYoung || recent.MovesAll))
+            if (MustMove(key))
             {
                 session.Registers.Write(key, row);
                 most--;
@@ -67,6 +71,9 @@ internal sealed class RecentMover(StoreSession session, RecentRows recent, int g
     }
 
     public void RollBack() => _next = _done;
+
+    private bool MustMove(RegisterKey key) =>
+        recent.FindGenerations(key) is (var isYoung, IsOld: true) && (!isYoung || recent.MovesAll);
 
     /// <param name="Moved">How many rows of the old generation are in the table.</param>
     /// <param name="Removed">The entries up to this id are gone.</param>

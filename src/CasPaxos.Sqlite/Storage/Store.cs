@@ -89,8 +89,11 @@ internal sealed class Store : IDisposable
         Scanner = new StoreScanner(this, options.AnswerTimeout / 2);
         Spooler = new Spooler(this, options.Memory.Spool);
         Shrinker = new StoreShrinker(this, _log);
-        Shrinker.Start();
         Purger = new StorePurger(this, _files, _log, marginBytes: options.LogBytesMax);
+        if (options.ShrinksByItself)
+        {
+            Shrinker.Start();
+        }
     }
 
     /// <summary>The path of the file.</summary>

@@ -47,6 +47,9 @@ internal sealed class StoreLog(
 
     public DiskReserve Reserve { get; } = new($"{path}.reserve", options.ReserveBytes);
 
+    /// <summary>True while the background task runs.</summary>
+    public bool IsShortening => Volatile.Read(ref _underWay) != 0;
+
     /// <summary>
     /// Empties the log of an earlier process. It may have data that was written but not synced, which this writes and
     /// syncs again.
@@ -208,7 +211,7 @@ internal sealed class StoreLog(
         var frames = (files.LogBytes - _bytesBefore) / LogFormat.FrameBytes;
         var (began, enough) = (Stopwatch.GetTimestamp(), files.Pace.Written + frames);
         while (files.LogBytes >= options.LogBytesMax / 2 && files.Pace.IsSlow && files.Pace.Written < enough
-            && Volatile.Read(ref _underWay) != 0 && Stopwatch.GetElapsedTime(began) < ThrottleMax)
+            && IsShortening && Stopwatch.GetElapsedTime(began) < ThrottleMax)
         {
             Thread.Sleep(1);
         }

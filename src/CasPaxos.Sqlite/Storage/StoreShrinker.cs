@@ -1,38 +1,30 @@
-using System.Diagnostics;
 using System.Globalization;
 using CasPaxos.Acceptors;
-using CasPaxos.Registers.Background;
-using CasPaxos.Sqlite.Files;
 
 namespace CasPaxos.Sqlite.Storage;
 
 /// <summary>
-/// Gives the unused room of a store's file back to the disk, while the store serves. Each step is a short job of the
-/// writer, and changes the content of no row. So a crash at any step loses nothing.
+/// Gives the unused room of a store's file back to the disk, while the store serves. None of its
+/// <see cref="ShrinkSteps"/> changes the content of a row. So a crash at any step loses nothing.
 /// </summary>
 internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
 {
     /// <summary>Less is not worth the writes: the recent rows alone take and free so much again and again.</summary>
     private const long GainMin = 8 * 1024 * 1024;
 
-    /// <summary>The file is cut after so many bytes, because to cut a lot at once delays the syncs of a disk.</summary>
-    private const long CutBytes = 16 * 1024 * 1024;
-
-    private const long StepBytes = 1024 * 1024;
-    private const int StepRowsMax = 128;
     private const int Samples = 200;
 
     /// <summary>A look reads up to 500 scattered pages.</summary>
     private static readonly TimeSpan ColdInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(3);
 
-    private readonly UsersFirst _users = new(new BackgroundBudget(TimeProvider.System)) { AlwaysRests = true };
+    private readonly Lock _gate = new();
 
 #pragma warning disable CA2213 // It has no timer, and the loop still uses it.
     private readonly CancellationTokenSource _end = new();
 #pragma warning restore CA2213
+    private StoreReaders? _reader;
     private bool _wasWasteful;
     private long _generation;
 
@@ -44,14 +36,21 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
     }
 
     /// <summary>Ends the looks. A step that waits for the writer may still run, and does no harm.</summary>
-    public void Dispose() => _end.Cancel();
+    public void Dispose()
+    {
+        _end.Cancel();
+        lock (_gate)
+        {
+            _reader?.Dispose();
+        }
+    }
 
     /// <summary>
     /// Shrinks the file if a quarter of it is unused or its pages have many gaps, and this was so at the previous look
     /// too. A store that soon needs its room again would otherwise shrink and grow all the time.
     /// </summary>
     /// <exception cref="StoreException">The store cannot be used.</exception>
-    public async Task LookAsync()
+    public async Task LookAsync(CancellationToken stop = default)
     {
         if (FileBytes is var size && size <= GainMin)
         {
@@ -77,17 +76,20 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
         (var shrinks, _wasWasteful) = (isWasteful && _wasWasteful, isWasteful);
         if (shrinks)
         {
-            await MoveRecentAsync(generation, stride * sample.Count, outdated);
-            await (hasGaps ? PackAsync() : Task.CompletedTask);
-            await FreeAsync();
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, _end.Token);
+            var steps = new ShrinkSteps(store, log, StartReader(), ended.Token);
+            if (outdated >= ShrinkSteps.StepBytes)
+            {
+                await steps.MoveRecentAsync(generation, bytesEach: outdated / (stride * sample.Count));
+            }
+
+            await (hasGaps ? steps.PackAsync() : Task.CompletedTask);
+            await steps.FreeAsync();
         }
     }
 
     private static long UsedBytes(Connection connection) =>
-        BytesOf(connection, "page_count") - BytesOf(connection, "freelist_count");
-
-    private static long BytesOf(Connection connection, string pages) =>
-        LogFormat.PageBytes * long.Parse(connection.Ask($"PRAGMA {pages}")!, CultureInfo.InvariantCulture);
+        connection.BytesOf("page_count") - connection.BytesOf("freelist_count");
 
     /// <summary>Returns how much smaller the tables become when these recent rows move into them.</summary>
     private static long CountOutdated(Connection connection, List<KeyValuePair<RegisterKey, AcceptorRow?>> rows)
@@ -104,20 +106,14 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
             CultureInfo.InvariantCulture);
     }
 
-    /// <returns>True if there is more to free.</returns>
-    private static bool Free(Connection connection, out long fileBytes)
+    /// <summary>A store that never shrinks never starts this thread.</summary>
+    private StoreReaders StartReader()
     {
-        var (began, before) = (Stopwatch.GetTimestamp(), BytesOf(connection, "page_count"));
-        do
+        lock (_gate)
         {
-            connection.Execute("PRAGMA incremental_vacuum(16)");
-            fileBytes = BytesOf(connection, "page_count");
+            _end.Token.ThrowIfCancellationRequested();
+            return _reader ??= new StoreReaders(store.OpenSession, most: 1, waitingMax: int.MaxValue);
         }
-        while (HasMore() && before - fileBytes < StepBytes && Stopwatch.GetElapsedTime(began) < StepTime);
-
-        return HasMore();
-
-        bool HasMore() => BytesOf(connection, "freelist_count") > StepBytes;
     }
 
     private async Task RunAsync()
@@ -136,48 +132,4 @@ internal sealed class StoreShrinker(Store store, StoreLog log) : IDisposable
             }
         }
     }
-
-    /// <summary>
-    /// Only further changes move recent rows. In a quiet store, a small tombstone would leave the large row of its
-    /// register in the table for good.
-    /// </summary>
-    private async Task MoveRecentAsync(long generation, int count, long outdated)
-    {
-        if (outdated < StepBytes)
-        {
-            return;
-        }
-
-        var rows = (int)Math.Clamp(4 * StepBytes * count / outdated, 1, StepRowsMax);
-        while (store.Recent.Generation < generation + 2)
-        {
-            await StepAsync(transaction => transaction.HurriedRows = rows);
-        }
-    }
-
-    private async Task PackAsync()
-    {
-        var through = await store.ReadAsync(static session => LargeTablePacker.FindLastId(session.Connection));
-        for (var after = 0L; after < through;)
-        {
-            after = await StepAsync(step => LargeTablePacker.Step(step.Connection, after, through));
-        }
-    }
-
-    /// <summary>Moves the last pages into free ones. The file ends earlier when it has got all of its log.</summary>
-    private async Task FreeAsync()
-    {
-        for (var (hasMore, cut) = (true, FileBytes); hasMore;)
-        {
-            (hasMore, var bytes) = await StepAsync(static step => (Free(step.Connection, out var left), left));
-            if (!hasMore || cut - bytes >= CutBytes)
-            {
-                log.ShortenNow();
-                cut = bytes;
-            }
-        }
-    }
-
-    private Task<T> StepAsync<T>(Func<StoreTransaction, T> step) =>
-        _users.RunAsync(() => store.WriteAsync(step), _end.Token);
 }

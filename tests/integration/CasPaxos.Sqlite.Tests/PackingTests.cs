@@ -15,7 +15,7 @@ public sealed class PackingTests
     [InlineData(3)]
     public Task Rows_keep_their_content_while_they_are_moved_written_and_deleted(int seed) => UseAsync(table =>
     {
-        var (random, model) = (new Random(seed), new AcceptorRow?[Keys]);
+        var (random, model, chosen) = (new Random(seed), new AcceptorRow?[Keys], new List<long>());
         int[] sizes = [0, 0, 100, 600, 1_000, 1_000, 9_000];
         for (var (step, after, through) = (0, 0L, 0L); step < 100; step++)
         {
@@ -25,8 +25,9 @@ public sealed class PackingTests
                 table.Rows.Write(KeyOf(key), model[key]);
             }
 
+            LargeTablePacker.Move(table.Connection, chosen); // They were chosen before these writes.
             (after, through) = after < through ? (after, through) : (0, LargeTablePacker.FindLastId(table.Connection));
-            after = LargeTablePacker.Step(table.Connection, after, through);
+            (chosen, after) = LargeTablePacker.Choose(table.Connection, after, through);
             Assert.Equal(model.Select(Describe), model.Select((_, key) => Describe(table.Rows.Read(KeyOf(key)))));
             AssertListedAsRead(table.Rows, count: model.Count(static row => row is not null));
             Assert.Equal(
@@ -100,7 +101,8 @@ public sealed class PackingTests
     {
         for (var (after, through) = (0L, LargeTablePacker.FindLastId(connection)); after < through;)
         {
-            after = LargeTablePacker.Step(connection, after, through);
+            (var ids, after) = LargeTablePacker.Choose(connection, after, through);
+            LargeTablePacker.Move(connection, ids);
         }
     }
 

@@ -77,7 +77,8 @@ internal sealed class PageRun(int seed)
             .ForEach(key => Write(rows, key, _random.Next(2) == 0 ? null : $"new {key}"));
         for (var (after, through) = (0L, LargeTablePacker.FindLastId(connection)); after < through;)
         {
-            after = LargeTablePacker.Step(connection, after, through);
+            (var ids, after) = LargeTablePacker.Choose(connection, after, through);
+            LargeTablePacker.Move(connection, ids);
         }
 
         return true;

@@ -84,7 +84,8 @@ internal sealed class SpoolRun(Store store, Random random)
         }
 
         var last = LargeTablePacker.FindLastId(transaction.Connection);
-        return packs && LargeTablePacker.Step(transaction.Connection, random.NextInt64(last), last) > 0;
+        var ids = packs ? LargeTablePacker.Choose(transaction.Connection, random.NextInt64(last), last).Ids : [];
+        return LargeTablePacker.Move(transaction.Connection, ids) > 0;
     });
 
     /// <summary>Lets a key point to no row, so that it counts as lost.</summary>
