@@ -285,6 +285,7 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
     {
         _proposer.TellTime(Ballot.CounterAt(_time.GetUtcNow()));
         _proposer.HasNearSlot = _shard.HasNearSlot(_proposer.Configuration);
+        _proposer.Distance = _proposer.Statistics.Conflicts > 0 ? _shard.DistanceOf(_proposer.Configuration) : default;
         return _proposer.Admit(Admission.AttemptDuration);
     }
 

@@ -51,6 +51,28 @@ internal sealed class Shard
         return false;
     }
 
+    /// <inheritdoc cref="Proposer.Distance"/>
+    public TimeSpan DistanceOf(Configuration view)
+    {
+        // Within a region, the usual pauses are long enough, and busy registers need not pay for the search.
+        if (!_members.Queues.Any(static queue => queue?.Health.Trip.TotalMilliseconds > 50))
+        {
+            return TimeSpan.Zero;
+        }
+
+        var near = default(SlotSet);
+        foreach (var queue in Queues.Where(static one => one.Health.IsWell).OrderBy(static one => one.Health.Trip))
+        {
+            near = near.With(queue.Slot);
+            if (view.IsReadQuorum(near.Intersect(view.All)))
+            {
+                return queue.Health.Trip;
+            }
+        }
+
+        return TimeSpan.Zero;
+    }
+
     /// <summary>
     /// Returns the admission for the registers of a view. So a silent team takes no room from others.
     /// </summary>

@@ -18,6 +18,9 @@ internal sealed class Backoff(ProposerSettings settings, Random random)
     /// </summary>
     public TimeSpan AttemptDuration { get; set; }
 
+    /// <summary>The round trip to the nearest quorum; zero if it is near or not known.</summary>
+    public TimeSpan Distance { get; set; }
+
     /// <summary>The longest wait for the quorum of a phase.</summary>
     public TimeSpan PhaseTimeout => settings.PhaseTimeout * (1 << Math.Min(_timeouts, 3));
 
@@ -44,6 +47,12 @@ internal sealed class Backoff(ProposerSettings settings, Random random)
 
         // The limit is for attempts that timed out. They say nothing about the duration of a conflict.
         var attempt = isConflict ? Math.Min(AttemptDuration.Ticks, settings.PhaseTimeout.Ticks / 4) : 0;
+        if (isConflict)
+        {
+            // The rival needs two undisturbed round trips. Between regions, that is more than the limit.
+            attempt = Math.Max(attempt, 2 * Distance.Ticks);
+        }
+
         var first = Math.Max(settings.BackoffBase.Ticks, attempt / 2);
         var doublings = Math.Clamp(_failures - 1 - settings.BackoffThreshold, 0, 20);
         var longest = Math.Min(Math.Max(settings.BackoffMax.Ticks, 2 * attempt), first << doublings);

@@ -101,6 +101,9 @@ public sealed partial class Proposer
     /// </summary>
     public bool HasNearSlot { get; set; }
 
+    /// <inheritdoc cref="Backoff.Distance"/>
+    internal TimeSpan Distance { get => _backoff.Distance; set => _backoff.Distance = value; }
+
     /// <summary>The configuration of its next attempt: the view of its register.</summary>
     internal Configuration Configuration => _configuration;
 

@@ -31,7 +31,7 @@ public sealed partial record ProposerSettings
 
     /// <summary>
     /// Upper limit of the delay. After a conflict, it is at least twice the usual duration of an attempt, but at most
-    /// half of <see cref="PhaseTimeout"/>. Default 64 ms.
+    /// half of <see cref="PhaseTimeout"/>, or four round trips to a distant quorum. Default 64 ms.
     /// </summary>
     public TimeSpan BackoffMax { get; init; } = TimeSpan.FromMilliseconds(64);
 

@@ -238,6 +238,15 @@ public sealed class TimerTests
         }
     }
 
+    [Fact]
+    public void Between_regions_the_pauses_after_conflicts_leave_a_rival_two_round_trips()
+    {
+        var trip = TimeSpan.FromMilliseconds(190);
+
+        Assert.DoesNotContain(Pauses(attemptDuration: 2 * trip), pause => pause > 2 * trip);
+        Assert.InRange(Pauses(attemptDuration: 2 * trip, distance: trip).Max(), 2 * trip, 4 * trip);
+    }
+
     private static void FireOlder(ProposerDriver proposer)
     {
         var last = proposer.Timer!.Timer;
@@ -254,10 +263,11 @@ public sealed class TimerTests
         proposer.Tell(1, attempt, new AcceptorReply.Refused(B(counter, 9), B(counter, 9)));
     }
 
-    private static List<TimeSpan> Pauses(TimeSpan attemptDuration = default)
+    private static List<TimeSpan> Pauses(TimeSpan attemptDuration = default, TimeSpan distance = default)
     {
         var proposer = new Cluster().Proposer();
         proposer.AttemptDuration = attemptDuration;
+        proposer.Core.Distance = distance;
         proposer.Submit(Put("x"));
         var pauses = new List<TimeSpan>();
         for (var i = 1; i <= 40; i++)
