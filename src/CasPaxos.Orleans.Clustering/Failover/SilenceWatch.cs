@@ -21,6 +21,8 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private readonly Dictionary<SiloAddress, (Task Answer, TimeSpan At)> _calls = [];
     private TimeSpan? _sweptAt;
+    private bool _isRollSlow;
+    private ETag? _lastRoll;
 
     private SuspectWatch Suspects => field ??= services.GetRequiredService<SuspectWatch>();
 
@@ -54,6 +56,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
     {
         if (ChooseSuspects() is not [_, ..] all)
         {
+            (_isRollSlow, _lastRoll) = (false, null);
             return;
         }
 
@@ -159,7 +162,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         asking.Ignore();
         if (Array.Exists(silent, silo => Suspects.Of(silo).NeedsRollCall || Lifelines.HasClosed(silo)))
         {
-            await Table.CallRollAsync(limit.Token);
+            await CallRollAsync(limit.Token);
         }
 
         var rows = await Task.WhenAll(silent.Select(silo => Table.ReadRowAsync(silo, limit.Token)));
@@ -180,6 +183,30 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         }
 
         return survey;
+    }
+
+    /// <summary>
+    /// All observers write one register for this. Between regions, their conflicts can take so long that silence counts
+    /// anew. So after a slow call, that of another observer since the last look is enough.
+    /// </summary>
+    private async Task CallRollAsync(CancellationToken stop)
+    {
+        if (_lastRoll is { } last && (_lastRoll = await Table.ReadRollCallAsync(stop)) != last)
+        {
+            return;
+        }
+
+        var began = Witnesses.Now;
+        try
+        {
+            await Table.CallRollAsync(stop);
+        }
+        finally
+        {
+            _isRollSlow |= Witnesses.Now - began > AnswerWait;
+        }
+
+        _lastRoll = _isRollSlow ? await Table.ReadRollCallAsync(stop) : null;
     }
 
     private async Task EvictAsync(SiloAddress[] all, SlotSurvey? survey, CancellationToken stop)
