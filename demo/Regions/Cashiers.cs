@@ -24,6 +24,16 @@ internal sealed class Cashiers(MachineRoom room, HttpClient http)
     /// <summary>Counts a sale in a new grain.</summary>
     public Task OpenAsync(string region) => SellAsync(region, $"new-{Guid.NewGuid():n}");
 
+    /// <summary>Ends when a region can read some tills of a lost one, enough to have some on each silo.</summary>
+    public Task WaitForTakeOverAsync(string lost, string region) => Eventually.HoldsAsync(async () =>
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+        var reads = Task.WhenAll(Enumerable.Range(0, 10)
+            .Select(till => http.GetStringAsync(UrlOf(region, $"{Series}-{lost}-{till}"), limit.Token)));
+        await ((Task)reads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return reads.IsCompletedSuccessfully;
+    });
+
     /// <summary>Reads every till from the storage.</summary>
     /// <exception cref="InvalidOperationException">A sale is lost.</exception>
     public async Task<string> CheckAsync(string region)

@@ -15,6 +15,7 @@ internal sealed class LatencyTable(Cashiers cashiers, EtcdPeers? etcd)
     {
         await (etcd?.LeadAsync(regions[0].Name) ?? Task.CompletedTask);
         await Task.WhenAll(regions.Select(region => WarmAsync(region.Name)));
+        await Task.Delay(Loaded); // The compiler and the most distant replica are still at work.
         Note("The median call in ms, and in round trips to the nearest other region:");
         Note(Row("REGION", "TRIP", ["ALONE", $"{PerSecond} A SECOND", "NEW GRAIN", "ETCD ALONE", $"ETCD {PerSecond}"]));
         foreach (var (region, trip) in regions)

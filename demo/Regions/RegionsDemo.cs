@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using static CasPaxos.Demo.Story;
@@ -16,9 +17,6 @@ internal sealed class RegionsDemo(MachineRoom room, ShopOperator shop, HttpClien
 
     private static readonly string[] Regions = [West, Middle, East];
     private static readonly (string, string)[] Pairs = [(West, Middle), (West, East), (Middle, East)];
-
-    /// <summary>Long enough for the other regions to evict the silos, and to take their grains over.</summary>
-    private static readonly TimeSpan Outage = TimeSpan.FromSeconds(30);
 
     private readonly Cashiers _cashiers = new(room, http);
     private readonly Dictionary<(string Region, int Place), SiloProcess> _running = [];
@@ -100,13 +98,15 @@ internal sealed class RegionsDemo(MachineRoom room, ShopOperator shop, HttpClien
         Step($"{West} is cut off under load");
         _cashiers.Lost = West;
         CablesOf(West).ForEach(static cable => cable.IsCut = true);
-        await Task.Delay(Outage);
-        Step($"{Middle} reads the grains of all regions");
+        var outage = Stopwatch.StartNew();
+        await _cashiers.WaitForTakeOverAsync(West, Middle);
+        Step($"After {outage.Elapsed.TotalSeconds:0} s, the grains of {West} answer in {Middle}");
         Note(await _cashiers.CheckAsync(Middle));
 
-        Step($"{West} is connected again. Its silos learn of their eviction, exit, and are started again");
+        Step($"{West} is connected again");
         CablesOf(West).ForEach(static cable => cable.IsCut = false);
         await Task.WhenAll(((int[])[1, 2]).Select(place => _running[(West, place)].WaitForExitAsync()));
+        Step($"The silos of {West} have learnt of their eviction, and have exited. They are started again");
         Start([West], 1);
         Start([West], 2);
         await WaitUntilHealthyAsync();
@@ -141,7 +141,7 @@ internal sealed class RegionsDemo(MachineRoom room, ShopOperator shop, HttpClien
     private void Start(string[] regions, int place) =>
         Array.ForEach(regions, region => _running[(region, place)] = shop.StartInRegion(region, Regions, place));
 
-    private Task WaitUntilHealthyAsync() => Task.WhenAll(_running.Select(one => Eventually.ReachedAsync(
+    private async Task WaitUntilHealthyAsync() => await Task.WhenAll(_running.Select(one => Eventually.ReachedAsync(
         async () =>
         {
             try

@@ -152,7 +152,7 @@ public sealed class ProductionCheckTests
         int? second, int third, bool isPlaced, string verdict, string words)
     {
         var facts = Facts(Good with { Shared = [new("Clustering:PlaceGrainsInCallerZone", $"{isPlaced}")] });
-        Way[] ways = [.. new[] { 0.1, second, third }.Select(
+        Way[] ways = [.. new double?[] { 0.1, second, third }.Select(
             (trip, slot) => new Way(slot, 1, false) { TripMilliseconds = trip })];
         SiloView[] silos = [facts.Silos[0], facts.Silos[1] with { Ways = ways }];
 
