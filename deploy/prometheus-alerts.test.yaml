@@ -245,14 +245,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: caspaxos, team: "1"}
             exp_annotations:
-              summary: Shard 1 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+              summary: Shard 1 has no quorum, so its registers cannot be used. Run caspaxos status with --direct.
               runbook: docs/runbooks/team-down.md
       - alertname: CasPaxosTeamWithoutQuorum
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: critical, job: caspaxos, team: "2"}
             exp_annotations:
-              summary: Shard 2 has no quorum, so its registers cannot be used. Run caspaxos status --direct.
+              summary: Shard 2 has no quorum, so its registers cannot be used. Run caspaxos status with --direct.
               runbook: docs/runbooks/team-down.md
 
   - name: A long rebalancing raises no alarm until it stops copying.

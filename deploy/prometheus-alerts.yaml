@@ -16,7 +16,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Half of the silos or more do not answer. Run caspaxos status --direct."
+          summary: "Half of the silos or more do not answer. Run caspaxos status with --direct."
           runbook: docs/runbooks/team-down.md
       - alert: CasPaxosSlotUnreachable
         expr: max by (job, slot) (caspaxos_slot_unreachable) > 0
@@ -32,7 +32,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Shard {{ $labels.team }} has no quorum, so its registers cannot be used. Run caspaxos status --direct."
+          summary: "Shard {{ $labels.team }} has no quorum, so its registers cannot be used. Run caspaxos status with --direct."
           runbook: docs/runbooks/team-down.md
       - alert: CasPaxosTeamAtRisk
         expr: max by (job, team) (caspaxos_team_margin) == 0

@@ -217,7 +217,7 @@ internal sealed partial class KnownSubscribers(
     [LoggerMessage(4847, LogLevel.Warning,
         "No running silo has the grain type '{GrainType}', so its events from the stream provider '{Provider}' " +
         "{Fate}. Start a silo that has it. If it was an implicit subscriber and you have removed it, run " +
-        "'caspaxos log delete {Log} --force --direct'.")]
+        "'caspaxos log delete {Log} --force' with --direct.")]
     private partial void LogAbsent(string provider, GrainType grainType, string fate, string log);
 
     [LoggerMessage(4848, LogLevel.Warning,

@@ -23,6 +23,7 @@ public sealed class CommandTests(ITestOutputHelper output)
     {
         ["./demo.sh "] =
             "the demo fails on a machine that is busy with the tests, and ./test.sh is the run that contains this test",
+        ["./test.sh --all"] = "is the run that contains this test",
         ["--secret-file /run/secrets/client"] =
             "checks a cluster on separate machines; ProductionCommandTests runs the check on one",
         ["systemctl enable --now"] = "installs a service as root; TlsDrill copies its files and starts the silos",
@@ -59,6 +60,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["cluster grow --to 6"] = ["member  1     50.0 %"],
         ["cluster drain --team 1"] = ["These nodes may be removed"],
         ["caspaxos expiry preview"] = ["basket, cart: expire after 30.00:00:00"],
+        ["events/subscribers --force"] = ["deleted"],
         ["caspaxos inspect"] = ["All slots agree"],
         ["verify --repair"] = ["All copies are current"],
         ["verify --repair --rate"] = ["  0         -\nRegisters: 10,0"], // The last node has caught up by itself.

@@ -49,6 +49,7 @@ internal sealed class PageReader : IAsyncDisposable
         "docs/state-changes.md" => OfOneOrderAsync(writesFiles: false),
         "docs/queries.md" => OfOneOrderAsync(writesFiles: true),
         "docs/forgetting.md" => OfForgettingAsync(),
+        "docs/streams.md" => OfStreamsAsync(),
         "docs/growing.md" => OfNodesAsync(members: 3, spares: 3),
         "docs/weights.md" => OfNodesAsync(members: 4, spares: 0),
         PromotionDrill.Page => OfPromotionsAsync(),
@@ -196,6 +197,14 @@ internal sealed class PageReader : IAsyncDisposable
     {
         var drill = await Drill.StartAsync(withDatabases: false);
         await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/customer/ada/address \u0001\u0001");
+        return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
+    }
+
+    private static async Task<PageReader> OfStreamsAsync()
+    {
+        // The silos have no streams, so a log with its name stands for the list of subscribers.
+        var drill = await Drill.StartAsync(withDatabases: false);
+        await drill.Silos.RunCommandAsync("log append orleans/streams/turns/shop/events/subscribers entry");
         return new PageReader(new PageShell(), [.. OfDrill(drill)], drill);
     }
 
