@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (183329a1cf097c83). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (efdc326adb53ecaa). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -43,6 +43,8 @@ public sealed class ChartChangeTests
 
         await Eventually.HoldsAsync(async () => (await plane.TryAsync("get", "pvc", "data-shop-0")).ExitCode == 0);
         await plane.HelmAsync("uninstall", "shop");
+        var renamed = await plane.TryHelmAsync(["install", .. chart, "--set=tls.siloName=other"]);
+        Assert.Contains("tls.siloName is other, but", renamed.Output);
         Assert.Contains("No job initialises the nodes", await plane.HelmAsync(["install", .. chart]));
         Assert.Equal("", await plane.RunAsync("get", "jobs", "-oname"));
         Assert.Equal(secrets, await ReadSecretsAsync());

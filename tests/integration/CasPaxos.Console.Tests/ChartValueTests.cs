@@ -24,6 +24,10 @@ public sealed class ChartValueTests
     [InlineData("nodes: {resources: {request: {cpu: 1}}}", "no other keys than requests, limits, claims")]
     [InlineData("image: {tag: 1.10}", "a tag in quotes")]
     [InlineData("image: {tag: 1.0}", "a tag in quotes")]
+    [InlineData("image: {tag: 0123456}", "a tag in quotes")]
+    [InlineData("image: {tag: 2027.0}", "a tag in quotes")]
+    [InlineData("serviceId: 010203", "serviceId is 4227")]
+    [InlineData("podLabels: {build: 20270103120000123}", "Write it in quotes")]
     [InlineData("image: {tag: 20270103145142123}", "a tag in quotes")]
     [InlineData("nodes: {storage: {size: 1500Mi}}", "at least 2Gi")]
     [InlineData("podSecurityContext: {runAsUser: 0}", "must be a number from 1 on")]
@@ -107,6 +111,17 @@ public sealed class ChartValueTests
                 [pod.Metadata.Labels["build"], pod.Metadata.Annotations["build"], pod.Spec.NodeSelector["pool"]],
                 static text => Assert.Equal("20270103", text));
         });
+    }
+
+    [SkippableFact]
+    public async Task A_user_that_is_left_to_the_platform_stays_unset_beside_an_empty_value()
+    {
+        var (succeeded, output) =
+            await RenderAsync("{podSecurityContext: {runAsUser: null, fsGroup: null}, cli: {podLabels: null}}");
+
+        Assert.True(succeeded, output);
+        var pod = KubernetesYaml.LoadAllFromString(output, strict: true).OfType<V1StatefulSet>().Single().Spec.Template;
+        Assert.True(pod.Spec.SecurityContext is { RunAsUser: null, FsGroup: null });
     }
 
     [SkippableTheory]

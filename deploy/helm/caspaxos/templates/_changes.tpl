@@ -51,6 +51,9 @@
 {{- with include "caspaxos.volumeCount" . | atoi -}}
 {{- $values := $.Values -}}
 {{- $wanted := dict "clusterId" $values.clusterId "serviceId" $values.serviceId "tls.enabled" $values.tls.enabled -}}
+{{- if and $values.tls.enabled (not $values.tls.existingSecret) -}}
+{{- $_ := set $wanted "tls.siloName" $values.tls.siloName -}}
+{{- end -}}
 {{- range $key, $was := (lookup "v1" "ConfigMap" $.Release.Namespace (print $name "-volumes")).data -}}
 {{- if and (hasKey $wanted $key) (ne (toString (get $wanted $key)) $was) }}
 - {{ $key }} is {{ get $wanted $key }}, but the data on the volumes was stored with {{ $was }}. Set that again.

@@ -1,6 +1,6 @@
 {{/* Repairs in place what Helm has lost since an earlier run. 'caspaxos.check' begins with this. */}}
 {{- define "caspaxos.restoreValues" -}}
-{{- include "caspaxos.addNewValues" .Values -}}
+{{- include "caspaxos.addNewValues" . -}}
 {{- range $path, $rule := .Files.Get "rules.yaml" | fromYaml -}}
   {{- $group := $.Values -}}
   {{- range splitList "." $path | initial -}}
@@ -15,17 +15,24 @@
 
 {{/* 'helm upgrade --reuse-values' keeps the defaults of the first chart, and that of 0.6 lacks these. */}}
 {{- define "caspaxos.addNewValues" -}}
-{{- if and (kindIs "map" .cli) (not (and (hasKey . "admissionPolicy") (hasKey .cli "podLabels"))) -}}
+{{- $values := .Values -}}
+{{- if and (kindIs "map" $values.cli)
+  (not (and (hasKey $values "admissionPolicy") (hasKey $values.cli "podLabels"))) -}}
   {{- $defaults := list
-    (list . "admissionPolicy" false)
-    (list .cli "podLabels" dict)
-    (list . "podSecurityContext" dict) -}}
+    (list $values "admissionPolicy" false)
+    (list $values.cli "podLabels" dict)
+    (list $values "podSecurityContext" dict) -}}
   {{- range $defaults -}}
     {{- if not (hasKey (first .) (index . 1)) }}{{ $_ := set (first .) (index . 1) (last .) }}{{ end -}}
   {{- end -}}
-  {{- if kindIs "map" .podSecurityContext -}}
-    {{- range $key := list "runAsUser" "fsGroup" -}}
-      {{- if not (hasKey $.podSecurityContext $key) }}{{ $_ := set $.podSecurityContext $key 1654 }}{{ end -}}
+  {{- /* A key is also missing if the user has set it to null. So the pods keep the user that they have. */ -}}
+  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "caspaxos.name" .)
+    | dig "spec" "template" "spec" "securityContext" dict -}}
+  {{- if kindIs "map" $values.podSecurityContext -}}
+    {{- range $key, $id := pick $installed "runAsUser" "fsGroup" -}}
+      {{- if not (hasKey $values.podSecurityContext $key) -}}
+        {{- $_ := set $values.podSecurityContext $key $id -}}
+      {{- end -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
@@ -33,12 +40,12 @@
 
 {{/*
 The digits that a number stood for; nothing if they are in doubt. Takes the chart's context, a path and the number.
-Helm stores the digits of --set as a number. But in a file, 1.0 and 010 are numbers too, and long ones are rounded.
-So a short or a long number counts only if the installed pods have it.
+Helm stores the digits of --set as a number. But in a file, 2027.0 and 0123456 are numbers too, and long ones are
+rounded. So a number counts only if the installed pods have it, or if it is a tag of 8 to 15 digits, such as a date.
 */}}
 {{- define "caspaxos.findDigits" -}}
 {{- $number := last . -}}
-{{- if and (eq $number (floor $number)) (ge $number 1000.0) (lt $number 9e15) -}}
+{{- if and (eq (index . 1) "image.tag") (eq $number (floor $number)) (ge $number 1e7) (lt $number 1e15) -}}
   {{- printf "%.0f" $number -}}
 {{- else -}}
   {{- with lookup "apps/v1" "StatefulSet" (first .).Release.Namespace (include "caspaxos.name" (first .)) -}}
@@ -55,6 +62,9 @@ So a short or a long number counts only if the installed pods have it.
 {{/* A map of labels or the like, with each entry on a new line. Helm would write 20270103 as 2.0270103e+07. */}}
 {{- define "caspaxos.texts" -}}
 {{- range $key, $value := . }}
+{{- if and (kindIs "float64" $value) (ge $value 9e15) }}
+{{- fail (printf "%s is the number %v, of which YAML keeps only 15 digits. Write it in quotes." $key $value) }}
+{{- end }}
 {{ quote $key }}: {{ kindIs "float64" $value | ternary (toJson $value) $value | quote }}
 {{- end -}}
 {{- end -}}

@@ -16,3 +16,6 @@ data:
   clusterId: {{ quote .Values.clusterId }}
   serviceId: {{ quote .Values.serviceId }}
   tls.enabled: {{ quote .Values.tls.enabled }}
+  {{- if and (include "caspaxos.isConnected" .) .Values.tls.enabled (not .Values.tls.existingSecret) }}
+  tls.siloName: {{ quote .Values.tls.siloName }} # The generated certificate is kept too.
+  {{- end }}
