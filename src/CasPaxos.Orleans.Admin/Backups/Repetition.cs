@@ -103,9 +103,16 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     {
         var runs = RestoreState.ListUnfinished(
             record, one => isRestore ? one.IsRestore : one.Request?.Scope == request.Scope);
-        return runs.Find(one => one.Request == request)
+        return runs.Find(one => one.Request == request && !IsReplaced(one))
             ?? (isRestore && runs is [{ Request: null } unknown, ..] ? unknown : null);
     }
+
+    /// <summary>
+    /// True if another undo of the same target has followed, such as the one that takes this one back. The same words
+    /// then mean a new mistake, and the former moment would overwrite all that was written since.
+    /// </summary>
+    private bool IsReplaced(ImportEvent run) => run.Subject is { } subject
+        && RestoreState.ListImports(record).Last(one => one.Subject == subject).Name != run.Name;
 
     /// <summary>The age of an undo counts from its last attempt, so one that is repeated keeps its moment.</summary>
     private bool IsAbandoned(ImportEvent first) => first.Purpose is null

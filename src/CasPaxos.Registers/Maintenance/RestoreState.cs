@@ -18,6 +18,9 @@ internal sealed record ImportEvent(ConfigurationEvent Event, string Name, Guid C
     /// <summary>Null unless the event is that of an undo.</summary>
     public string? Purpose { get; init; }
 
+    /// <summary>The <see cref="Purpose"/> without its time, so the same for all undos of one target.</summary>
+    public string? Subject => Purpose?[..Math.Max(0, Purpose.LastIndexOf(" to ", StringComparison.Ordinal))];
+
     /// <summary>True for the beginning of a restore, unless its release let silos run.</summary>
     public bool SilosWait { get; init; }
 

@@ -184,6 +184,29 @@ public sealed class RepetitionTests : IDisposable
         Assert.Equal(_now.AddMinutes(-20), await UndoAsync());
     }
 
+    [Theory]
+    [InlineData("k000", 20)]
+    [InlineData("k001", 30)]
+    public async Task An_undo_is_not_continued_after_another_undo_of_its_target(string other, int minutesAgo)
+    {
+        var oldest = await BackUpAsync(minutesAgo: 40);
+        await BackUpAsync(minutesAgo: 30);
+        await BackUpAsync(minutesAgo: 1);
+        await Assert.ThrowsAsync<IOException>(() => UndoAsync(NewFailingPace()));
+        using (var exact = new UndoSession(_target, UndoTarget.OfKey(other), new(_target), new(_target.Time))
+        {
+            AcceptsOtherCluster = true,
+        })
+        {
+            await exact.PlanAsync(NewInput(BackupCatalog.Format(oldest.Moment)), applies: true, default);
+            await exact.ApplyAsync(default);
+        }
+
+        await BackUpAsync(minutesAgo: 20);
+
+        Assert.Equal(_now.AddMinutes(-minutesAgo), await UndoAsync());
+    }
+
     public void Dispose() => _folder.Dispose();
 
     private static Pace NewFailingPace() => new(
