@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Encodings.Web;
 using CasPaxos.Changes;
 using Microsoft.Extensions.Logging;
@@ -53,9 +54,11 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
         LogChanged(_logger, caller.Name, change, Printable(key), operation.Id, outcome, caller.Remote);
     }
 
-    /// <summary>Escapes text from a caller. Line breaks in it could otherwise forge another log entry.</summary>
+    /// <summary>Escapes text from a caller. Line breaks could forge a log entry, and U+202E reverses one.</summary>
     internal static string Printable(string text) =>
-        text.Any(char.IsControl) ? JavaScriptEncoder.Default.Encode(text) : text;
+        text.Any(static one => char.GetUnicodeCategory(one) is UnicodeCategory.Control or UnicodeCategory.Format)
+            ? JavaScriptEncoder.Default.Encode(text)
+            : text;
 
     [LoggerMessage(7001, LogLevel.Information,
         "{Principal} requested {Change} of '{Key}': {Outcome}. Operation {OperationId}, from {Remote}.")]
