@@ -1,4 +1,5 @@
 using CasPaxos.Orleans;
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 
 namespace CasPaxos.Queries.Tests;
@@ -15,8 +16,10 @@ public sealed class ComputedColumnTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await Shop.DisposeAsync();
 
-    [Fact]
-    public async Task A_computed_column_sees_the_bare_time_and_its_file_is_known_under_another_name()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_computed_column_sees_the_bare_time_in_a_file_that_is_found_again(bool isOfRelease06)
     {
         Shop.Build = silo => silo.AddCasPaxosView<VisitDb>("visits", version: 1, map => map
             .State<IOrderGrain, Order, Visit>("order", (_, order) => [new((long)order.Total, Noon, "padded ")]));
@@ -27,10 +30,30 @@ public sealed class ComputedColumnTests : IAsyncLifetime
         await Shop.StopAsync(0);
         var renamed = Shop.Folder.PathOf("0", "views", "visits.v1.0123456789abcdef.01234567.db");
         File.Move(Directory.GetFiles(Shop.Folder.PathOf("0", "views"), "*.db").Single(), renamed);
+        if (isOfRelease06)
+        {
+            Assert.Equal("2026-02-04 12:30:00 Z|0:00 ", Execute(
+                renamed,
+                """
+                PRAGMA writable_schema = ON;
+                UPDATE sqlite_schema SET sql = replace(replace(sql, 'rtrim(/*kind*/', ''), '/*kind*/)', '');
+                PRAGMA writable_schema = RESET; REINDEX Visit; UPDATE Visit SET At = At;
+                SELECT Stamp || '|' || Minute FROM Visit
+                """));
+        }
+
         await Shop.StartAsync(0);
 
         await CheckAsync();
-        Assert.True(File.Exists(renamed));
+        Assert.Equal("ok", Execute(renamed, "PRAGMA integrity_check(Visit)"));
+    }
+
+    private static object? Execute(string path, string sql)
+    {
+        using var file = new SqliteConnection($"Data Source={path};Mode=ReadWrite;Pooling=false");
+        file.Open();
+        using var command = new SqliteCommand(sql, file);
+        return command.ExecuteScalar();
     }
 
     private async Task CheckAsync()

@@ -79,6 +79,13 @@ internal sealed partial class HandwrittenSql(IModel model, ParametersCacheDecora
     [GeneratedRegex(@"\G\s*(\|\| | (not\s+)?(like|glob|regexp)\b)", Options)]
     private static partial Regex AfterText();
 
+    /// <summary>These return a time as text. Their result has no collation, unless an argument names one.</summary>
+    [GeneratedRegex(@"\G(?<= (?<call>\b(coalesce|datetime|ifnull|iif|max|min|nullif)) \s*\( ([^()]*,)? \s*)", Options)]
+    private static partial Regex BeforeArgument();
+
+    [GeneratedRegex(@"\G\s*(,([^()] | \([^()]*\))*)?\)", Options)]
+    private static partial Regex AfterArgument();
+
     [GeneratedRegex(@"\G(?<= \bin\s*\( (?!\s*(select|with)\b) ([^()]*,)? \s*)", Options)]
     private static partial Regex BeforeItem();
 
@@ -97,25 +104,35 @@ internal sealed partial class HandwrittenSql(IModel model, ParametersCacheDecora
             .FirstOrDefault(one => one.ParameterName.TrimStart('@', ':', '$') == token["parameter"].Value)
         : null;
 
+    private static bool IsUsedAsText(string sql, int start, int end) =>
+        BeforeText().IsMatch(sql, start) || AfterText().IsMatch(sql, end);
+
     private string Rewrite(string sql, Match token, object?[] values)
     {
         var end = token.Index + token.Length;
         var next = sql.AsSpan(end).TrimStart() is [var first, ..] ? first : ' ';
-        var bare = $"rtrim({token})";
+        var (bare, collated) = ($"rtrim({token})", $"{token} COLLATE {Collations.Time}");
+        var (before, after) = (BeforeArgument().Match(sql, token.Index), AfterArgument().Match(sql, end));
+        var isArgument = before.Success && after.Success;
+        var isText = IsUsedAsText(sql, token.Index, end)
+            || (isArgument && IsUsedAsText(sql, before.Groups["call"].Index, end + after.Length));
         if (token.Groups["column"] is { Success: true } column)
         {
-            return next != '(' && IsUsedAsText() && !IsKeyword(token)
-                && IsTimeColumn(model.GetRelationalModel().Tables, column.Value) ? bare : token.Value;
+            return next == '(' || !(isText || isArgument) || IsKeyword(token)
+                || !IsTimeColumn(TablesOf(sql), column.Value) ? token.Value
+                : isText ? bare
+                : collated;
         }
 
         // IN takes its collation only from its left side.
         return !IsTime(ValueOf(token.Groups, values)) ? token.Value
-            : IsUsedAsText() ? bare
+            : isText ? bare
             : next is ',' or ')' && BeforeItem().IsMatch(sql, token.Index) ? $"{bare}, {bare} || ' ', {bare} || '  '"
-            : $"{token} COLLATE {Collations.Time}";
-
-        bool IsUsedAsText() => BeforeText().IsMatch(sql, token.Index) || AfterText().IsMatch(sql, end);
+            : collated;
     }
+
+    private IEnumerable<ITable> TablesOf(string sql) =>
+        model.GetRelationalModel().Tables.Where(table => sql.Contains(table.Name, StringComparison.OrdinalIgnoreCase));
 
     private static bool IsKeyword(Match token) => token.Value.Equals("END", StringComparison.OrdinalIgnoreCase);
 

@@ -96,6 +96,8 @@ internal sealed class WrittenQueries(MessageDb db, Message[] rows)
             Sql($"Receipt ->> 'Opened' = {Noon}", row => row.At == Noon),
             Sql($"Receipt ->> 'Opened' <= '2026-02-04 12:30:00'", row => row.At == Noon),
             Sql($"coalesce(\"End\", At) = {noon}", row => (row.End ?? row.At) == Noon),
+            Sql($"datetime(At) >= (select min(At) from Messages where Id % 3 = 1)", _ => true),
+            Sql($"coalesce(\"End\", At) <= datetime(At, '+1 day')", _ => true),
             Sql($"Receipt ->> 'Opened' = {new SqliteParameter("at", Noon)}", row => row.At == Noon),
             Answer.Of(
                 () => db.Messages.FromSqlRaw(
@@ -109,6 +111,11 @@ internal sealed class WrittenQueries(MessageDb db, Message[] rows)
         Sql($"At like '%:00' and Messages.\"At\" not glob '* '", _ => true),
         Sql($"length(At) = 19 and substr(At, -2) = '00'", _ => true),
         Sql($"At || 'Z' = {Noon} || 'Z' -- it's {{At}}\n", row => row.At == Noon),
+        Sql($"coalesce(\"End\", At) || 'Z' like '%:00Z' and length(max(At, At)) = 19", _ => true),
+        Answer.Of(
+            () => db.Database.SqlQuery<DateTime>($"select max(At) as Value from Messages where Id % 3 = 1")
+                .Single().Kind,
+            DateTimeKind.Utc),
         Sql($"case when Id > 0 then 'At || ' end || Body = 'At' || ' || ' || Body", _ => true),
         Answer.Of(
             () => db.Database.SqlQuery<DateTime>($"select julianday('2026-02-04 12:00') as Value").Single().Hour, 12),
