@@ -29,6 +29,11 @@ public sealed class TemplateTests
         Assert.All(
             Directory.GetFiles(folder, "*", SearchOption.AllDirectories),
             file => Assert.DoesNotContain("shop", File.ReadAllText(file), StringComparison.OrdinalIgnoreCase));
+
+        // The engine of templates would evaluate the conditions of this file, and remove them.
+        Assert.Equal(
+            await File.ReadAllTextAsync(Path.Combine(Source, "Container.targets")),
+            await File.ReadAllTextAsync(Path.Combine(folder, "Container.targets")));
     }
 
     [SkippableFact]
