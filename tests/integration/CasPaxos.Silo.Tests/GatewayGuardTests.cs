@@ -55,6 +55,28 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     [SkippableFact]
+    public async Task A_probe_of_the_port_causes_no_warning_but_half_a_greeting_does()
+    {
+        SiloFixture.Need();
+        var (probe, half) = (await SendAsync([]), await SendAsync([1]));
+
+        await Eventually.HoldsAsync(() => Task.FromResult(silo.Silos.Silos[0].ReadLog().Contains(half)));
+
+        Assert.DoesNotContain(probe, silo.Silos.Silos[0].ReadLog());
+
+        async Task<string> SendAsync(byte[] bytes)
+        {
+            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(silo.Silos.Gateways[0]);
+            var warning = $":{((IPEndPoint)socket.LocalEndPoint!).Port} to the gateway is refused";
+            await socket.SendAsync(bytes);
+            socket.Shutdown(SocketShutdown.Send);
+            await Record.ExceptionAsync(() => socket.ReceiveAsync(new byte[1])); // Until the silo has closed it.
+            return warning;
+        }
+    }
+
+    [SkippableFact]
     public async Task Connections_above_the_limit_are_closed_and_clients_can_connect_again_once_others_have_left()
     {
         SiloFixture.Need();
