@@ -90,7 +90,7 @@ internal sealed class CollatedTexts(ISqlExpressionFactory sql, StoredForms forms
             }
         }
 
-        private static IEnumerable<IConventionProperty> PropertiesOf(IConventionTypeBase type) =>
+        public static IEnumerable<IConventionProperty> PropertiesOf(IConventionTypeBase type) =>
             type.GetDeclaredProperties()
                 .Concat(type.GetDeclaredComplexProperties().SelectMany(static one => PropertiesOf(one.ComplexType)));
     }

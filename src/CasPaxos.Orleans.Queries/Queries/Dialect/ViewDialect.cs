@@ -34,6 +34,7 @@ internal sealed class ViewDialect : IDbContextOptionsExtension
         services
             .AddSingleton<IRelationalTypeMappingSourcePlugin, ViewTypeMappings>()
             .AddScoped<IConventionSetPlugin, CollatedTexts.Convention>()
+            .AddScoped<IConventionSetPlugin, ImmutableLists>()
             .AddScoped<StoredForms>()
             .Replace(ServiceDescriptor
                 .Scoped<IRelationalSqlTranslatingExpressionVisitorFactory, DotNetTranslator.Factory>());
