@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Sqlite.Snapshots;
 using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing;
