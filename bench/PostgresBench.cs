@@ -57,7 +57,7 @@ internal static class PostgresBench
 
     private static RegisterKey Pick(RegisterKey[] keys, Random random) => keys[random.Next(keys.Length)];
 
-    private static async Task<NpgsqlDataSource> PlainTableAsync(string connectionString, int connections)
+    public static async Task<NpgsqlDataSource> PlainTableAsync(string connectionString, int connections)
     {
         var builder = new NpgsqlConnectionStringBuilder(connectionString)
         {
@@ -72,7 +72,7 @@ internal static class PostgresBench
         return source;
     }
 
-    private static async Task UpsertAsync(NpgsqlDataSource source, RegisterKey key, byte[] value)
+    public static async Task UpsertAsync(NpgsqlDataSource source, RegisterKey key, byte[] value)
     {
         await using var command = source.CreateCommand(Upsert);
         command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = key.Text });

@@ -107,4 +107,6 @@ return await new RootCommand("Benchmarks of CasPaxos.Orleans. Most compare it wi
     statements,
     sqlite,
     size,
+    UpkeepBench.CreateCommand(),
+    FlushBench.CreateCommand(),
 }.Parse(args).InvokeAsync();

@@ -69,13 +69,26 @@ public sealed class CloudDisk : IDisposable
     public Dictionary<string, string> EnvironmentFor(string folder) =>
         new() { ["LD_PRELOAD"] = Library, ["CLOUD_DISK"] = State, ["CLOUD_DISK_ROOT"] = folder };
 
+    /// <summary>Does the same for a process with a folder on each of several disks.</summary>
+    public static Dictionary<string, string> EnvironmentFor(IReadOnlyList<CloudDisk> disks, string[] folders) =>
+        new(disks[0].EnvironmentFor(string.Join(':', folders)))
+        {
+            ["CLOUD_DISK"] = string.Join(':', disks.Select(static disk => disk.State)),
+        };
+
+    /// <summary>Turns the disks of this very process on; or off, with a slowness of 0.</summary>
+    public static void SetOwn(long? cacheBytes, int slowness) => Array.ForEach(
+        Environment.GetEnvironmentVariable("CLOUD_DISK")!.Split(':'), state => Set(state, cacheBytes, slowness));
+
     /// <param name="cacheBytes">The size of the page cache, which begins empty; null if all data is cached.</param>
     /// <param name="slowness">Multiplies all times, so that the disk limits a run on a small machine.</param>
-    public void TurnOn(long? cacheBytes, int slowness = 1)
-    {
-        using var state = File.OpenHandle(State, access: FileAccess.Write, share: FileShare.ReadWrite);
-        RandomAccess.Write(state, MemoryMarshal.AsBytes([slowness, cacheBytes / PageBytes ?? -1]), fileOffset: 0);
-    }
+    public void TurnOn(long? cacheBytes, int slowness = 1) => Set(State, cacheBytes, slowness);
 
     public void Dispose() => _folder.Dispose();
+
+    private static void Set(string path, long? cacheBytes, int slowness)
+    {
+        using var state = File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite);
+        RandomAccess.Write(state, MemoryMarshal.AsBytes([slowness, cacheBytes / PageBytes ?? -1]), fileOffset: 0);
+    }
 }

@@ -3,7 +3,7 @@
 // All processes with the same $CLOUD_DISK share one disk, which holds the files below $CLOUD_DISK_ROOT. The disk serves
 // requests in their order: 3,000 or 125 MB a second, of at most 256 KiB each, and none in less than 1 ms. The model only
 // adds waits. The data stays in the real page cache and is not synced, so the machine's own disk does not count.
-// It does not see mmap, io_uring or posix_fadvise.
+// It does not see mmap, io_uring or posix_fadvise. For several disks, both variables are lists with colons.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 enum { PAGE = 4096, REQUEST_PAGES = 64, WAYS = 8, SETS_MAX = 1 << 18, DIRTY_MAX = 8192, FILES_MAX = 8192 };
+enum { DISKS_MAX = 9 };
 enum { OPERATION_NS = 333333, PAGE_NS = 32768, LATENCY_NS = 1000000 };
 
 // A write-ahead log does not grow with the data, so it is always cached.
@@ -32,20 +33,22 @@ static struct disk {
     volatile int64_t slowness, cache_pages, reads, read_bytes, writes, written_bytes; // Known to CloudDisk.cs.
     int64_t has_lock, busy_until, dirty_count;
     pthread_mutex_t lock;
-    uint64_t dirty[DIRTY_MAX];
+    uint64_t dirty[DIRTY_MAX], flushed[DIRTY_MAX];
     struct cached cache[SETS_MAX][WAYS];
-} *disk;
+} *disks[DISKS_MAX];
 
-static struct file { ino_t inode; enum kind kind; int64_t size, ahead_end, window; } files[FILES_MAX];
-static char *root;
+static __thread __attribute__((tls_model("initial-exec"))) struct disk *disk; // That of the file that was found last.
 
-__attribute__((constructor)) static void start(void) {
-    int fd = getenv("CLOUD_DISK") && getenv("CLOUD_DISK_ROOT") ? open(getenv("CLOUD_DISK"), O_RDWR) : -1;
+static struct file { ino_t inode; enum kind kind; int disk; int64_t size, ahead_end, window; } files[FILES_MAX];
+static char *roots[DISKS_MAX];
+static int disk_count;
+
+static void add_disk(char *state, char *root) {
+    int fd = state && root && disk_count < DISKS_MAX ? open(state, O_RDWR) : -1;
     if (fd < 0 || flock(fd, LOCK_EX) || ftruncate(fd, sizeof *disk)) {
         perror("CLOUD_DISK");
         _exit(2);
     }
-    root = strdup(getenv("CLOUD_DISK_ROOT")); // PostgreSQL overwrites its environment.
     disk = mmap(0, sizeof *disk, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (!disk->has_lock++) {
         pthread_mutexattr_t shared;
@@ -56,25 +59,35 @@ __attribute__((constructor)) static void start(void) {
     }
     flock(fd, LOCK_UN);
     close(fd);
+    roots[disk_count] = root;
+    disks[disk_count++] = disk;
+}
+
+__attribute__((constructor)) static void start(void) {
+    // These are copies, because PostgreSQL overwrites its environment.
+    char *states = strdup(getenv("CLOUD_DISK") ?: ""), *folders = strdup(getenv("CLOUD_DISK_ROOT") ?: "");
+    do add_disk(strsep(&states, ":"), strsep(&folders, ":")); while (states);
 }
 
 static int64_t max(int64_t a, int64_t b) { return a > b ? a : b; }
 static int64_t min(int64_t a, int64_t b) { return a < b ? a : b; }
 static uint64_t name(struct file *file, int64_t page) { return (uint64_t)file->inode << 32 | page; }
 
-// Returns null while the model is off, and for files that are not on the disk.
+// Returns null while the model of the first disk is off, and for files that are on no disk.
 static struct file *find(int fd) {
     struct stat status;
-    if (!disk || !disk->slowness || fd >= FILES_MAX || fstat(fd, &status) || !S_ISREG(status.st_mode)) return 0;
+    if (!disk_count || !disks[0]->slowness || fd >= FILES_MAX || fstat(fd, &status) || !S_ISREG(status.st_mode)) return 0;
     struct file *file = &files[fd];
     if (file->inode != status.st_ino) {
         char link[32], path[4096] = {0};
         snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-        int is_here = readlink(link, path, sizeof path - 1) > 0 && !strncmp(path, root, strlen(root));
+        int on = readlink(link, path, sizeof path - 1) > 0 ? disk_count - 1 : -1;
+        while (on >= 0 && strncmp(path, roots[on], strlen(roots[on]))) on--;
         int is_log = strstr(path, ".db-") || strstr(path, ".db.lock") || strstr(path, "/pg_wal/");
-        *file = (struct file){status.st_ino, !is_here ? ELSEWHERE : is_log ? LOG : DATA};
+        *file = (struct file){status.st_ino, on < 0 ? ELSEWHERE : is_log ? LOG : DATA, on < 0 ? 0 : on};
     }
     file->size = status.st_size;
+    disk = disks[file->disk];
     return file->kind == ELSEWHERE ? 0 : file;
 }
 
@@ -129,7 +142,7 @@ static int by_number(const void *a, const void *b) {
 
 // Writes the oldest dirty pages of a file, or for null of any file. Neighbours share a request.
 static int64_t flush(struct file *file, int64_t now, int most) {
-    static uint64_t pages[DIRTY_MAX];
+    uint64_t *pages = disk->flushed;
     int count = 0, kept = 0;
     for (int i = 0; i < disk->dirty_count; i++) {
         uint64_t page = disk->dirty[i];
