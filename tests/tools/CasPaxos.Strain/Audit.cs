@@ -43,16 +43,17 @@ internal sealed class Audit(Cluster cluster, Load load)
         for (var rungAt = load.Now; silent.Count > 0 && load.Now - rungAt < EventPatience; await Task.Delay(500))
         {
             var before = silent.Count;
-            foreach (var silo in cluster.Silos.Where(static silo => silo.IsReady))
-            {
-                silent.ExceptWith(await AskAsync(silo, "rung", numbers: null) ?? []);
-            }
-
+            silent.ExceptWith(await TakeRungAlarmsAsync());
             rungAt = silent.Count < before ? load.Now : rungAt;
         }
 
         return silent.Count;
     }
+
+    /// <summary>Returns the alarms that have rung since the last call.</summary>
+    public async Task<IEnumerable<int>> TakeRungAlarmsAsync() =>
+        (await Task.WhenAll(cluster.Silos.Select(static silo => AskAsync(silo, "rung", numbers: null))))
+            .SelectMany(static alarms => alarms ?? []);
 
     private static async Task<int[]?> AskAsync(Silo silo, string path, int[]? numbers)
     {

@@ -143,22 +143,33 @@ internal sealed class Events(Cluster cluster, Load load, Audit audit, Random ran
         }
     }
 
-    /// <summary>The first registrations show how long all will take, and so when they can be due.</summary>
+    /// <summary>All get the same phase, so they are due at once however long the registration takes.</summary>
     private async Task SetAlarmsAsync()
     {
-        const int Alarms = 100_000;
-        const int Trial = 3000;
-        await load.SpreadAsync(Kind.Calibration, Trial, callers: 192, DateTimeOffset.UtcNow.AddDays(1));
-        var began = load.Now;
-        await load.SpreadAsync(Kind.Calibration, Trial, callers: 192, DateTimeOffset.UtcNow.AddDays(1));
-        var due = DateTimeOffset.UtcNow + ((load.Now - began) * Alarms / Trial);
-        await load.SpreadAsync(Kind.Alarm, Alarms, callers: 192, due);
-        var spare = (due - DateTimeOffset.UtcNow).TotalSeconds;
-        Console.WriteLine($"  The reminders are registered, and due in {spare:F0} s.");
-        await WaitAsync(Math.Max(0, spare));
+        const int Step = 2500;
+        var (began, due) = (load.Now, DateTimeOffset.UtcNow.AddSeconds(20));
+        for (var registered = 0; registered < 100_000; registered += Step)
+        {
+            // Orleans skips a tick whose time passes during the registration.
+            while (due < DateTimeOffset.UtcNow.AddSeconds(30))
+            {
+                due += Answer.ReminderPeriod;
+            }
+
+            await load.SpreadAsync(Kind.Alarm, Step, callers: 192, due);
+        }
+
+        Console.WriteLine($"  The reminders are registered after {(load.Now - began).TotalSeconds:F0} s.");
+        await WaitAsync(Math.Max(0, (due - DateTimeOffset.UtcNow).TotalSeconds - 2));
+        await audit.TakeRungAlarmsAsync(); // Those of earlier periods.
         Backlog = AllRingAsync();
 
-        async Task<bool> AllRingAsync() => await audit.CountSilentAlarmsAsync() == 0;
+        async Task<bool> AllRingAsync()
+        {
+            var silent = await audit.CountSilentAlarmsAsync();
+            Console.WriteLine($"  {silent} reminders have not ticked.");
+            return silent == 0;
+        }
     }
 
     private async Task PileUpAsync()

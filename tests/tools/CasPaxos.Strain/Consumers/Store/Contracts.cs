@@ -39,9 +39,6 @@ internal enum Kind
     /// <summary>Registers one of the ten reminders of a grain for a given time.</summary>
     Alarm,
 
-    /// <summary>The same on other grains. It only measures how fast reminders are registered.</summary>
-    Calibration,
-
     /// <summary>Publishes an event of 100 kB.</summary>
     Parcel,
 }
@@ -53,4 +50,6 @@ internal sealed record Answer(int[] Silos, string? Failure)
 {
     /// <summary>The number of grains that <see cref="Kind.Document"/> uses.</summary>
     public const int Documents = 4000;
+
+    public static readonly TimeSpan ReminderPeriod = TimeSpan.FromMinutes(3);
 }

@@ -186,7 +186,7 @@ public sealed class AccountGrain([TransactionalState("account")] ITransactionalS
 /// <summary>A reminder is not lost while it is registered: Orleans may skip a tick when its silos change.</summary>
 public abstract class Reminded : Keeper, IRemindedGrain, IRemindable
 {
-    private static readonly TimeSpan Period = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Period = Answer.ReminderPeriod;
 
     public Task SetAsync(int number, DateTimeOffset due) => this.RegisterOrUpdateReminder(
         $"{number}", TimeSpan.FromSeconds(Math.Max(2, (due - DateTimeOffset.UtcNow).TotalSeconds)), Period);

@@ -60,7 +60,6 @@ internal sealed class Requests(IClusterClient cluster, Site site)
         Kind.Shipment or Kind.Job => $"{kind}-{number % 16}",
         Kind.Parcel => $"{kind}-{number % 32}",
         Kind.Alarm => $"{kind}-{number % 10_000}",
-        Kind.Calibration => $"{kind}-{number % 600}",
         Kind.Document => $"{kind}-{number * 7919L % Answer.Documents}", // Far from the order of the keys.
         _ => $"{kind}-{number}",
     };
@@ -106,7 +105,7 @@ internal sealed class Requests(IClusterClient cluster, Site site)
         {
             Kind.Draft or Kind.Picture or Kind.Poller => [Find<IDraftGrain>($"{kind}", key)],
             Kind.Reminder => [Find<IRemindedGrain>("reminder", key)],
-            Kind.Alarm or Kind.Calibration => [Find<IRemindedGrain>("alarm", key)],
+            Kind.Alarm => [Find<IRemindedGrain>("alarm", key)],
             Kind.Shipment or Kind.Parcel => [Find<IShipmentGrain>("shipment", key)],
             Kind.Job => [Find<IJobGrain>("job", key)],
             Kind.Transfer =>
