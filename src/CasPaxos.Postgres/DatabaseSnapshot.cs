@@ -53,7 +53,8 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
         (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
 
         // A writer may wait while the guard is requested, and while it is held. Its lock timeout must cover both.
-        _limitMax = options.StatementTimeout * 0.3;
+        // The command has a longer timeout than the silos, so their default of 750 ms limits the hold too.
+        _limitMax = TimeSpan.FromMilliseconds(Math.Min(options.StatementTimeout.TotalMilliseconds * 0.3, 600));
     }
 
     /// <summary>Makes the set for the snapshots that this process takes of a database.</summary>

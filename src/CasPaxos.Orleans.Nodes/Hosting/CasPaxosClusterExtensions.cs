@@ -152,7 +152,8 @@ public static class CasPaxosClusterExtensions
         services.AddOptions<CasPaxosClusteringOptions>().PostConfigure<IOptions<CasPaxosClusterOptions>>(
             static (clustering, cluster) =>
             {
-                clustering.Zone = cluster.Value.Zone ?? clustering.Zone;
+                var zone = cluster.Value.Zone; // Empty if Kubernetes has found no label.
+                clustering.Zone = string.IsNullOrWhiteSpace(zone) ? clustering.Zone : zone;
                 clustering.PlaceGrainsInCallerZone |= cluster.Value.PlaceGrainsInCallerZone;
             });
         DefaultDirectory.AddTo(services);

@@ -9,6 +9,9 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
     /// <summary>Attempts that may fail because too few stores answer, or because the epoch has changed.</summary>
     private const int OutagesMax = 3;
 
+    /// <summary>No store needs more round trips for a hold and its release.</summary>
+    private const int TripsMax = 12;
+
     /// <summary>
     /// The limits of the holds beyond the distance, by attempt, in milliseconds. Writes pause for long only where short
     /// holds fail.
@@ -20,8 +23,20 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
     /// <summary>The pause between attempts, and the wait for further stores while nothing stands still.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>What the messages of a hold and its release take. A store stands still at least for so long.</summary>
-    private TimeSpan _distance;
+    /// <summary>The longest round trip to a quorum of nodes.</summary>
+    private TimeSpan _trip;
+
+    /// <summary>The fastest opening of a quorum's snapshots. It takes a round trip, but no lock.</summary>
+    private TimeSpan _opening = TimeSpan.MaxValue;
+
+    /// <summary>Twice what the slowest holds took to begin. A database needs several round trips.</summary>
+    private TimeSpan _holding;
+
+    /// <summary>
+    /// What the messages of a hold and its release take. A store stands still at least for so long. A hold is also slow
+    /// if it waits for a lock, and that must not make the pauses of a nearby cluster longer.
+    /// </summary>
+    private TimeSpan Distance => Max(_trip, Min(_holding, _opening * TripsMax));
 
     /// <exception cref="CutException">No cut is possible now.</exception>
     public async Task<Cut> TakeAsync()
@@ -79,15 +94,14 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             slots.Add(new CutSlot(registers, configuration, number));
         }
 
-        var (ready, counted) = (new List<CutSlot>(), new List<CutSlot>());
+        var (ready, counted, began) = (new List<CutSlot>(), new List<CutSlot>(), registers.Time.GetTimestamp());
         var openings = slots.ToDictionary(static slot => slot, slot => slot.TryAsync(
             async (store, token) => slot.Snapshot = await store.OpenAsync(configuration.Epoch, token),
             Patience,
             CancellationToken.None));
         try
         {
-            bool IsReady() => CutAttempt.AreEnough(configuration, CutSlot.SetOf(ready));
-            await GatherAsync(slots, slot => openings[slot], ready.Add, IsReady, Pause);
+            await GatherAsync(slots, slot => openings[slot], OnOpened, IsReady, Pause);
             if (!IsReady())
             {
                 throw Refuse(configuration, slots);
@@ -102,6 +116,17 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             foreach (var unused in slots.Except(counted))
             {
                 _ = Detached.Start(() => DropAsync(unused, openings[unused]));
+            }
+        }
+
+        bool IsReady() => CutAttempt.AreEnough(configuration, CutSlot.SetOf(ready));
+
+        void OnOpened(CutSlot slot)
+        {
+            ready.Add(slot);
+            if (IsReady())
+            {
+                _opening = Min(_opening, registers.Time.GetElapsedTime(began));
             }
         }
 
@@ -124,10 +149,12 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             answered.Add,
             () => CutAttempt.AreEnough(configuration, CutSlot.SetOf(answered)),
             grace: TimeSpan.Zero);
-        RaiseDistance(registers.Time.GetElapsedTime(began));
+        _trip = Max(_trip, registers.Time.GetElapsedTime(began));
     }
 
-    private void RaiseDistance(TimeSpan seen) => _distance = seen > _distance ? seen : _distance;
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     /// <summary>Makes the stores stand still together, and adds those that did to the counted ones.</summary>
     /// <returns>The moment.</returns>
@@ -135,7 +162,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         Configuration configuration, List<CutSlot> ready, TimeSpan margin, List<CutSlot> counted)
     {
         var attempt = new CutAttempt(configuration);
-        var (limit, began) = (_distance + margin, registers.Time.GetTimestamp());
+        var (limit, began) = (Distance + margin, registers.Time.GetTimestamp());
 
         // A store beyond the quorum is worth a short wait: it stands in if another one fails during the backup.
         await GatherAsync(
@@ -155,8 +182,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             Pause);
         if (!attempt.IsComplete)
         {
-            // A database takes several round trips for a hold, and as many for the release. Only an attempt shows that.
-            RaiseDistance(2 * took);
+            _holding = Max(_holding, 2 * took);
             throw new CutException(
                 CutProblem.TooSlow,
                 (configuration.Teams.Length > 1
