@@ -16,6 +16,9 @@ namespace CasPaxos.Postgres;
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
 internal sealed class DatabaseSnapshot : IStoreSnapshot
 {
+    /// <summary>How long a silo with default settings waits for a lock.</summary>
+    private static readonly TimeSpan WriterPatience = TimeSpan.FromMilliseconds(750);
+
     private const string Columns = "key, accepted_counter, accepted_proposer, value";
 
     private const string Rights = $"""
@@ -53,7 +56,7 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
         (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
 
         // A writer may wait while the guard is requested, and while it is held. Its lock timeout must cover both.
-        // The command has a longer timeout than the silos, so their default of 750 ms limits the hold too.
+        // The command has a longer timeout than the silos, so their patience limits the hold too.
         _limitMax = TimeSpan.FromMilliseconds(Math.Min(options.StatementTimeout.TotalMilliseconds * 0.3, 600));
     }
 
@@ -94,11 +97,12 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
             throw Refuse("it has had this hold before.");
         }
 
-        var most = Milliseconds(limit < _limitMax ? limit : _limitMax);
+        var most = limit < _limitMax ? limit : _limitMax;
+        var wait = most < WriterPatience / 2 ? most : WriterPatience - most;
         _holding = await _guard.BeginTransactionAsync(IsolationLevel.ReadCommitted);
         await ExecuteAsync(_guard, string.Create(CultureInfo.InvariantCulture, $$"""
-            SET LOCAL lock_timeout = {{most}};
-            SET LOCAL idle_in_transaction_session_timeout = {{most}};
+            SET LOCAL lock_timeout = {{Milliseconds(wait)}};
+            SET LOCAL idle_in_transaction_session_timeout = {{Milliseconds(most)}};
             SELECT FROM caspaxos.erase('{{_incarnation}}', {{_epoch}}, '{}', '{}', '{}', '{}')
             """));
 

@@ -74,7 +74,7 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
 
         var begun = $"An unfinished run has begun at {first.Event.At:u} with the restore point " +
             BackupCatalog.Format(moment);
-        if (!isRestore && IsAbandoned(first))
+        if (!isRestore && (IsAbandoned(first) || IsReplaced(first)))
         {
             note($"{begun}. This one is a new run. To finish that one instead, name its restore point with --at.");
             return (files, at);
@@ -103,7 +103,7 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     {
         var runs = RestoreState.ListUnfinished(
             record, one => isRestore ? one.IsRestore : one.Request?.Scope == request.Scope);
-        return runs.Find(one => one.Request == request && !IsReplaced(one))
+        return runs.Find(one => one.Request == request)
             ?? (isRestore && runs is [{ Request: null } unknown, ..] ? unknown : null);
     }
 
@@ -112,7 +112,9 @@ internal sealed class Repetition(ConfigurationRecord record, MomentRequest reque
     /// then mean a new mistake, and the former moment would overwrite all that was written since.
     /// </summary>
     private bool IsReplaced(ImportEvent run) => run.Subject is { } subject
-        && RestoreState.ListImports(record).Last(one => one.Subject == subject).Name != run.Name;
+        && RestoreState.ListImports(record)
+            .Last(one => !one.IsFinished && one.Subject == subject && (one.Request ?? request).Scope == request.Scope)
+            .Name != run.Name;
 
     /// <summary>The age of an undo counts from its last attempt, so one that is repeated keeps its moment.</summary>
     private bool IsAbandoned(ImportEvent first) => first.Purpose is null

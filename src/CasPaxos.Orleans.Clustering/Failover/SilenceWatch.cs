@@ -22,7 +22,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
     private readonly Dictionary<SiloAddress, (Task Answer, TimeSpan At)> _calls = [];
     private TimeSpan? _sweptAt;
     private bool _isRollSlow;
-    private ETag? _lastRoll;
+    private Roll? _lastRoll;
 
     private SuspectWatch Suspects => field ??= services.GetRequiredService<SuspectWatch>();
 
@@ -54,9 +54,10 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private async Task RunRoundAsync(CancellationToken stop)
     {
+        (var earlier, _lastRoll) = (_lastRoll, null); // It counts only in the round that follows it.
         if (ChooseSuspects() is not [_, ..] all)
         {
-            (_isRollSlow, _lastRoll) = (false, null);
+            _isRollSlow = false;
             return;
         }
 
@@ -69,10 +70,11 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
             Sweep(silent.Length);
             try
             {
-                survey = await LookAsync(silent, stop);
+                survey = await LookAsync(silent, earlier, stop);
             }
             catch (Exception)
             {
+                _lastRoll = null;
                 Array.ForEach(all, silo => Suspects.Update(silo, static one => one.AfterFailure()));
                 throw;
             }
@@ -153,7 +155,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private void OnAnswer(SiloAddress silo) => Suspects.Update(silo, static one => one.AfterAnswer());
 
-    private async Task<SlotSurvey> LookAsync(SiloAddress[] silent, CancellationToken stop)
+    private async Task<SlotSurvey> LookAsync(SiloAddress[] silent, Roll? earlier, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(WatchTime.GapMax);
@@ -162,7 +164,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         asking.Ignore();
         if (Array.Exists(silent, silo => Suspects.Of(silo).NeedsRollCall || Lifelines.HasClosed(silo)))
         {
-            await CallRollAsync(limit.Token);
+            await CallRollAsync(silent, earlier, limit.Token);
         }
 
         var rows = await Task.WhenAll(silent.Select(silo => Table.ReadRowAsync(silo, limit.Token)));
@@ -187,12 +189,15 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     /// <summary>
     /// All observers write one register for this. Between regions, their conflicts can take so long that silence counts
-    /// anew. So after a slow call, that of another observer since the last look is enough.
+    /// anew. So after a slow call, that of another observer since the last look is enough. The first call for a silent
+    /// silo is always this observer's own, because an earlier one may have been answered already.
     /// </summary>
-    private async Task CallRollAsync(CancellationToken stop)
+    private async Task CallRollAsync(SiloAddress[] silent, Roll? earlier, CancellationToken stop)
     {
-        if (_lastRoll is { } last && (_lastRoll = await Table.ReadRollCallAsync(stop)) != last)
+        if (earlier is not null && !silent.Except(earlier.Silent).Any()
+            && await Table.ReadRollCallAsync(stop) is var found && found != earlier.Call)
         {
+            _lastRoll = new(found, silent);
             return;
         }
 
@@ -206,7 +211,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
             _isRollSlow |= Witnesses.Now - began > AnswerWait;
         }
 
-        _lastRoll = _isRollSlow ? await Table.ReadRollCallAsync(stop) : null;
+        _lastRoll = _isRollSlow ? new(await Table.ReadRollCallAsync(stop), silent) : null;
     }
 
     private async Task EvictAsync(SiloAddress[] all, SlotSurvey? survey, CancellationToken stop)
@@ -239,4 +244,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     [LoggerMessage(3065, LogLevel.Debug, "The silent silos could not be looked at, so their silence counts anew.")]
     private partial void LogFailed(Exception failure);
+
+    /// <summary>The roll call that a look has found, and the silos that were silent then.</summary>
+    private sealed record Roll(ETag Call, SiloAddress[] Silent);
 }
