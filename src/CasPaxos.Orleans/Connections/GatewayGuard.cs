@@ -68,13 +68,8 @@ internal sealed partial class GatewayGuard(
         IDisposable known;
         try
         {
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
-            patience.CancelAfter(options.Value.Patience);
-            if (await IsProbeAsync(connection.Transport.Input, patience.Token))
-            {
-                return;
-            }
-
+            // A closed connection ends the read by itself, and only the read shows whether it has sent anything.
+            using var patience = RunningTime.Limit(options.Value.Patience);
             var (client, preambleBytes) = await IdentifyAsync(connection.Transport.Input, patience.Token);
             known = clients.Add(
                 client,
@@ -146,15 +141,6 @@ internal sealed partial class GatewayGuard(
             && (address.Endpoint.Address.Equals(gateway.Address)
                 || (IPAddress.IsLoopback(address.Endpoint.Address)
                     && address.Generation == silo.GatewayAddress.Generation)));
-
-    /// <summary>True if the other end closes without a byte, as load balancers and our command line do.</summary>
-    private static async Task<bool> IsProbeAsync(PipeReader input, CancellationToken cancellationToken)
-    {
-        var read = await input.ReadAsync(cancellationToken);
-        var isProbe = read.IsCompleted && read.Buffer.IsEmpty;
-        input.AdvanceTo(read.Buffer.Start);
-        return isProbe;
-    }
 
     /// <summary>Reads the preamble of a connection without consuming it.</summary>
     /// <returns>The client's id, and the number of bytes before the first message.</returns>

@@ -55,14 +55,17 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     [SkippableFact]
-    public async Task A_probe_of_the_port_causes_no_warning_but_half_a_greeting_does()
+    public async Task A_probe_of_the_port_causes_no_warning_but_a_wrong_greeting_does()
     {
         SiloFixture.Need();
-        var (probe, half) = (await SendAsync([]), await SendAsync([1]));
+        var before = silo.Silos.Silos[0].ReadLog().Length;
+        var probes = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => SendAsync([])));
+        var wrong = await SendAsync([4, 0, 0, 0, 1, 2, 3, 4]);
 
-        await Eventually.HoldsAsync(() => Task.FromResult(silo.Silos.Silos[0].ReadLog().Contains(half)));
+        await Eventually.HoldsAsync(() => Task.FromResult(silo.Silos.Silos[0].ReadLog().Contains(wrong)));
 
-        Assert.DoesNotContain(probe, silo.Silos.Silos[0].ReadLog());
+        var log = silo.Silos.Silos[0].ReadLog()[before..];
+        Assert.All(probes, probe => Assert.DoesNotContain(probe, log));
 
         async Task<string> SendAsync(byte[] bytes)
         {
