@@ -29,11 +29,10 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     private static readonly TimeSpan ReadsMax = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
     private readonly ReaderWriterLockSlim _reading = new();
-    private StoreReaders? _forUsers;
-    private StoreReaders? _forScans;
-    private StoreReaders? _forWriter;
+    private readonly Pool _forUsers = new(open, UserThreads);
+    private readonly Pool _forScans = new(open, ScanThreads);
+    private readonly Pool _forWriter = new(open, WriterThreads);
     private volatile bool _isClosed;
     private long _fetchedAt;
 
@@ -53,7 +52,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     /// <summary>Does the same for bulk work.</summary>
     public void FetchForBulk(IReadOnlyList<RegisterKey> keys, Action fetched) =>
-        Begin(ref _forScans, ScanThreads, RowsOf(keys, patience, _ => fetched()));
+        _forScans.Begin(RowsOf(keys, patience, _ => fetched()));
 
     /// <summary>Fetches rows that a user reads. It does not wait long behind the writer's lookups.</summary>
     public async Task FetchAsync(IReadOnlyList<RegisterKey> keys)
@@ -68,7 +67,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     public async Task<int> FetchForScanAsync(IReadOnlyList<RegisterKey> keys, TimeSpan limit)
     {
         var began = Stopwatch.GetTimestamp();
-        var fetch = RunAsync(ref _forScans, ScanThreads, ended => RowsOf(keys, limit, ended));
+        var fetch = _forScans.RunAsync(ended => RowsOf(keys, limit, ended));
 
         // Other bulk work shares these threads, and can keep them for longer than a page may take.
         await ((Task)fetch).WaitAsync(limit + patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -78,8 +77,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
     }
 
     /// <summary>Runs a number of short reads on the same threads.</summary>
-    public Task ReadAllAsync(int count, Action<StoreSession, int> read) =>
-        ReadAllAsync(ref _forScans, ScanThreads, count, read);
+    public Task ReadAllAsync(int count, Action<StoreSession, int> read) => ReadAllAsync(_forScans, count, read);
 
     /// <summary>
     /// Repeats such reads for the writer, until one round finds nearly all of their pages in the cache. On an
@@ -90,7 +88,7 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         for (var (round, cached) = (0, 0); round < RoundsMax && cached < CachedShare * count; round++)
         {
             cached = 0;
-            await ReadAllAsync(ref _forWriter, WriterThreads, count, (session, index) =>
+            await ReadAllAsync(_forWriter, count, (session, index) =>
             {
                 var waited = ReadLatency.WaitOfThread;
                 read(session, index);
@@ -117,21 +115,17 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
 
     public void Dispose()
     {
-        lock (_gate)
-        {
-            _isClosed = true;
-        }
-
-        _forUsers?.Dispose();
-        _forScans?.Dispose();
-        _forWriter?.Dispose();
+        _isClosed = true;
+        _forUsers.Dispose();
+        _forScans.Dispose();
+        _forWriter.Dispose();
         _reading.Dispose();
     }
 
     private void FetchForUser(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action fetched)
     {
         var began = Stopwatch.GetTimestamp();
-        Begin(ref _forUsers, UserThreads, RowsOf(keys, limit, misses =>
+        _forUsers.Begin(RowsOf(keys, limit, misses =>
         {
             if (Stopwatch.GetElapsedTime(began) is var waited && (misses > 0 || waited >= limit))
             {
@@ -142,43 +136,15 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         }));
     }
 
-    /// <summary>A store whose data fits into memory never starts these threads.</summary>
-    private void Begin(ref StoreReaders? readers, int threads, Batch batch)
+    private Task<int> ReadAllAsync(Pool pool, int count, Action<StoreSession, int> read)
     {
-        try
-        {
-            lock (_gate)
-            {
-                readers ??= _isClosed || batch.Count == 0 ? null : new StoreReaders(open, threads, WaitingMax);
-            }
-        }
-        catch (StoreException)
-        {
-            // Without threads, the caller reads its rows one by one.
-        }
-
-        if (batch.Count == 0 || readers?.TryAdd(batch, times: batch.Count) != true)
-        {
-            batch.Skip();
-        }
-    }
-
-    private Task<int> ReadAllAsync(ref StoreReaders? readers, int threads, int count, Action<StoreSession, int> read)
-    {
-        return RunAsync(ref readers, threads, ended => new Batch(this, count, ReadOne, ReadsMax, ended));
+        return pool.RunAsync(ended => new Batch(this, count, ReadOne, ReadsMax, ended));
 
         int ReadOne(StoreSession session, int index)
         {
             read(session, index);
             return 0;
         }
-    }
-
-    private Task<int> RunAsync(ref StoreReaders? readers, int threads, Func<Action<int>, Batch> make)
-    {
-        var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Begin(ref readers, threads, make(end.SetResult));
-        return end.Task;
     }
 
     private Batch RowsOf(IReadOnlyList<RegisterKey> keys, TimeSpan limit, Action<int> ended) =>
@@ -198,6 +164,54 @@ internal sealed class Prefetcher(Func<StoreSession> open, Func<bool> isNeeded, T
         finally
         {
             _reading.ExitReadLock();
+        }
+    }
+
+    /// <summary>Threads that start with their first batch. A store that fits into memory never starts them.</summary>
+    private sealed class Pool(Func<StoreSession> open, int threads) : IDisposable
+    {
+        private readonly Lock _gate = new();
+        private StoreReaders? _readers;
+        private bool _isClosed;
+
+        public void Begin(Batch batch)
+        {
+            if (batch.Count == 0 || TryStart()?.TryAdd(batch, times: batch.Count) != true)
+            {
+                batch.Skip();
+            }
+        }
+
+        public Task<int> RunAsync(Func<Action<int>, Batch> make)
+        {
+            var end = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+            Begin(make(end.SetResult));
+            return end.Task;
+        }
+
+        public void Dispose()
+        {
+            lock (_gate)
+            {
+                _isClosed = true;
+            }
+
+            _readers?.Dispose();
+        }
+
+        private StoreReaders? TryStart()
+        {
+            try
+            {
+                lock (_gate)
+                {
+                    return _readers ??= _isClosed ? null : new StoreReaders(open, threads, WaitingMax);
+                }
+            }
+            catch (StoreException)
+            {
+                return null; // Without threads, the caller reads its rows one by one.
+            }
         }
     }
 
