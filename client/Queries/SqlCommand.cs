@@ -147,11 +147,11 @@ internal static class SqlCommand
         try
         {
             connection.Copy(partial);
-            BusyFiles.Retry(() => File.Move(partial, path));
+            BusyFiles.Move(partial, path);
         }
         finally
         {
-            BusyFiles.Retry(() => File.Delete(partial));
+            BusyFiles.Delete(partial);
         }
     }
 }

@@ -121,7 +121,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         _place?.Dispose();
         if (!_isKept && Directory.Exists(_folder))
         {
-            BusyFiles.Retry(() => Directory.Delete(_folder, recursive: true));
+            BusyFiles.DeleteFolder(_folder);
         }
     }
 

@@ -75,7 +75,7 @@ public sealed class CasPaxosTestNodes : IAsyncDisposable
                 _isDisposed = true;
                 TestNodesConfigurator.Remove(this);
                 await StopAllAsync();
-                BusyFiles.Retry(() => _folder.Delete(recursive: true));
+                BusyFiles.DeleteFolder(_folder.FullName);
             }
         }
         finally

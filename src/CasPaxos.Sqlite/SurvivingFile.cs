@@ -75,7 +75,7 @@ internal sealed class SurvivingFile : ISurvivingStore
     public ValueTask DisposeAsync()
     {
         _connection?.Dispose();
-        BusyFiles.Retry(() => _folder.Delete(recursive: true));
+        BusyFiles.DeleteFolder(_folder.FullName);
         return ValueTask.CompletedTask;
     }
 

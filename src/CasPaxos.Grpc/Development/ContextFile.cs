@@ -82,7 +82,7 @@ internal static class ContextFile
                 JsonSerializer.Serialize(file, context, Format);
             }
 
-            BusyFiles.Retry(() => File.Move(unfinished, path, overwrite: true));
+            BusyFiles.Move(unfinished, path, overwrite: true);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -78,7 +78,7 @@ internal sealed class ExportFile : IDisposable
 
         DiskSync.Publish(packed, _path);
         await _partial.DisposeAsync();
-        BusyFiles.Retry(() => File.Delete(_partial.Name));
+        BusyFiles.Delete(_partial.Name);
     }
 
     public void Dispose()
@@ -90,7 +90,7 @@ internal sealed class ExportFile : IDisposable
         _partial.Dispose();
         if (isEmpty)
         {
-            BusyFiles.Retry(() => File.Delete(_partial.Name));
+            BusyFiles.Delete(_partial.Name);
         }
     }
 

@@ -10,6 +10,13 @@ internal static class BusyFiles
     private const int NotEmpty = unchecked((int)0x8007_0091); // A deleted file keeps its name until it is closed.
     private const int PatienceMilliseconds = 10_000;
 
+    public static void Delete(string path) => Retry(() => File.Delete(path));
+
+    public static void DeleteFolder(string path) => Retry(() => Directory.Delete(path, recursive: true));
+
+    public static void Move(string from, string to, bool overwrite = false) =>
+        Retry(() => File.Move(from, to, overwrite));
+
     /// <summary>Changes files, and tries again for a while if they are in use.</summary>
     public static void Retry(Action change)
     {

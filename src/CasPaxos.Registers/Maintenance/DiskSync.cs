@@ -71,7 +71,7 @@ internal static class DiskSync
                 }
             },
             () => File.Delete(file.Name));
-        BusyFiles.Retry(() => File.Move(file.Name, path));
+        BusyFiles.Move(file.Name, path);
         SyncOrRemove(
             () =>
             {

@@ -43,12 +43,12 @@ internal sealed class SetAsideStores(string path)
                 foreach (var file in Directory.GetFiles(_folder, $"{Path.GetFileName(path)}*")
                     .Where(file => file != lockFile))
                 {
-                    BusyFiles.Retry(() => File.Move(file, Path.Combine(moving, Path.GetFileName(file))));
+                    BusyFiles.Move(file, Path.Combine(moving, Path.GetFileName(file)));
                 }
             }
 
             var movedLock = Path.Combine(moving, Path.GetFileName(lockFile));
-            BusyFiles.Retry(() => File.Move(lockFile, movedLock, overwrite: true));
+            BusyFiles.Move(lockFile, movedLock, overwrite: true);
             DiskSync.SyncFolder(moving);
             DiskSync.SyncFolder(_folder);
 

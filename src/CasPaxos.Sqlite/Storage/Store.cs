@@ -226,8 +226,8 @@ internal sealed class Store : IDisposable
             session.Connection.Checkpoint(Checkpoint.Truncate);
         }
 
-        BusyFiles.Retry(() => File.Delete($"{made}-wal"));
-        BusyFiles.Retry(() => File.Delete($"{made}-shm"));
+        BusyFiles.Delete($"{made}-wal");
+        BusyFiles.Delete($"{made}-shm");
         DiskSync.Publish(new FileStream(made, FileMode.Open, FileAccess.Write, FileShare.ReadWrite), path);
     }
 
