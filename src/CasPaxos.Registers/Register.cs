@@ -114,12 +114,12 @@ public sealed class Register<T>
             {
                 RequireReadable(payload);
             }
-            catch (Exception) when (ExpectedBy(change) is { } expected)
+            catch (Exception) when (change is not Change.Put)
             {
                 // A write whose condition fails stores nothing, so a program may rely on its refusal.
                 var read = new Change.Read();
                 var seen = await ExecuteAsync(read, cancellationToken);
-                if (seen is Outcome.Applied applied && applied.Current.ETag == expected)
+                if (seen is Outcome.Applied applied && ChangeCatalog.CheckWrite(change, applied.Current) is null)
                 {
                     throw;
                 }
@@ -176,14 +176,6 @@ public sealed class Register<T>
         Change.Create create => create.Payload,
         Change.CompareAndSwap swap => swap.Payload,
         _ => default(ReadOnlyMemory<byte>?), // A plain null would become empty bytes.
-    };
-
-    /// <summary>Returns the ETag that a write requires; null if it has no condition.</summary>
-    private static ETag? ExpectedBy(Change change) => change switch
-    {
-        Change.Create => ETag.Absent,
-        Change.CompareAndSwap swap => swap.Expected,
-        _ => null,
     };
 
     private RegisterState<T> Held(Snapshot snapshot) =>

@@ -67,12 +67,9 @@ public sealed class ChangeCatalog
         {
             Change.Read or Change.SealedRead => Keep,
             Change.Put put => new ChangeResult.Write(put.Payload),
-            Change.Create create => current.Exists
-                ? Refuse(RefusalReason.Exists)
-                : new ChangeResult.Write(create.Payload),
-            Change.CompareAndSwap swap => swap.Expected == current.ETag
-                ? new ChangeResult.Write(swap.Payload)
-                : Refuse(RefusalReason.ETagMismatch),
+            Change.Create or Change.CompareAndSwap when CheckWrite(change, current) is { } reason => Refuse(reason),
+            Change.Create create => new ChangeResult.Write(create.Payload),
+            Change.CompareAndSwap swap => new ChangeResult.Write(swap.Payload),
             Change.Delete delete => Delete(delete, current),
             Change.Increment increment => Increment(increment, current),
             Change.Append append => new ChangeResult.Write(Concatenate(current.Payload.Span, append.Bytes.Span)),
@@ -89,6 +86,14 @@ public sealed class ChangeCatalog
             ? Refuse(RefusalReason.TooLarge)
             : result;
     }
+
+    /// <summary>Returns why the condition of a write fails; null if it holds, or if the write has none.</summary>
+    internal static RefusalReason? CheckWrite(Change write, Snapshot current) => write switch
+    {
+        Change.Create when current.Exists => RefusalReason.Exists,
+        Change.CompareAndSwap swap when swap.Expected != current.ETag => RefusalReason.ETagMismatch,
+        _ => null,
+    };
 
     /// <summary>
     /// Copies the payload of a custom change. Its function may reuse the buffer, but answers still refer to the payload
