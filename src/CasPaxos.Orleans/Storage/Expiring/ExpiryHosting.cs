@@ -39,14 +39,14 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
     public static UpdateExpiry Connect(IRegisterClient registers) => async (change, cancellationToken) =>
     {
         // A host that opens at its first use has no client before. An ordinary read opens it.
-        var hosted = registers.Find<HostedRegisters>();
-        if (hosted is { IsOpen: false } && new RegisterKey(ReservedKeys.Grains) is var any
+        var any = new RegisterKey(ReservedKeys.Grains);
+        if (registers.Find<HostedRegisters>() is { IsOpen: false } hosted
             && await hosted.GetAsync(any, cancellationToken) is Outcome.Unavailable closed)
         {
             throw hosted.ToException(any, closed);
         }
 
-        var client = hosted?.Client ?? registers.Find<RegisterClient>() ?? throw new NotSupportedException(
+        var client = HostedRegisters.ClientOf(registers) ?? throw new NotSupportedException(
             $"Expiry needs a client of this library. Derive a decorator from {nameof(DelegatingRegisterClient)}.");
         await ExpiryRecords.In(client).UpdateAsync(change, cancellationToken);
     };
