@@ -1,6 +1,5 @@
 using CasPaxos.Grpc.Development;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -12,12 +11,12 @@ internal sealed partial class LocalhostAnnouncement(
     IOptions<ClusterOptions> ids,
     IOptions<EndpointOptions> endpoints,
     IConfiguration settings,
-    ILogger<LocalhostAnnouncement> logger) : IHostedLifecycleService, IDisposable
+    ILogger<LocalhostAnnouncement> logger) : HostBracket
 {
     private (string Path, LocalContext Cluster)? _written;
 
     /// <summary>This is before the application answers anything, so whoever sees it run finds the file.</summary>
-    public Task StartingAsync(CancellationToken cancellationToken)
+    public override Task StartingAsync(CancellationToken cancellationToken)
     {
         var port = endpoints.Value.GatewayPort;
         var gateway = FormattableString.Invariant($"127.0.0.1:{port}");
@@ -39,21 +38,7 @@ internal sealed partial class LocalhostAnnouncement(
         return Task.CompletedTask;
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppedAsync(CancellationToken cancellationToken)
-    {
-        Dispose();
-        return Task.CompletedTask;
-    }
-
-    public void Dispose()
+    public override void Dispose()
     {
         if (_written is var (path, cluster))
         {

@@ -4,7 +4,6 @@ using CasPaxos.Grpc;
 using CasPaxos.Grpc.Development;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Sqlite;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -14,7 +13,7 @@ namespace CasPaxos.Orleans;
 /// <summary>Prepares the folder of a development cluster before its silo starts.</summary>
 internal sealed partial class LocalhostStart(
     IOptions<CasPaxosClusterOptions> cluster, IOptions<EndpointOptions> endpoints, ILogger<LocalhostStart> logger)
-    : IHostedLifecycleService, IDisposable
+    : HostBracket
 {
     public const string Marker = "localhost-cluster.txt";
 
@@ -22,7 +21,7 @@ internal sealed partial class LocalhostStart(
 
     private string Folder => cluster.Value.DataDirectory!;
 
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    public override async Task StartingAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -45,21 +44,7 @@ internal sealed partial class LocalhostStart(
         }
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppedAsync(CancellationToken cancellationToken)
-    {
-        Dispose();
-        return Task.CompletedTask;
-    }
-
-    public void Dispose() => _folder?.Dispose();
+    public override void Dispose() => _folder?.Dispose();
 
     /// <summary>Orleans' own error names neither the port nor its setting.</summary>
     private static void CheckPort(int port, string argument)
