@@ -9,6 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 registers=${REGISTERS:-300000}
 source bench/nodes.sh
+peak=$work/peak
 
 # seconds COMMAND...: prints how long a command takes.
 seconds() {
@@ -17,14 +18,11 @@ seconds() {
     since "$began"
 }
 
-# Runs a command of the client, and notes the most memory that it has used.
-caspaxos() { /usr/bin/time -f %M -o "$work/peak" dotnet client/bin/Release/net10.0/caspaxos-cli.dll "$@"; }
-
 # report WORK OURS [PEER]
 report() {
     local ratio=
     [ -z "${3:-}" ] || ratio=$(awk "BEGIN { printf \", %.1f times PostgreSQL's $3 s\", $2 / $3 }")
-    echo "$1: $2 s$ratio. Node 0 has used up to $(memory 0) MiB, the last command $(($(cat "$work/peak") / 1024)) MiB."
+    echo "$1: $2 s$ratio. Node 0 has used up to $(memory 0) MiB, the last command $(($(cat "$peak") / 1024)) MiB."
 }
 
 fill "$registers"

@@ -6,6 +6,7 @@ work=$(mktemp -d)
 chmod 755 "$work"
 programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -1)
 nodes=()
+peak=
 
 server() {
     local owner=()
@@ -52,7 +53,9 @@ CASPAXOS_SECRET=$(openssl rand -hex 32)
 export CASPAXOS_SECRET CASPAXOS_CONTEXT=$work/context CASPAXOS_ALLOW_SHARED_SERVER=true no_proxy='*'
 export CASPAXOS_DIRECT=http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))
 export PGHOST=127.0.0.1 PGPORT=$((port + 50)) PGUSER=postgres
-caspaxos() { dotnet client/bin/Release/net10.0/caspaxos-cli.dll "$@"; }
+
+# Runs a command of the client. If $peak names a file, GNU time notes there the most memory that the command has used.
+caspaxos() { ${peak:+/usr/bin/time -f %M -o "$peak"} dotnet client/bin/Release/net10.0/caspaxos-cli.dll "$@"; }
 
 # start NODE [NODES]: starts a silo, by default as one of the first three nodes.
 start() {
