@@ -12,21 +12,14 @@ namespace CasPaxos.Orleans.Admin;
 /// </summary>
 internal sealed class SiloWrites : ISiloWrites
 {
-    private static readonly string[] OfStreams =
-    [
-        ReservedKeys.Logs + ProviderName.AllQueues,
-        ReservedKeys.Logs + ProviderName.AllTurns,
-        ReservedKeys.Logs + ProviderName.AllGrowths,
-    ];
-
     public bool IsPlaceholder(RegisterKey key, Snapshot present)
     {
         try
         {
             // The version counts every append, so a queue whose events are delivered and trimmed still counts as used.
-            return IsOfStreams(key.Text)
+            return StoredKinds.Of(key.Text).IsMadeAtStart
                 ? !present.Exists || LogRootFormat.Decode(present.Payload) is { Version: 0, Snapshot: null }
-                : key.Text.StartsWith(MoveSubject.Prefix, StringComparison.Ordinal) && (!present.Exists
+                : StoredKinds.Moves.Has(key.Text) && (!present.Exists
                     || MoveRecord.Decode(key, present.Payload) is { Stage: MoveStage.Prepared, Copies.IsEmpty: true });
         }
         catch (Exception unknown) when (unknown is FormatException or InvalidDataException)
@@ -35,17 +28,13 @@ internal sealed class SiloWrites : ISiloWrites
         }
     }
 
-    public bool StartsWork(string key) => IsOfStreams(key)
-        || (key.StartsWith(ReservedKeys.Logs, StringComparison.Ordinal)
+    public bool StartsWork(string key) => StoredKinds.Of(key).IsMadeAtStart
+        || (StoredKinds.Journals.Has(key)
             && GrainLogNames.TryParseJournal(key[ReservedKeys.Logs.Length..], out var journal)
             && $"{journal.Grain.Type}/" == OrleansInternals.Jobs.JournalPrefix);
 
     public string? FindFamily(string key) =>
-        key.StartsWith(ReservedKeys.Logs + ProviderName.AllQueues, StringComparison.Ordinal)
-        && QueueName.FromLog(key[ReservedKeys.Logs.Length..]) is { } queue
+        StoredKinds.Queues.Has(key) && QueueName.FromLog(key[ReservedKeys.Logs.Length..]) is { } queue
             ? ReservedKeys.Logs + queue.Provider.QueuePrefix
             : null;
-
-    private static bool IsOfStreams(string key) =>
-        Array.Exists(OfStreams, prefix => key.StartsWith(prefix, StringComparison.Ordinal));
 }

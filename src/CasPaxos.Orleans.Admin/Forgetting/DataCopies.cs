@@ -1,6 +1,5 @@
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
@@ -46,38 +45,63 @@ internal sealed record DataCopies(IReadOnlyList<string> Places, BackupRetention?
             places.AddRange(await FindLogsAsync(registers, grain.Service, stop));
         }
 
+        if (await FindUnknownAsync(registers, stop) is { } unknown)
+        {
+            places.Add(
+                $"This release does not know the kind of the register '{unknown}', and keeps all such registers. " +
+                "If a later release has written them, forget the grain again with that one.");
+        }
+
         return new([.. places, .. Unseen], continuous);
+    }
+
+    /// <summary>Returns the first log of a provider that the catalogue lacks. It skips the known kinds.</summary>
+    public static async Task<RegisterKey?> FindUnknownAsync(IRegisterClient registers, CancellationToken stop)
+    {
+        var query = new ListQuery(StoredKinds.Unknown.Prefix) { Limit = 10 };
+        while (true)
+        {
+            var page = await registers.ListAsync(query, stop);
+            foreach (var key in page.Registers.Select(one => one.Key).Concat(page.Unreadable.Select(one => one.Key)))
+            {
+                if (StoredKinds.Of(key.Text) == StoredKinds.Unknown)
+                {
+                    return key;
+                }
+            }
+
+            if (page.Next is not { } next)
+            {
+                return null;
+            }
+
+            var kind = StoredKinds.Of(next.Text);
+            var end = new RegisterKey($"{kind.Prefix}\U0010FFFF");
+            query = query with { After = kind is not ForeignKind && end > next ? end : next };
+        }
     }
 
     /// <summary>Only the application can tell whose data an event or a job has.</summary>
     private static async Task<List<string>> FindLogsAsync(
         RegisterClient registers, string service, CancellationToken stop)
     {
-        var (places, escaped) = (new List<string>(), Uri.EscapeDataString(service));
-        if (await HasLogsAsync($"{ProviderName.AllQueues}{escaped}/"))
+        var places = new List<string>();
+        var stored = await new StoredGrains(registers).ReadServiceAsync(service, [], stop);
+        foreach (var kind in StoredKinds.All.OfType<SharedKind>())
         {
-            places.Add("The queues of streams keep its events for RetentionAge, and its subscriptions stay.");
-        }
-
-        if (await HasLogsAsync($"{ProviderName.AllLetters}{escaped}/"))
-        {
-            places.Add("The dead letters of streams may have its events, until they are deleted.");
-        }
-
-        foreach (var folder in (await new StoredGrains(registers).ReadServiceAsync(service, [], stop)).Journals)
-        {
-            if (await HasLogsAsync(folder[LogKeys.Prefix.Length..] + GrainKeys.JobShards))
+            if (await kind.ListPrefixes(stored).ToAsyncEnumerable().AnyAsync(HasLogsAsync, stop))
             {
-                places.Add("Its durable jobs keep their metadata until their shard has ended, and will still run.");
-                break;
+                places.Add(kind.Notice);
             }
         }
 
         return places;
 
-        ValueTask<bool> HasLogsAsync(string prefix) => registers
-            .ListReadableAsync(new ListQuery(LogKeys.PrefixOf(prefix)) { Limit = 1 }, static _ => { }, stop)
-            .AnyAsync(stop);
+        ValueTask<bool> HasLogsAsync(string prefix, CancellationToken token)
+        {
+            var query = new ListQuery(LogKeys.PrefixOf(prefix[LogKeys.Prefix.Length..])) { Limit = 1 };
+            return registers.ListReadableAsync(query, static _ => { }, token).AnyAsync(token);
+        }
     }
 
     /// <summary>The part of the silos' record of scheduled backups that matters here.</summary>

@@ -44,20 +44,13 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
 
     public async Task<List<ForgetChange>> ListAsync(ForgetRule rule, CancellationToken stop)
     {
-        var found = new SortedSet<RegisterKey> { keys.Events };
-        await AddAllAsync(keys.Reminders);
-        await WalkAsync(keys.Journals, folder =>
+        var found = new SortedSet<RegisterKey>();
+        foreach (var kind in StoredKinds.OfGrains)
         {
-            _ = keys.JournalIn(folder) is { } journal && found.Add(journal);
-            return Task.CompletedTask;
-        });
-        await WalkAsync("", async folder =>
-        {
-            foreach (var prefix in GrainKeys.StorageOf(folder) is { } storage ? keys.PrefixesIn(storage) : [])
-            {
-                await AddAllAsync(prefix);
-            }
-        });
+            await (kind.FolderOfStorages(keys) is { } parent
+                ? WalkAsync(parent, storage => AddPlacesAsync(kind, storage))
+                : AddPlacesAsync(kind, storage: ""));
+        }
 
         var changes = new List<ForgetChange>();
         foreach (var some in found.Chunk(ReadsAtOnce))
@@ -76,11 +69,20 @@ internal sealed class ForgetPlan(IRegisterClient registers, GrainKeys keys)
             return page.Next;
         }
 
-        async Task AddAllAsync(string prefix)
+        async Task AddPlacesAsync(GrainKind kind, string storage)
         {
-            for (var query = new ListQuery(prefix); await AddPageAsync(query) is { } next;)
+            foreach (var place in kind.ListPlaces(keys, storage))
             {
-                query = query with { After = next };
+                if (place.IsKey)
+                {
+                    found.Add(new RegisterKey(place.Text));
+                    continue;
+                }
+
+                for (var query = new ListQuery(place.Text); await AddPageAsync(query) is { } next;)
+                {
+                    query = query with { After = next };
+                }
             }
         }
 

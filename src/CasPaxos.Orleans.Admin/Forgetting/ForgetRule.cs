@@ -73,11 +73,12 @@ internal sealed class ForgetRule(GrainKeys keys, IReadOnlyList<MoveRecord> moves
     public ForgetChange? Decide(RegisterKey key, ReadOnlyMemory<byte> value) => keys.KindOf(key.Text) switch
     {
         null => null,
-        GrainKeyKind.Events when ClearedLog.Is(value) => new(ForgetAction.None, key, "events"),
-        GrainKeyKind.Events => new(ForgetAction.Mark, key, "events", ClearedLog.Encode(keys.EventsName, id, now)),
-        GrainKeyKind.Journal => new(ForgetAction.Delete, key, GrainOwner.Of(key.Text, default)?.What ?? "journal"),
-        GrainKeyKind.Reminder => Remove(key, NameReminder(key.Text), storage: null, value.IsEmpty, marker: []),
-        var kind => DecideState(key, value, isHashed: kind == GrainKeyKind.Hashed),
+        EventLogKind when ClearedLog.Is(value) => new(ForgetAction.None, key, "events"),
+        EventLogKind => new(ForgetAction.Mark, key, "events", ClearedLog.Encode(keys.EventsName, id, now)),
+        JournalKind => new(ForgetAction.Delete, key, GrainOwner.Of(key.Text, default)?.What ?? "journal"),
+        ReminderKind => Remove(key, NameReminder(key.Text), storage: null, value.IsEmpty, marker: []),
+        GrainStateKind => DecideState(key, value, GrainStateKey.IsHashed(key.Text)),
+        var other => new(ForgetAction.Keep, key, other.Title), // Without a rule, it is kept and reported.
     };
 
     private string NameReminder(string key) =>

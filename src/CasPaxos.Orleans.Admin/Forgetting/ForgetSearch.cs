@@ -109,8 +109,7 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
         foreach (var prefix in keys.PrefixesIn(_services.First(service => service.Id == grain.Service)))
         {
             var page = await registers.Lister.ScanAsync(new(prefix), awaited: default, isPatient: false, stop);
-            if (page.Rows.Any(rows => keys.KindOf(rows.Key.Text) is not (null or GrainKeyKind.Hashed)
-                && rows.Any(static found => WasDeleted(found.Row))))
+            if (page.Rows.Any(rows => keys.IsNamedIn(rows.Key.Text) && rows.Any(static found => WasDeleted(found.Row))))
             {
                 return true;
             }
@@ -123,7 +122,7 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
         from preview in _previews
         from change in preview.Value.Changes
         where change.Stored is not null
-        select (preview.Key, change.Key.Text.StartsWith(GrainOwner.Journals, StringComparison.Ordinal));
+        select (preview.Key, StoredKinds.Journals.Has(change.Key.Text));
 
     private async Task PreviewAsync(CancellationToken stop)
     {

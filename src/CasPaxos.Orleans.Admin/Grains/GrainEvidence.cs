@@ -31,7 +31,7 @@ internal sealed class GrainEvidence
     {
         // A cut name has no key, and a slash in the name of a journal may belong to its type.
         if (owner.Key is ""
-            || (owner.Kind == GrainKeyKind.Journal && owner.Key.Contains('/', StringComparison.Ordinal)))
+            || (owner.Kind is JournalKind && owner.Key.Contains('/', StringComparison.Ordinal)))
         {
             return;
         }
@@ -88,7 +88,7 @@ internal sealed class GrainEvidence
         var keys = new GrainKeys(service.Id, grain.Id);
         return grain.Key is null || await keys.PrefixesIn(service).ToAsyncEnumerable()
             .SelectMany(prefix => registers.ListAllAsync(new ListQuery(prefix), stop))
-            .AnyAsync(one => keys.KindOf(one.Key.Text) is not (null or GrainKeyKind.Hashed), stop);
+            .AnyAsync(one => keys.IsNamedIn(one.Key.Text), stop);
     }
 
     /// <summary>Looks at the first keys, at hexadecimal ones with a letter, and at those behind these.</summary>

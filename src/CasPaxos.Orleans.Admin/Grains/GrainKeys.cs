@@ -3,19 +3,6 @@ using CasPaxos.Logs;
 
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>What a key would be for a grain.</summary>
-internal enum GrainKeyKind
-{
-    /// <summary>A state, if the first segment of the key is the prefix of a grain storage.</summary>
-    State,
-
-    /// <summary>A state of any grain whose name is too long for a key. Only the value shows whose it is.</summary>
-    Hashed,
-    Events,
-    Journal,
-    Reminder,
-}
-
 /// <summary>
 /// The keys of one grain (rule 52). It encodes the grain as each provider does, and compares whole segments. To decode
 /// a key would confuse grains: the byte FF and the text "%FF" look the same afterwards. Pure.
@@ -54,34 +41,27 @@ internal sealed class GrainKeys
     public RegisterKey Events { get; }
 
     /// <summary>Returns prefixes that cover all grains of a type. Other grains may have them too.</summary>
-    public static IEnumerable<string> PrefixesOf(StoredService service, GrainType type) => Fitting(
-    [
-        .. service.Storages.Select(storage => GrainStateKey.PrefixOf(storage, service.Id, type)),
-        .. service.Storages.Select(storage => GrainStateKey.HashPrefixOf(storage, service.Id)),
-        .. service.Journals.Select(folder => LogKeys.PrefixOf($"{folder[LogKeys.Prefix.Length..]}{type}/")),
-        LogKeys.PrefixOf(GrainLogNames.EventsPrefixOf(service.Id, type)),
-        new ReminderKeys(service.Id).Prefix,
-    ]);
+    public static IEnumerable<string> PrefixesOf(StoredService service, GrainType type) =>
+        Fitting([.. StoredKinds.OfGrains.SelectMany(kind => kind.ListPrefixes(service, type))]);
+
+    /// <summary>True for an id that Orleans gives to a journal of durable jobs.</summary>
+    public static bool IsJobShard(GrainId id) => $"{id}".StartsWith(JobShards, StringComparison.Ordinal);
 
     /// <summary>Returns prefixes that cover all its registers. Other grains may have them too.</summary>
     public IEnumerable<string> PrefixesIn(StoredService service) =>
-    [
-        .. service.Storages.SelectMany(PrefixesIn),
-        .. service.Journals.Select(folder => JournalIn(folder)?.Text).OfType<string>(),
-        Events.Text,
-        Reminders,
-    ];
+        from kind in StoredKinds.OfGrains
+        from storage in kind.ListStorages(service)
+        from place in kind.ListPlaces(this, storage)
+        select place.Text;
 
     /// <summary>Returns null for a key that is surely not the grain's.</summary>
-    public GrainKeyKind? KindOf(string key) =>
-        key == Events.Text ? GrainKeyKind.Events
-        : IsDirectlyIn(key, Reminders) ? GrainKeyKind.Reminder
-        : key.StartsWith(Journals, StringComparison.Ordinal)
-            ? key == JournalIn(key[..(key.IndexOf('/', Journals.Length) + 1)])?.Text ? GrainKeyKind.Journal : null
-        : StorageOf(key) is not { } storage ? null
-        : IsStateName(storage, key) ? GrainKeyKind.State
-        : GrainStateKey.IsHashed(key) && IsDirectlyIn(key, HashedIn(storage)) ? GrainKeyKind.Hashed
-        : null;
+    public GrainKind? KindOf(string key) => StoredKinds.OfGrains.FirstOrDefault(kind => kind.MayBeOf(this, key));
+
+    /// <summary>True if the key alone shows the grain. That of a state with a long name has only a hash.</summary>
+    public bool IsNamedIn(string key) => KindOf(key) is not null && !GrainStateKey.IsHashed(key);
+
+    public bool IsJournal(string key) => key.StartsWith(Journals, StringComparison.Ordinal)
+        && key == JournalIn(key[..(key.IndexOf('/', Journals.Length) + 1)])?.Text;
 
     /// <summary>True for the whole name of one of its states in a storage.</summary>
     public bool IsStateName(string storage, string name) => IsDirectlyIn(name, storage + _stem);
@@ -99,18 +79,19 @@ internal sealed class GrainKeys
     /// <summary>Returns the key of its journal in a journal storage; null if it can have none.</summary>
     /// <param name="folder"><see cref="Journals"/>, the name of the storage, and a slash.</param>
     public RegisterKey? JournalIn(string folder) =>
-        folder.Length > Journals.Length && !$"{Grain}".StartsWith(JobShards, StringComparison.Ordinal)
+        folder.Length > Journals.Length && !IsJobShard(Grain)
         && $"{folder[LogKeys.Prefix.Length..]}{Grain}" is var name
         && Encoding.UTF8.GetByteCount(name) <= LogKeys.NameBytesMax
             ? LogKeys.Of(name)
             : null;
 
-    private static bool IsDirectlyIn(string key, string folder) =>
+    /// <summary>Returns the prefix of the hashed keys of its service in a storage.</summary>
+    public string HashedIn(string storage) => GrainStateKey.HashPrefixOf(storage, Service);
+
+    public static bool IsDirectlyIn(string key, string folder) =>
         key.StartsWith(folder, StringComparison.Ordinal) && key.IndexOf('/', folder.Length) < 0;
 
     /// <summary>A state with a longer name has a hash in its key.</summary>
     private static IEnumerable<string> Fitting(string[] prefixes) =>
         prefixes.Where(static prefix => Encoding.UTF8.GetByteCount(prefix) <= RegisterKey.BytesMax);
-
-    private string HashedIn(string storage) => GrainStateKey.HashPrefixOf(storage, Service);
 }

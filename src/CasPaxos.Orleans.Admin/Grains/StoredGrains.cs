@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using CasPaxos.Logs;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
@@ -69,24 +68,25 @@ internal sealed class StoredGrains(IRegisterClient registers)
 
     public async Task<StoredService> ReadServiceAsync(string id, IReadOnlyList<string> storages, CancellationToken stop)
     {
-        var top = LogKeys.Prefix + GrainLogNames.JournalsPrefixOf(id);
+        var top = StoredKinds.Journals.PrefixOf(id);
         var journals = (await ListFoldersAsync(top, stop)).Select(folder => $"{top}{folder.Key}/").ToList();
-        var types = new HashSet<GrainType>();
-        foreach (var prefix in storages.Select(storage => GrainStateKey.PrefixOf(storage, id)).Concat(journals)
-            .Append(LogKeys.Prefix + GrainLogNames.EventsPrefixOf(id)))
+        var service = new StoredService(id, storages, journals, Types: []);
+
+        // The catalogue has the states last, but messages name their types first.
+        foreach (var prefix in StoredKinds.OfGrains.Reverse().SelectMany(kind => kind.ListTypeFolders(service)))
         {
-            types.UnionWith((await ListFoldersAsync(prefix, stop)).SelectMany(static folder => folder)
+            service.Types.UnionWith((await ListFoldersAsync(prefix, stop)).SelectMany(static folder => folder)
                 .Select(static key => GrainOwner.Of(key.Text, default)?.Id.Type).OfType<GrainType>());
         }
 
-        return new(id, storages, journals, types);
+        return service;
     }
 
     /// <summary>Adds the types that have only hashed states or reminders. It has to read all of these.</summary>
     public async Task AddRareTypesAsync(StoredService service, CancellationToken stop)
     {
         await foreach (var (_, owner) in ListHashedAsync(service, stop)
-            .Concat(ListOwnedAsync(new ReminderKeys(service.Id).Prefix, stop)))
+            .Concat(ListOwnedAsync(StoredKinds.Reminders.PrefixOf(service.Id), stop)))
         {
             service.Types.Add(owner.Id.Type);
         }
@@ -138,15 +138,16 @@ internal sealed class StoredGrains(IRegisterClient registers)
     {
         var ids = (await MoveRecord.ListAsync(registers, null, stop))
             .Select(static move => move.Record.Subject.Service).ToHashSet();
-        string[] others = [ReservedKeys.Reminders, ReservedKeys.Membership, GrainOwner.Events, GrainOwner.Journals];
-        foreach (var top in storages.Select(static storage => $"{storage}/").Concat(others))
+        var others = StoredKinds.All
+            .Where(static kind => kind is GrainKind and not GrainStateKind || kind.Prefix == ReservedKeys.Membership)
+            .Select(static kind => (Top: kind.Prefix, Kind: kind));
+        foreach (var (top, kind) in storages
+            .Select(static storage => (Top: $"{storage}/", Kind: (StoredKind)StoredKinds.States)).Concat(others))
         {
             ids.UnionWith(
                 from folder in await ListFoldersAsync(top, stop)
-                where $"{top}{folder.Key}/" != MoveSubject.Prefix
-                select top == GrainOwner.Events
-                    ? Encoding.UTF8.GetString(GrainLogNames.Unescape(folder.Key))
-                    : Uri.UnescapeDataString(folder.Key));
+                where $"{top}{folder.Key}/" != StoredKinds.Moves.Prefix
+                select kind.Unescape(folder.Key));
         }
 
         return ids;

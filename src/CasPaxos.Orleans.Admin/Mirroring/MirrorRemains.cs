@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 
@@ -16,7 +15,7 @@ internal sealed record MirrorRemains(string Kind, long Count, string First)
     public static async Task<List<MirrorRemains>> CountAsync(
         IRegisterClient registers, string service, IReadOnlyList<string> mirrored, CancellationToken stop)
     {
-        string[] skipped = [.. mirrored, .. ReservedKeys.OfProcesses, MoveSubject.Prefix];
+        string[] skipped = [.. mirrored, .. ReservedKeys.OfProcesses, StoredKinds.Moves.Prefix];
         var found = new Dictionary<string, MirrorRemains>();
         var query = new ListQuery("");
         do
@@ -44,24 +43,17 @@ internal sealed record MirrorRemains(string Kind, long Count, string First)
     }
 
     /// <summary>Returns null for what belongs to another service.</summary>
-    private static string? KindOf(string key, string service) => key.Split('/') switch
+    private static string? KindOf(string key, string service) => StoredKinds.Of(key) switch
     {
-        ["caspaxos", "logs", "orleans", "events", _, _, ..] =>
-            IsLog(key, GrainLogNames.EventsPrefixOf(service)) ? "event logs of journaled grains" : null,
-        ["caspaxos", "logs", "orleans", "journals", ..] =>
-            !IsLog(key, GrainLogNames.JournalsPrefixOf(service)) ? null
-            : key.Contains(GrainKeys.JobShards, StringComparison.Ordinal) ? "shards of durable jobs"
-            : "journals of durable collections",
-        ["caspaxos", "logs", "orleans", "streams", _, var owner, ..] =>
-            owner == Uri.EscapeDataString(service) ? "stream queues and dead letters" : null,
-        ["caspaxos", "logs", ..] => "logs",
-        ["reminders", ..] => null,
-        [_, var owner, ..] when owner == GrainStateKey.Escape(service)
+        ReminderKind => null,
+        GrainStateKind when key.Split('/')[1] == GrainStateKey.Escape(service)
             && (GrainStateKey.IsHashed(key) || GrainStateKey.TryParse(key, out _)) => OtherStates,
-        ["grains", ..] => null,
-        _ => "registers",
-    };
+        _ when key.StartsWith(ReservedKeys.Grains, StringComparison.Ordinal) => null,
+        GrainStateKind => StoredKinds.Registers.Title,
+        ForeignKind own => own.Title,
 
-    private static bool IsLog(string key, string prefix) =>
-        key.StartsWith(ReservedKeys.Logs + prefix, StringComparison.Ordinal);
+        // The hash of a very long name does not show its service.
+        EventLogKind events when key.IndexOf('/', events.Prefix.Length) < 0 => StoredKinds.Logs.Title,
+        var kind => key.StartsWith(kind.PrefixOf(service), StringComparison.Ordinal) ? kind.Title : null,
+    };
 }

@@ -119,7 +119,7 @@ internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient re
     }
 
     private static MirroredTable TableOf(RegisterKey key) =>
-        key.Text.StartsWith(ReservedKeys.Reminders, StringComparison.Ordinal)
+        StoredKinds.Reminders.Has(key.Text)
             ? MirroredTable.Reminders
             : MirroredTable.States;
 

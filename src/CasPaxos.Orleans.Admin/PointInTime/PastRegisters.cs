@@ -103,7 +103,7 @@ internal static class PastRegisters
 
         await using var logs = new LogClient(copy);
         var (stored, content) = (LogRootFormat.Decode(value), new List<string> { Summarize(key.Text, value) });
-        var isEvents = key.Text.StartsWith(GrainOwner.Events, StringComparison.Ordinal);
+        var isEvents = StoredKinds.Events.Has(key.Text);
         await foreach (var entry in logs.GetLog(stored.Name)
             .ReadAsync(Math.Max(stored.First, stored.Next - entriesMax), cancellationToken: stop))
         {

@@ -9,12 +9,13 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
     public const string AllLetters = "orleans/streams/dead/";
     public const string AllTurns = "orleans/streams/turns/";
     public const string AllGrowths = "orleans/streams/growths/";
+    public const string AllNewSubscriptions = "orleans/streams/new/";
 
     public string QueuePrefix => AllQueues + Path;
 
     public string LetterPrefix => AllLetters + Path;
 
-    public string NewSubscriptionPrefix => "orleans/streams/new/" + Path;
+    public string NewSubscriptionPrefix => AllNewSubscriptions + Path;
 
     /// <summary>The log whose metadata names the cluster that delivers.</summary>
     public string TurnLog => $"{AllTurns}{Path}cluster";

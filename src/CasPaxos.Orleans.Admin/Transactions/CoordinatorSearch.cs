@@ -61,8 +61,7 @@ internal sealed class CoordinatorSearch
     private bool Wants(ExportLine line)
     {
         var key = line.Owner.Text;
-        if (key.StartsWith(MoveSubject.Prefix, StringComparison.Ordinal)
-            && key.Count('/') == MoveSubject.Prefix.Count('/') + 1 && line.Value is { } value
+        if (StoredKinds.Moves.Has(key) && line.Value is { } value
             && MoveRecord.Decode(line.Owner, value) is { Stage: < MoveStage.Done } move)
         {
             _movingServices.Add(move.Subject.Service);

@@ -22,9 +22,7 @@ internal sealed record FoundState(ExportLine Line, GrainStateName Name, GrainSta
     public bool IsPresent { get; init; }
 
     /// <summary>Each storage chooses its prefix, so only the form of a key tells.</summary>
-    public static bool MayBeAt(string key) =>
-        (key.AsSpan().Count('/') == 4 || GrainStateKey.IsHashed(key))
-        && !key.StartsWith(ReservedKeys.Logs, StringComparison.Ordinal);
+    public static bool MayBeAt(string key) => StoredKinds.States.Has(key) && !StoredKinds.Logs.Has(key);
 
     public static FoundState Of(ExportLine line, ReadOnlyMemory<byte> whole)
     {

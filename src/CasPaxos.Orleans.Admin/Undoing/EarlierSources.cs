@@ -19,7 +19,7 @@ internal sealed class EarlierSources(IReadOnlyList<MoveRecord> moves, IReadOnlyS
         var open = moves.Select(static move => move.Subject).Where(move => !doneThen.Contains(move.Key.Text));
 
         // Orleans' own providers keep events in a grain storage, from which they go straight into a log.
-        var isEvents = owner is { Kind: GrainKeyKind.Events };
+        var isEvents = owner is { Kind: EventLogKind };
         if (open.Any(move => key.StartsWith(move.DataPrefix, StringComparison.Ordinal)
             || (isEvents && move.Storage is not null && move.Service == owner!.Service)))
         {

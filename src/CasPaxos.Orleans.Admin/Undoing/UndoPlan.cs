@@ -48,7 +48,7 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
 
         if (key.Contains("/#", StringComparison.Ordinal) && target.FindOwner(key, value) is null)
         {
-            var isMove = key.StartsWith(MoveSubject.Prefix, StringComparison.Ordinal) && !value.IsEmpty;
+            var isMove = StoredKinds.Moves.Has(key) && !value.IsEmpty;
             if (isMove && MoveRecord.Decode(new RegisterKey(key), value).Stage >= MoveStage.Done)
             {
                 _doneMoves.Add(key);

@@ -25,8 +25,8 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
     /// <summary>What <see cref="SurveyAsync"/> has found.</summary>
     public List<StoredService> Services { get; private set; } = [];
 
-    public static UndoTarget OfKey(string key) => SystemKeys.Contains(new RegisterKey(key))
-        || ReservedKeys.OfProcesses.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal))
+    public static UndoTarget OfKey(string key) =>
+        SystemKeys.Contains(new RegisterKey(key)) || StoredKinds.Of(key).IsOfProcesses
             ? throw AdminException.Invalid(
                 $"'{ShellText.Escape(key)}' describes the cluster or a running process, and cannot be undone.")
             : new(named: null, serviceId: null) { Key = key };
@@ -48,7 +48,7 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
             foreach (var grain in ListCandidates(service).Where(static grain => grain.Key is not null))
             {
                 _hashed[new GrainKeys(service.Id, grain.Id).Events.Text] =
-                    new(service.Id, grain.Id, GrainKeyKind.Events);
+                    new(service.Id, grain.Id, StoredKinds.Events);
             }
         }
     }
@@ -89,7 +89,7 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         }
 
         var matches = Match(key, owner).ToList();
-        _found.UnionWith(matches.Select(grain => (grain, owner.Kind == GrainKeyKind.Journal)));
+        _found.UnionWith(matches.Select(grain => (grain, owner.Kind is JournalKind)));
         return matches.Count > 0;
     }
 

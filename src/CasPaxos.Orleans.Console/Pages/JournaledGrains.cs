@@ -1,4 +1,3 @@
-using System.Text;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -21,7 +20,8 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
         var journals = GrainLogNames.JournalsPrefixOf(serviceId);
         if (MayList(journals))
         {
-            var (storages, _) = await visitor.ListFoldersAsync(visit, LogKeys.Prefix + journals, after: "");
+            var (storages, _) =
+                await visitor.ListFoldersAsync(visit, StoredKinds.Journals.PrefixOf(serviceId), after: "");
             kinds.AddRange(storages.Select(storage => new Kind(
                 $"durable grains in {Uri.UnescapeDataString(storage[..^1])}", "journals", journals + storage, false)));
         }
@@ -106,6 +106,6 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
         public string NameOf(SelectedGrain grain) =>
             IsEvents ? GrainLogNames.EventsOf(grain.Service, grain.Id) : $"{Prefix}{grain.Type}/{grain.Key}";
 
-        public string Unescape(string part) => IsEvents ? Encoding.UTF8.GetString(GrainLogNames.Unescape(part)) : part;
+        public string Unescape(string part) => IsEvents ? StoredKinds.Events.Unescape(part) : part;
     }
 }

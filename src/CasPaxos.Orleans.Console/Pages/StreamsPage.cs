@@ -1,5 +1,6 @@
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using Microsoft.AspNetCore.Http;
@@ -133,9 +134,9 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
 
     private async Task<IResult> WithCatalogAsync(Visit visit, Func<StreamCatalog, Task<IResult>> answer)
     {
-        visitor.DemandRead(visit, LogKeys.Prefix + ProviderName.AllQueues);
-        visitor.DemandRead(visit, LogKeys.Prefix + ProviderName.AllLetters);
-        visitor.DemandRead(visit, LogKeys.Prefix + StuckName.All);
+        visitor.DemandRead(visit, StoredKinds.Queues.Prefix);
+        visitor.DemandRead(visit, StoredKinds.DeadLetters.Prefix);
+        visitor.DemandRead(visit, StoredKinds.StuckConsumers.Prefix);
         await using var logs = new LogClient(registers, Patience);
         try
         {

@@ -50,7 +50,7 @@ internal sealed class ProviderChecks(RehearsedBuild build, FindingTally tally)
             return;
         }
 
-        var hasJobs = $"{name.Grain}".StartsWith(GrainKeys.JobShards, StringComparison.Ordinal);
+        var hasJobs = GrainKeys.IsJobShard(name.Grain);
         if (!IsOwn(name.Service, name.Grain))
         {
             return;
@@ -152,7 +152,7 @@ internal sealed class ProviderChecks(RehearsedBuild build, FindingTally tally)
         }
 
         // The name of a journal does not show at which slash the type ends.
-        var grain = new GrainOwner(service, named, GrainKeyKind.Journal).ListPossibleTypes()
+        var grain = new GrainOwner(service, named, StoredKinds.Journals).ListPossibleTypes()
             .Where(type => Classes.FindClass(type) is not null)
             .Select(type => GrainId.Create(type, $"{named}"[($"{type}".Length + 1)..])).FirstOrDefault(named);
         var found = Classes.CheckTarget(service, grain, "durable collections");

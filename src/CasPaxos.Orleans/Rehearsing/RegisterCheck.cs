@@ -9,22 +9,17 @@ namespace CasPaxos.Orleans.Rehearsing;
 /// <summary>Finds out whose data a register holds, and lets the build try it. Safe for concurrent use.</summary>
 internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
 {
-    private const string Events = LogKeys.Prefix + GrainLogNames.Events;
-    private const string Journals = LogKeys.Prefix + GrainLogNames.Journals;
-
     private static readonly Observation Damaged = new(
         FindingKind.Refused, "", "", "The record is damaged, lacks a part, or has the format of a later release.");
 
-    private static readonly string[] Logs =
-        [Events, Journals, LogKeys.Prefix + ProviderName.AllQueues, LogKeys.Prefix + ProviderName.AllLetters];
-
     private readonly ProviderChecks _providers = new(build, tally);
 
-    public static bool NeedsParts(string root) => IsLog(root) || MayBeState(root);
+    public static bool NeedsParts(string root) =>
+        StoredKinds.Of(root) is GrainStateKind or SharedKind or GrainKind { IsLog: true };
 
     public async ValueTask RunAsync(ExportLine line, PartSpool spool, CancellationToken stop)
     {
-        var key = line.Key!;
+        var (key, kind) = (line.Key!, StoredKinds.Of(line.Key!));
         if (line.Value is not { } value)
         {
             if (line.Unreadable is not null)
@@ -32,11 +27,11 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
                 Skip(key, "The source has no value for this register. It is damaged, or changed while it was read.");
             }
         }
-        else if (IsLog(key))
+        else if (kind is SharedKind or GrainKind { IsLog: true })
         {
-            await CheckLogAsync(key, value, spool, stop);
+            await CheckLogAsync(kind, key, value, spool, stop);
         }
-        else if (key.StartsWith(ReservedKeys.Reminders, StringComparison.Ordinal))
+        else if (kind is ReminderKind)
         {
             // A move leaves an empty marker for a removed reminder.
             if (!value.IsEmpty && GrainOwner.Of(key, value) is { } reminder)
@@ -44,17 +39,15 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
                 _providers.CheckReminder(reminder);
             }
         }
-        else if (MayBeState(key))
+        else if (kind is GrainStateKind)
         {
             await CheckStateAsync(new RegisterKey(key), value, spool, stop);
         }
+        else if (kind is GrainKind)
+        {
+            Skip(key, kind);
+        }
     }
-
-    private static bool MayBeState(string key) => (key.Count('/') == 4 || GrainStateKey.IsHashed(key))
-        && !ReservedKeys.Prefixes.Any(
-            prefix => prefix != ReservedKeys.Grains && key.StartsWith(prefix, StringComparison.Ordinal));
-
-    private static bool IsLog(string key) => Array.Exists(Logs, one => key.StartsWith(one, StringComparison.Ordinal));
 
     private async ValueTask CheckStateAsync(
         RegisterKey key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
@@ -98,20 +91,25 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
         tally.Add(name.Grain, [.. found, .. build.Classes.CheckKey(name.Service, name.Grain)]);
     }
 
-    private async Task CheckLogAsync(string key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
+    private async Task CheckLogAsync(
+        StoredKind kind, string key, ReadOnlyMemory<byte> value, PartSpool spool, CancellationToken stop)
     {
         try
         {
             var state = new LogState(LogRootFormat.Decode(value));
             await using var logs = new LogClient(new RegisterCopy(new RegisterKey(key), value, spool));
             var log = logs.GetLog(state.Name);
-            if (key.StartsWith(Events, StringComparison.Ordinal))
+            if (kind is EventLogKind)
             {
                 await CheckEventsAsync(key, log, state, stop);
             }
-            else if (key.StartsWith(Journals, StringComparison.Ordinal))
+            else if (kind is JournalKind or JobShardKind)
             {
                 await _providers.CheckJournalAsync(log, state, stop);
+            }
+            else if (kind != StoredKinds.Queues && kind != StoredKinds.DeadLetters)
+            {
+                Skip(key, kind);
             }
             else if ((QueueName.FromLog(state.Name) ?? LetterName.FromLog(state.Name)?.Queue) is { } queue)
             {
@@ -143,6 +141,9 @@ internal sealed class RegisterCheck(RehearsedBuild build, FindingTally tally)
         tally.Add(name.Grain, [.. found, .. build.Classes.CheckKey(name.Service, name.Grain)]);
         tally.CountJournal(state.Next - state.First);
     }
+
+    /// <summary>A kind with data of grains that has no check here must not seem to have passed.</summary>
+    private void Skip(string key, StoredKind kind) => Skip(key, $"The rehearsal has no check for {kind.Title}.");
 
     private void Skip(string key, string reason) => tally.Add("", key, [Observation.NotChecked(reason)]);
 }

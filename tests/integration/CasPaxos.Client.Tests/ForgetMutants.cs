@@ -52,7 +52,7 @@ internal static class ForgetMutants
         new(
             "forget-takes-jobs",
             "The journal of durable jobs is taken for that of a grain.",
-            new Patch(Keys, " && !$\"{Grain}\".StartsWith(JobShards, StringComparison.Ordinal)", ""))
+            new Patch(Keys, " && !IsJobShard(Grain)", ""))
         {
             From = 775,
         },

@@ -75,7 +75,7 @@ public sealed class GrainSelectorTests
         var target = new UndoTarget(GrainSelector.ReadType(type, GrainNotation.Any), "s");
         await target.SurveyAsync(_registers, default);
 
-        Assert.Equal(isTaken, target.Take($"{GrainOwner.Journals}s/Default/eu/customer/b", default));
+        Assert.Equal(isTaken, target.Take($"{StoredKinds.Journals.Prefix}s/Default/eu/customer/b", default));
     }
 
     [Fact]

@@ -101,7 +101,7 @@ public sealed class KeyKindTests
     {
         var target = new UndoTarget(GrainSelector.ReadGrain($"order/{key}", GrainNotation.Any), "shop");
 
-        target.Take($"{GrainOwner.Journals}shop/Default/order/{key}", default);
+        target.Take($"{StoredKinds.Journals.Prefix}shop/Default/order/{key}", default);
 
         Assert.Equal(GrainId.Create("order", key), target.Choose(changes: true)?.Id);
     }

@@ -131,7 +131,7 @@ internal sealed class ForgetRun
     {
         if (_calls-- > 0 && _random.Chance(0.6) && Meant.Any(spot => Read(spot.Key).Exists) && HasSecret)
         {
-            var spot = _random.Pick<Spot>([.. Meant.Where(static spot => spot.Kind == GrainKeyKind.State)]);
+            var spot = _random.Pick<Spot>([.. Meant.Where(static spot => spot.Kind is GrainStateKind)]);
             _active = (spot, Read(spot.Key).ETag);
         }
     }
@@ -164,15 +164,15 @@ internal sealed class ForgetRun
         var moving = _moves.Where(static move => move.Stage != MoveStage.Ended).Select(move => move.Subject).ToList();
         foreach (var spot in Meant.Where(spot => before.ContainsKey(spot.Key)))
         {
-            var prefix = spot.Kind == GrainKeyKind.State ? spot.Key.Text.Split('/')[0] : null;
-            var needsMarker = spot.Kind == GrainKeyKind.Events
-                || (spot.Kind != GrainKeyKind.Journal && moving.Exists(subject => subject.KeyPrefix == prefix));
+            var prefix = spot.Kind is GrainStateKind ? spot.Key.Text.Split('/')[0] : null;
+            var needsMarker = spot.Kind is EventLogKind
+                || (spot.Kind is not JournalKind && moving.Exists(subject => subject.KeyPrefix == prefix));
             if (Read(spot.Key) is var now && now.Exists != needsMarker)
             {
                 return $"'{spot.Key}' {(needsMarker ? "would return from another storage" : "is left")}";
             }
 
-            if (needsMarker && spot.Kind == GrainKeyKind.State
+            if (needsMarker && spot.Kind is GrainStateKind
                 && GrainStateRecord.Parse(spot.Key, now.Payload) is var marker
                 && (!marker.Cleared || marker.FullName != spot.Name))
             {

@@ -15,12 +15,12 @@ namespace CasPaxos.Client.Tests.Forgetting;
 /// <param name="Key">The register.</param>
 /// <param name="Owner">Null for a register of no grain.</param>
 /// <param name="Kind">What it is for its owner.</param>
-internal sealed record Spot(RegisterKey Key, Identity? Owner, GrainKeyKind Kind)
+internal sealed record Spot(RegisterKey Key, Identity? Owner, GrainKind Kind)
 {
     /// <summary>The whole name of a log, or of a state whose key has a hash.</summary>
     public string? Name { get; init; }
 
-    public byte[] Encode(string text) => Owner is not null && Kind == GrainKeyKind.State
+    public byte[] Encode(string text) => Owner is not null && Kind is GrainStateKind
         ? new GrainStateRecord(Cleared: false, Name, Encoding.UTF8.GetBytes(text)).Encode()
         : Encoding.UTF8.GetBytes(text);
 }
@@ -34,35 +34,35 @@ internal sealed class ForgetWorld(RegisterStore store, SimulationRandom random, 
         foreach (var key in Names.Storages.SelectMany(
             storage => Names.States.Select(state => GrainStateKey.Of(storage, service, grain, state))))
         {
-            yield return new Spot(key.Register, owner, GrainKeyKind.State) { Name = key.FullName };
+            yield return new Spot(key.Register, owner, StoredKinds.States) { Name = key.FullName };
         }
 
         foreach (var name in new[] { "tick", new('r', 500) })
         {
-            yield return new Spot(new ReminderKeys(service).Of(grain, name), owner, GrainKeyKind.Reminder);
+            yield return new Spot(new ReminderKeys(service).Of(grain, name), owner, StoredKinds.Reminders);
         }
 
-        yield return Log(GrainLogNames.EventsOf(service, grain), owner, GrainKeyKind.Events);
+        yield return Log(GrainLogNames.EventsOf(service, grain), owner, StoredKinds.Events);
 
         // Orleans names a journal by the grain as text, so grains whose keys are no text share their journals.
         var isJob = $"{grain}".StartsWith("jobs/shards/", StringComparison.Ordinal);
         foreach (var storage in Utf8.IsValid(grain.Key.AsSpan()) ? Names.Storages : [])
         {
             var name = $"orleans/journals/{Uri.EscapeDataString(service)}/{storage}/{grain}";
-            yield return Log(name, isJob ? null : owner, GrainKeyKind.Journal);
+            yield return Log(name, isJob ? null : owner, StoredKinds.Journals);
         }
 
         // An application's own register may have the key that a state would have.
-        yield return new Spot(GrainStateKey.Of("app", service, grain, "a").Register, null, GrainKeyKind.State);
+        yield return new Spot(GrainStateKey.Of("app", service, grain, "a").Register, null, StoredKinds.States);
 
-        static Spot Log(string name, Identity? owner, GrainKeyKind kind) =>
+        static Spot Log(string name, Identity? owner, GrainKind kind) =>
             new(LogKeys.Of(name), owner, kind) { Name = name };
     }
 
     /// <summary>Writes without any fault. Some values and entries are in parts.</summary>
     public async Task WriteAsync(Spot spot, string text)
     {
-        if (spot.Kind is GrainKeyKind.Events or GrainKeyKind.Journal)
+        if (spot.Kind is EventLogKind or JournalKind)
         {
             var log = process.OpenLog(spot.Name!);
             var padded = Encoding.UTF8.GetBytes(text.PadRight(random.Pick([10, 500])));
@@ -72,7 +72,7 @@ internal sealed class ForgetWorld(RegisterStore store, SimulationRandom random, 
         }
 
         var value = spot.Encode(text);
-        if (spot.Kind == GrainKeyKind.State && random.Chance(0.2))
+        if (spot.Kind is GrainStateKind && random.Chance(0.2))
         {
             var manifest = Manifest.Of(random.NextGuid(), 0, value);
             var part = PartKeys.Of(spot.Key, manifest.Chunk(0).Part);

@@ -15,12 +15,19 @@ public abstract class SharedCluster(Func<Task<IProviders>> providers, int silos 
     {
         if (_cluster is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
         {
-            await (await _cluster.Value).DisposeAsync();
+            await using var cluster = await _cluster.Value;
+            await CheckAtEndAsync(cluster);
         }
     }
+
+    protected virtual Task CheckAtEndAsync(Cluster cluster) => Task.CompletedTask;
 }
 
-public sealed class Nodes() : SharedCluster(() => Task.FromResult<IProviders>(new NodeProviders(3)));
+public sealed class Nodes() : SharedCluster(() => Task.FromResult<IProviders>(new NodeProviders(3)))
+{
+    /// <summary>So the keys of every test count, also those of a provider that is added later.</summary>
+    protected override Task CheckAtEndAsync(Cluster cluster) => StoredKeys.RequireKnownAsync(cluster);
+}
 
 public sealed class Databases() : SharedCluster(DatabaseProviders.StartAsync);
 
