@@ -14,6 +14,6 @@ public sealed class SyncTests
                       where Regex.IsMatch(File.ReadAllText(file), @"\.Flush\(\s*true|[fF]lushToDisk")
                       select path;
 
-        Assert.Equal(["src/CasPaxos.Registers/Maintenance/DiskSync.cs"], syncing);
+        Assert.Equal(["src/CasPaxos.Registers/Maintenance/Files/DiskSync.cs"], syncing);
     }
 }
