@@ -87,7 +87,8 @@ public sealed class CommandTests(ITestOutputHelper output)
             var (pages, covered) = (new TheoryData<string, string>(), new List<(string Page, string Script)>());
             foreach (var manual in Manual.All)
             {
-                foreach (var page in manual.Pages.Except([TutorialTests.Page, .. CommandBlock.Drill.Skip(1)]))
+                foreach (var page in manual.Pages
+                    .Except([TutorialTests.Page, RegionsPageTests.Page, .. CommandBlock.Drill.Skip(1)]))
                 {
                     var script = string.Concat(ListRunnable(manual, page).Select(block => $"{block.Text}\0"));
                     if (script != "" && !covered.Exists(
