@@ -82,11 +82,12 @@ internal sealed class Incidents(
         var (fault, state) = (TimeSpan.FromSeconds(random.Next(2, 13)), TimeSpan.FromSeconds(random.Next(11, 15)));
         Machine[] two = [victim, _victims.First(other => other.Team == victim.Team)];
         var variant = random.Next(6);
+        var isFar = variant < 3 && cluster.Databases is null; // The manual asks for an import near the databases.
         EventRun.Report($"  {Round.NameOf(incident)}" + incident switch
         {
             <= Incident.Stop => $": silo {victim.Place} for {fault.TotalSeconds} s",
             Incident.FullDisk => $": nodes {two[0].Place} and {two[1].Place}",
-            Incident.Undo when variant < 3 => ": the operator is far away",
+            Incident.Undo when isFar => ": the operator is far away",
             Incident.Replace => $": node {victim.Place}",
             Incident.NewClusterId => variant % 2 == 0 ? ": after a stop" : ": after a kill",
             Incident.Clock => $": silo 0 is {cluster.ClockHours:N0} hours {(variant % 2 == 0 ? "ahead" : "behind")}",
@@ -101,7 +102,7 @@ internal sealed class Incidents(
             Incident.Pause or Incident.Cut => Pause([victim], fault),
             Incident.Outage => await LoseQuorumAsync(two, variant),
             Incident.FullDisk => await FillAsync(two, state),
-            Incident.Undo => Until(commands.UndoAsync(isFar: variant < 3)),
+            Incident.Undo => Until(commands.UndoAsync(isFar)),
             Incident.Restore => Until(commands.RestoreAsync(IsControl)),
             Incident.Replace => Until(commands.ReplaceAsync(victim, _slot)),
             Incident.Upgrade => After(state / 3, FinishUpgradeAsync),
