@@ -20,9 +20,8 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<SiloAddress, (Task Answer, TimeSpan At)> _calls = [];
+    private readonly RollSharing<SiloAddress, ETag> _rolls = new();
     private TimeSpan? _sweptAt;
-    private bool _isRollSlow;
-    private Roll? _lastRoll;
 
     private SuspectWatch Suspects => field ??= services.GetRequiredService<SuspectWatch>();
 
@@ -54,10 +53,10 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private async Task RunRoundAsync(CancellationToken stop)
     {
-        (var earlier, _lastRoll) = (_lastRoll, null); // It counts only in the round that follows it.
+        _rolls.BeginRound();
         if (ChooseSuspects() is not [_, ..] all)
         {
-            _isRollSlow = false;
+            _rolls.OnCalm();
             return;
         }
 
@@ -70,11 +69,11 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
             Sweep(silent.Length);
             try
             {
-                survey = await LookAsync(silent, earlier, stop);
+                survey = await LookAsync(silent, stop);
             }
             catch (Exception)
             {
-                _lastRoll = null;
+                _rolls.OnFailure();
                 Array.ForEach(all, silo => Suspects.Update(silo, static one => one.AfterFailure()));
                 throw;
             }
@@ -97,7 +96,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         {
             Suspects.ForgetIf(silo, one => members.GetSiloStatus(silo) == SiloStatus.Dead
                 || (one.IsOver(now, voteGapMax) && !overdue.Contains(silo)));
-            Suspects.Update(silo, static one => one.AtNextRound());
+            Suspects.Update(silo, one => one.AtNextRound(now));
         }
 
         var all = Suspects.All;
@@ -155,7 +154,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private void OnAnswer(SiloAddress silo) => Suspects.Update(silo, static one => one.AfterAnswer());
 
-    private async Task<SlotSurvey> LookAsync(SiloAddress[] silent, Roll? earlier, CancellationToken stop)
+    private async Task<SlotSurvey> LookAsync(SiloAddress[] silent, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(WatchTime.GapMax);
@@ -164,7 +163,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         asking.Ignore();
         if (Array.Exists(silent, silo => Suspects.Of(silo).NeedsRollCall || Lifelines.HasClosed(silo)))
         {
-            await CallRollAsync(silent, earlier, limit.Token);
+            await CallRollAsync(silent, limit.Token);
         }
 
         var rows = await Task.WhenAll(silent.Select(silo => Table.ReadRowAsync(silo, limit.Token)));
@@ -187,17 +186,10 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         return survey;
     }
 
-    /// <summary>
-    /// All observers write one register for this. Between regions, their conflicts can take so long that silence counts
-    /// anew. So after a slow call, that of another observer since the last look is enough. The first call for a silent
-    /// silo is always this observer's own, because an earlier one may have been answered already.
-    /// </summary>
-    private async Task CallRollAsync(SiloAddress[] silent, Roll? earlier, CancellationToken stop)
+    private async Task CallRollAsync(SiloAddress[] silent, CancellationToken stop)
     {
-        if (earlier is not null && !silent.Except(earlier.Silent).Any()
-            && await Table.ReadRollCallAsync(stop) is var found && found != earlier.Call)
+        if (_rolls.MayShare(silent) && _rolls.TryShare(await Table.ReadRollCallAsync(stop), silent))
         {
-            _lastRoll = new(found, silent);
             return;
         }
 
@@ -208,10 +200,13 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         }
         finally
         {
-            _isRollSlow |= Witnesses.Now - began > AnswerWait;
+            _rolls.OnCalled(Witnesses.Now - began);
         }
 
-        _lastRoll = _isRollSlow ? new(await Table.ReadRollCallAsync(stop), silent) : null;
+        if (_rolls.IsSlow)
+        {
+            _rolls.OnRead(await Table.ReadRollCallAsync(stop), silent);
+        }
     }
 
     private async Task EvictAsync(SiloAddress[] all, SlotSurvey? survey, CancellationToken stop)
@@ -244,7 +239,4 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     [LoggerMessage(3065, LogLevel.Debug, "The silent silos could not be looked at, so their silence counts anew.")]
     private partial void LogFailed(Exception failure);
-
-    /// <summary>The roll call that a look has found, and the silos that were silent then.</summary>
-    private sealed record Roll(ETag Call, SiloAddress[] Silent);
 }

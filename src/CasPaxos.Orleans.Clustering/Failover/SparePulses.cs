@@ -9,12 +9,6 @@ namespace CasPaxos.Orleans.Failover;
 /// </summary>
 internal sealed class SparePulses
 {
-    /// <summary>By then, the receiver has missed the pulses, and has begun to count the time of rule F12.</summary>
-    public static readonly TimeSpan After = TimeSpan.FromSeconds(4);
-
-    /// <summary>Orleans' default response timeout. The calls that wait for the silo fail then anyway.</summary>
-    public static readonly TimeSpan Until = TimeSpan.FromSeconds(30);
-
     private readonly ConcurrentDictionary<Socket, TimeSpan> _pulsedAt = [];
 
     public void Start(CancellationToken end) =>
@@ -28,15 +22,18 @@ internal sealed class SparePulses
     /// <summary>Sends a pulse on each lifeline that needs one.</summary>
     public void RunRound(TimeSpan now)
     {
-        foreach (var (lifeline, _) in _pulsedAt.Where(one => now - one.Value >= After && now - one.Value <= Until))
+        foreach (var (lifeline, _) in _pulsedAt.Where(one => PulseRules.NeedsSpare(now - one.Value)))
         {
             try
             {
+                // A blocking send would wait for room, and behind any send that the blocked pool has begun. The pool's
+                // asynchronous sends ignore this setting.
+                lifeline.Blocking = false;
                 lifeline.Send([0]);
             }
             catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
             {
-                // The thread pool finds the lifeline broken too, and opens a new one.
+                // The lifeline is full or broken. If that lasts, the thread pool opens a new one.
             }
         }
     }

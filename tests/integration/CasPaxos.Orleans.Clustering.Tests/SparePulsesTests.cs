@@ -47,16 +47,43 @@ public sealed class SparePulsesTests : IDisposable
         _pulses.OnPulse(closed, TimeSpan.Zero);
         _pulses.OnPulse(_lifeline, TimeSpan.Zero);
 
-        _pulses.RunRound(SparePulses.After);
+        _pulses.RunRound(PulseRules.SpareAfter);
 
         Assert.Equal(1, await CountPulsesAsync());
+    }
+
+    [Fact]
+    public async Task A_full_lifeline_delays_no_other_and_the_send_of_the_pool_on_it_still_ends()
+    {
+        using var end = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Server.ReceiveBufferSize = 4096;
+        listener.Start();
+        using var full = new Socket(_lifeline.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        full.SendBufferSize = 4096;
+        await full.ConnectAsync(listener.LocalEndpoint, end.Token);
+        await using var receiver = new NetworkStream(await listener.AcceptSocketAsync(end.Token), ownsSocket: true);
+        var bytes = new byte[256 * 1024];
+        var sending = full.SendAsync(bytes, end.Token).AsTask();
+        _pulses.OnPulse(full, TimeSpan.Zero);
+        _pulses.OnPulse(_lifeline, TimeSpan.Zero);
+
+        await Task.Run(() => _pulses.RunRound(PulseRules.SpareAfter)).WaitAsync(end.Token);
+
+        Assert.Equal(1, await CountPulsesAsync());
+        Assert.False(sending.IsCompleted);
+
+        // A later send of the pool must wait for room too, and not fail.
+        var next = full.SendAsync(new byte[1], end.Token).AsTask();
+        await receiver.ReadExactlyAsync(new byte[bytes.Length + 1], end.Token);
+        Assert.Equal((bytes.Length, 1), (await sending, await next));
     }
 
     [Fact]
     public async Task The_thread_sends_a_pulse_by_itself()
     {
         using var end = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        _pulses.OnPulse(_lifeline, Witnesses.Now - SparePulses.After);
+        _pulses.OnPulse(_lifeline, Witnesses.Now - PulseRules.SpareAfter);
 
         _pulses.Start(end.Token);
 

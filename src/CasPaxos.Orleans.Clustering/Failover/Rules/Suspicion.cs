@@ -32,6 +32,12 @@ internal sealed record Suspicion
 
     private WatchTime Observed { get; init; }
 
+    /// <summary>When the questions of this round were sent.</summary>
+    private TimeSpan? RoundAt { get; init; }
+
+    /// <summary>The latest silence, which does not count yet because a slow look has delayed the questions.</summary>
+    private TimeSpan Unasked { get; init; }
+
     /// <summary>Its heartbeat at the last look; null if it has answered since.</summary>
     private DateTime? Heartbeat { get; init; }
 
@@ -49,9 +55,10 @@ internal sealed record Suspicion
     /// <summary>Each silo sends pulses to ten others. If many are silent, some may have no living observer.</summary>
     public static bool NeedsSweep(int silent) => silent >= 5;
 
-    public WatchTime ObservedAt(TimeSpan now) => Observed.IsCurrent(now) ? Observed : default;
+    public WatchTime ObservedAt(TimeSpan now) =>
+        Observed.IsCurrent(now) ? Observed with { Silence = Observed.Silence - Unasked } : default;
 
-    public Suspicion AtNextRound() => this with { Lives = false };
+    public Suspicion AtNextRound(TimeSpan now) => this with { Lives = false, RoundAt = now };
 
     /// <summary>It has answered this silo or another one, on any connection.</summary>
     public Suspicion AfterAnswer() => this with
@@ -69,11 +76,16 @@ internal sealed record Suspicion
     {
         var beatAt = Heartbeat is { } before && before != heartbeat ? now : BeatAt;
         var lives = now - beatAt <= EvictionRules.HeartbeatPeriod;
+        var observed = Observed.After(now, lives);
+
+        // A suspect that has come back during a slow look must be asked again before its time is over.
+        var delay = now - RoundAt - EvictionRules.Grace ?? TimeSpan.Zero;
         return this with
         {
             Lives = Lives || lives,
             HasLived = HasLived || lives,
-            Observed = Observed.After(now, lives),
+            Observed = observed,
+            Unasked = new(Math.Clamp(delay.Ticks, 0, observed.Silence.Ticks)),
             Heartbeat = heartbeat,
             BeatAt = beatAt,
         };

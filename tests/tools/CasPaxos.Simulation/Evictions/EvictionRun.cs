@@ -51,7 +51,7 @@ internal sealed class EvictionRun
 
         run._judge.OnEnd();
         var (violation, evicted, refused) = WeatherRun.Run(seed);
-        violation = run._judge.Violation ?? violation ?? LastingRun.Run(seed);
+        violation = run._judge.Violation ?? violation ?? LastingRun.Run(seed) ?? RegionRun.Run(seed);
         return (violation, run._evicted + evicted, run._refused + refused);
     }
 

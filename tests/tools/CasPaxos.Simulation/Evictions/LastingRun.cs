@@ -33,7 +33,11 @@ internal sealed class LastingRun
     public static string? Run(long seed)
     {
         var run = new LastingRun(seed);
-        Action[] kinds = [run.CutOne, run.CutOne, run.CutPair, run.Split, run.CutNeeded, run.CutAll, run.CutInTurn];
+        Action[] kinds =
+        [
+            run.CutOne, run.CutOne, run.CutPair, run.Split, run.CutNeeded, run.CutAll, run.CutInTurn, run.BlockOne,
+            run.BlockMost,
+        ];
         run.Pass(default, 5);
         kinds[run._random.Between(0, kinds.Length - 1)]();
         return run._violation;
@@ -102,6 +106,34 @@ internal sealed class LastingRun
         Require(_evicted.Count == Math.Min(4, Count / 2));
     }
 
+    /// <summary>A thread pool is blocked for under 30 s, which is harmless, and then for good.</summary>
+    private void BlockOne()
+    {
+        var silo = _cluster.Silos[_random.Between(1, Count - 1)];
+        silo.BlockedAt = _cluster.Now;
+        Pass(default, _random.Pick<int>([29, _random.Between(1, 29)]));
+        silo.BlockedAt = null;
+        Pass(default, _random.Between(3, 50));
+        Require(_cluster.Calls.IsUseful && _evicted.Count == 0 && _notLive.Count == 0);
+
+        silo.BlockedAt = _cluster.Now;
+        Pass(default, 60);
+        Require(_cluster.Calls.IsUseful && _evicted.SequenceEqual([silo.Place]));
+    }
+
+    /// <summary>
+    /// Rule F12 spares most of the silos, so only the end of the spare pulses evicts them. In a large cluster, some
+    /// send their pulses only to blocked silos, and go earlier.
+    /// </summary>
+    private void BlockMost()
+    {
+        Array.ForEach(_cluster.Silos[2..], silo => silo.BlockedAt = _cluster.Now);
+        Pass(default, 29);
+        Require(_evicted.Count == 0 || Count > 11);
+        Pass(default, _limit + 12);
+        Require(_cluster.Calls.IsUseful && _evicted.Order().SequenceEqual(Enumerable.Range(2, Count - 2)));
+    }
+
     private void Pass(Weather weather, int seconds)
     {
         _cluster.Weather = weather;
@@ -120,7 +152,7 @@ internal sealed class LastingRun
         {
             _violation ??= $"After {_cluster.Weather} among {Count} silos with a limit of {_limit} s, the cluster is " +
                 $"{(_cluster.Calls.IsUseful ? "" : "not ")}useful. Evicted: {string.Join(' ', _evicted)}. " +
-                $"Not live: {string.Join(' ', _notLive)}";
+                $"Not live: {string.Join(' ', _notLive)}. Blocked: {_cluster.Silos.Count(one => one.IsBlocked)}";
         }
     }
 }

@@ -61,13 +61,18 @@ internal readonly record struct Weather(Trouble Trouble, int Victim)
     public bool Runs(WeatherSilo silo) =>
         !silo.IsDead && Trouble != Trouble.PauseOfAll && !(Trouble == Trouble.Pause && silo.Place == Victim);
 
-    public bool Watches(WeatherSilo silo) => Runs(silo) && !(Trouble == Trouble.Starved && silo.Place == Victim);
+    public bool Watches(WeatherSilo silo) =>
+        Runs(silo) && !silo.IsBlocked && !(Trouble == Trouble.Starved && silo.Place == Victim);
 
     public bool Refuses(WeatherSilo from, WeatherSilo to) =>
         to.HasCrashed || (Trouble == Trouble.Resets && (from.Place == Victim || to.Place == Victim));
 
     /// <summary>True if a new connection gets an answer.</summary>
     public bool Connects(WeatherSilo from, WeatherSilo to, bool toNode = false) =>
+        !from.IsBlocked && !to.IsBlocked && Carries(from, to, toNode);
+
+    /// <summary>True if TCP delivers, for which neither end needs its thread pool.</summary>
+    public bool Carries(WeatherSilo from, WeatherSilo to, bool toNode = false) =>
         Runs(from) && Runs(to) && (from == to || !IsCut(from.Place, to.Place, toNode));
 
     private bool IsCut(int from, int to, bool toNode)

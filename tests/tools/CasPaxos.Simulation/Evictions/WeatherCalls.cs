@@ -40,7 +40,7 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
         {
             foreach (var to in cluster.Silos)
             {
-                _ways[from.Place, to.Place].Step(cluster.Now, cluster.Weather.Connects(from, to));
+                _ways[from.Place, to.Place].Step(cluster.Now, cluster.Weather.Carries(from, to));
             }
         }
     }
@@ -68,7 +68,8 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
 
         // Orleans votes against a silo that is stuck, and the sender of a lifeline notices its end late.
         bool IsTroubled(WeatherSilo peer) => Misses(peer, observer, 1.5) || Misses(observer, peer, 6)
-            || (IsStuck(observer, peer) && cluster.Now - cluster.WeatherSince > 15 * Second);
+            || (IsStuck(observer, peer) && cluster.Now - cluster.WeatherSince > 15 * Second)
+            || (peer.IsBlocked && observer.Suspects.ContainsKey(peer));
     }
 
     private void Look(WeatherSilo observer, Reachability<WeatherSilo> view, TimeSpan now)
@@ -96,7 +97,8 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
         cluster.Weather is { Trouble: Trouble.Stuck, Victim: var victim }
         && (one.Place == victim || other.Place == victim);
 
-    private bool Answers(WeatherSilo one, WeatherSilo other) => !IsStuck(one, other)
+    private bool Answers(WeatherSilo one, WeatherSilo other) =>
+        !IsStuck(one, other) && !one.IsBlocked && !other.IsBlocked
         && _ways[one.Place, other.Place].LostAt is null && _ways[other.Place, one.Place].LostAt is null;
 
     private bool Misses(WeatherSilo sender, WeatherSilo watcher, double noticeSeconds) =>

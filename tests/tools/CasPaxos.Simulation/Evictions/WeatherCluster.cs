@@ -12,10 +12,15 @@ internal sealed class WeatherCluster
     private readonly TimeSpan _limit;
     private readonly Configuration _team;
     private readonly List<WeatherSilo> _rows = [];
-    private int _rollCalls;
+    private readonly int[] _trips;
 
-    public WeatherCluster(SimulationRandom random, int silos, int limit)
+    /// <param name="random">The seed's numbers.</param>
+    /// <param name="silos">How many there are.</param>
+    /// <param name="limit">The pause limit in seconds.</param>
+    /// <param name="trips">The round trip from each region to a quorum in milliseconds; null for one region.</param>
+    public WeatherCluster(SimulationRandom random, int silos, int limit, int[]? trips = null)
     {
+        (_trips, RollRegister) = (trips ?? [0], new RollRegister(random));
         (_random, _limit, Silos) = (random, TimeSpan.FromSeconds(limit), new WeatherSilo[silos]);
         _team = Configuration.Majority(random.NextGuid(), 1, [random.NextGuid(), random.NextGuid(), random.NextGuid()]);
         Calls = new WeatherCalls(this, random, _limit);
@@ -25,6 +30,8 @@ internal sealed class WeatherCluster
     public WeatherSilo[] Silos { get; }
 
     public WeatherCalls Calls { get; }
+
+    public RollRegister RollRegister { get; }
 
     public Weather Weather
     {
@@ -48,7 +55,9 @@ internal sealed class WeatherCluster
     {
         foreach (var place in Enumerable.Range(0, Silos.Length).Where(place => Silos[place] is not { EvictedAt: null }))
         {
-            _rows.Add(Silos[place] = new WeatherSilo(place, Now + 1, _random.Between(0, (3 * Second) - 1)));
+            var trip = TimeSpan.FromMilliseconds(_trips[place % _trips.Length]);
+            Silos[place]?.Look?.Fail();
+            _rows.Add(Silos[place] = new WeatherSilo(place, Now + 1, _random.Between(0, (3 * Second) - 1), trip));
             Calls.OnJoined(place);
         }
 
@@ -69,21 +78,27 @@ internal sealed class WeatherCluster
         {
             foreach (var (sender, connection) in silo.Watched)
             {
-                connection.Step(Now, Weather.Connects(sender, silo), hasPulse: (Now + sender.Phase) % Second == 0);
+                connection.Step(Now, Weather.Carries(sender, silo), HasPulse(sender));
             }
 
-            if ((Now + silo.Phase) % (3 * Second) == 0 && silo.AnsweredRollCalls != _rollCalls && HasQuorum(silo))
-            {
-                (silo.Heartbeat, silo.AnsweredRollCalls) = (WeatherSilo.TimeOf(Now), _rollCalls);
-            }
+            AnswerRollCall(silo);
         }
 
         foreach (var silo in Silos)
         {
-            if ((Now + silo.Phase) % Second == 0 && silo.EvictedAt is null && Weather.Watches(silo))
+            if (IsDue(silo) && !silo.IsBlocked)
             {
-                RunRound(silo);
-                Calls.RunRound(silo);
+                silo.PulsedAt = Now;
+            }
+
+            if (silo.EvictedAt is null && Weather.Watches(silo))
+            {
+                Watch(silo);
+            }
+            else
+            {
+                silo.Look?.Fail();
+                silo.Look = null;
             }
         }
     }
@@ -105,7 +120,7 @@ internal sealed class WeatherCluster
         var rows = _rows.ConvertAll(static one => one.Row);
         var facts = new EvictionCase(suspect.Name, cause, rows, new([_team], [.. slots]), WeatherSilo.TimeOf(Now))
         {
-            Answers = cause == EvictionCause.Votes && Weather.Connects(observer, suspect),
+            Answers = Hears(observer, suspect) || (cause == EvictionCause.Votes && Weather.Connects(observer, suspect)),
             PortRefuses = suspicion.Refuses,
             HasClosed = HasClosed(observer, suspect),
             PauseLimit = _limit,
@@ -131,10 +146,65 @@ internal sealed class WeatherCluster
     private bool HasClosed(WeatherSilo observer, WeatherSilo suspect) =>
         suspect.HasCrashed && observer.Watched.ContainsKey(suspect) && _limit <= EvictionRules.PauseLimitDefault;
 
-    private void RunRound(WeatherSilo observer)
+    private bool IsDue(WeatherSilo silo) => (Now + silo.Phase) % Second == 0;
+
+    /// <summary>The spare thread has a phase of its own.</summary>
+    private bool HasPulse(WeatherSilo sender) => !sender.IsBlocked
+        ? IsDue(sender)
+        : (Now + sender.Place) % Second == 0
+            && PulseRules.NeedsSpare(TimeSpan.FromSeconds((double)(Now - sender.PulsedAt) / Second));
+
+    private bool Hears(WeatherSilo observer, WeatherSilo silo) =>
+        observer.Watched.TryGetValue(silo, out var connection) && !silo.HasCrashed
+        && Now - connection.HeardAt <= Suspicion.PulseAgeMax.TotalSeconds * Second;
+
+    private bool IsOverdue(WeatherSilo observer, WeatherSilo silo) =>
+        observer.Watched.ContainsKey(silo) && !Hears(observer, silo);
+
+    /// <summary>An answer takes a read and a write.</summary>
+    private void AnswerRollCall(WeatherSilo silo)
     {
-        var overdue = Array.FindAll(Silos, silo => observer.Watched.TryGetValue(silo, out var connection)
-            && (silo.HasCrashed || Now - connection.HeardAt > Suspicion.PulseAgeMax.TotalSeconds * Second));
+        if ((Now + silo.Phase) % (3 * Second) == 0 && silo.AnsweredRollCalls != RollRegister.Version && HasQuorum(silo))
+        {
+            silo.Beat = (RollRegister.Version, Clock + (3 * silo.Trip));
+        }
+
+        if (silo.Beat is var (rollCalls, at) && at <= Clock)
+        {
+            silo.Beat = null;
+            if (HasQuorum(silo))
+            {
+                (silo.Heartbeat, silo.AnsweredRollCalls) = (WeatherSilo.TimeOf(Now), rollCalls);
+            }
+        }
+    }
+
+    private void Watch(WeatherSilo observer)
+    {
+        observer.IsRoundDue |= IsDue(observer);
+        var begins = observer is { IsRoundDue: true, Look: null };
+        if (begins)
+        {
+            observer.IsRoundDue = false;
+            BeginRound(observer);
+        }
+
+        if (observer.Look?.Step() ?? begins)
+        {
+            observer.Look = null;
+            EndRound(observer);
+        }
+
+        if (IsDue(observer))
+        {
+            Calls.RunRound(observer);
+        }
+    }
+
+    private void BeginRound(WeatherSilo observer)
+    {
+        observer.Rolls.BeginRound();
+        var overdue = Array.FindAll(Silos, silo => IsOverdue(observer, silo));
         Array.ForEach(overdue, silo => observer.Suspects.TryAdd(silo, Suspicion.New));
         foreach (var (suspect, suspicion) in observer.Suspects.ToList())
         {
@@ -145,21 +215,46 @@ internal sealed class WeatherCluster
             }
             else
             {
-                observer.Suspects[suspect] = Ask(observer, suspect, suspicion.AtNextRound());
+                observer.Suspects[suspect] = Ask(observer, suspect, suspicion.AtNextRound(Clock));
             }
         }
 
-        Look(observer, [.. observer.Suspects.Where(static one => !one.Value.Lives).Select(static one => one.Key)]);
+        if (observer.Suspects.Count == 0)
+        {
+            observer.Rolls.OnCalm();
+            return;
+        }
+
+        WeatherSilo[] silent = [.. from one in observer.Suspects where !one.Value.Lives select one.Key];
+        observer.Look = silent is [] ? null : new WeatherLook(this, observer, silent);
+        if (Suspicion.NeedsSweep(silent.Length))
+        {
+            Silos.Where(silo => silo != observer && silo.EvictedAt is null).ToList()
+                .ForEach(silo => observer.Suspects.TryAdd(silo, Suspicion.New));
+        }
+    }
+
+    private void EndRound(WeatherSilo observer)
+    {
         foreach (var (suspect, suspicion) in observer.Suspects.ToList())
         {
             // Orleans knows only its old connection. With a refusal, it soon misses three probes.
-            var votes = overdue.Contains(suspect) && _random.Chance(0.2)
+            var votes = IsOverdue(observer, suspect) && _random.Chance(0.2)
                 && Now - observer.Watched[suspect].HeardAt > (suspicion.Refuses ? 5 : _limit.TotalSeconds) * Second;
             var cause = HasClosed(observer, suspect) ? EvictionCause.Witnesses
                 : suspicion.FindCause(Clock, _limit) ?? (votes ? EvictionCause.Votes : null);
             if (cause is not null)
             {
                 Accuse(observer, suspect, cause.Value);
+            }
+        }
+
+        // Orleans' probes get no answer from a blocked silo, whatever pulses it sends.
+        foreach (var silo in observer.Watched.Keys)
+        {
+            if (Now - silo.BlockedAt > _limit.TotalSeconds * Second && _random.Chance(0.2))
+            {
+                Accuse(observer, silo, EvictionCause.Votes);
             }
         }
     }
@@ -169,28 +264,8 @@ internal sealed class WeatherCluster
         var finding = Weather.Refuses(observer, suspect) ? Finding.Refuses : Finding.Unsure;
         var answers = Weather.Connects(observer, suspect)
             || (suspect.Place < Nodes && Weather.Connects(observer, suspect, toNode: true))
-            || (observer.Watched.TryGetValue(suspect, out var connection) && !suspect.HasCrashed
-                && Now - connection.HeardAt <= Suspicion.PulseAgeMax.TotalSeconds * Second)
+            || Hears(observer, suspect)
             || (Weather.Connects(observer, Silos[0]) && Weather.Connects(Silos[0], suspect));
         return (answers ? suspicion.AfterAnswer() : suspicion) with { Knock = finding, Call = finding };
-    }
-
-    private void Look(WeatherSilo observer, List<WeatherSilo> silent)
-    {
-        if (silent.Count == 0)
-        {
-            return;
-        }
-
-        var hasQuorum = HasQuorum(observer);
-        _rollCalls += hasQuorum && silent.Exists(silo => observer.Suspects[silo].NeedsRollCall) ? 1 : 0;
-        silent.ForEach(silo => observer.Suspects[silo] = hasQuorum
-            ? observer.Suspects[silo].AfterLook(Clock, silo.Heartbeat)
-            : observer.Suspects[silo].AfterFailure());
-        if (Suspicion.NeedsSweep(silent.Count))
-        {
-            Silos.Where(silo => silo != observer && silo.EvictedAt is null).ToList()
-                .ForEach(silo => observer.Suspects.TryAdd(silo, Suspicion.New));
-        }
     }
 }

@@ -13,9 +13,16 @@ internal sealed class WeatherRun
     private static readonly Trouble[] Passing =
         [.. Enum.GetValues<Trouble>().Where(static one => one < Trouble.Starved)];
 
+    /// <summary>The round trips from three regions to a quorum, in milliseconds.</summary>
+    private static readonly int[][] Regions = [[20, 20, 35], [22, 22, 169], [169, 169, 190], [190, 190, 190]];
+
     private readonly SimulationRandom _random;
     private readonly WeatherCluster _cluster;
     private readonly int _limit;
+
+    /// <summary>For how many seconds a slow look may keep an observer from its questions.</summary>
+    private readonly int _look;
+
     private readonly HashSet<WeatherSilo> _mayGo = [];
 
     /// <summary>The first and the last tick of the latest bad weather.</summary>
@@ -28,8 +35,10 @@ internal sealed class WeatherRun
     {
         _random = new SimulationRandom(seed);
         _limit = _random.Pick<int>([9, 15, 15, 15, 35, 60]);
+        var trips = _random.Chance(0.3) ? _random.Pick<int[]>(Regions) : null;
         var silos = _random.Chance(0.04) ? 33 : _random.Pick<int>([3, 4, 4, 6]);
-        _cluster = new WeatherCluster(_random, silos, _limit) { OnEvicted = Judge };
+        _look = trips is null ? 0 : (int)WatchTime.GapMax.TotalSeconds;
+        _cluster = new WeatherCluster(_random, silos, _limit, trips) { OnEvicted = Judge };
     }
 
     private WeatherSilo[] Silos => _cluster.Silos;
@@ -53,11 +62,12 @@ internal sealed class WeatherRun
         {
             var trouble = _random.Chance(0.3) ? Trouble.Blackout : _random.Pick<Trouble>(Passing);
             var weather = new Weather(trouble, victim);
-            var least = weather.SecondsMin * Second;
-            Pass(weather, _random.Pick<int>([least, (_limit * Second) - 1, _random.Between(least, 30 * Second)]));
+            var least = (weather.SecondsMin + _look) * Second;
+            var justInTime = Math.Max(least, (_limit * Second) - 1);
+            Pass(weather, _random.Pick<int>([least, justInTime, _random.Between(least, 30 * Second)]));
         }
 
-        Pass(default, 2 * Second);
+        Pass(default, (2 + _look) * Second);
         _cluster.Replace();
         Pass(default, _random.Between(1, 10 * Second));
     }
@@ -105,6 +115,7 @@ internal sealed class WeatherRun
 
     private void Require(WeatherSilo[] evicted, int seconds)
     {
+        seconds += 2 * _look; // The first roll call and the last may be slow.
         _mayGo.UnionWith(evicted);
         Pass(default, seconds * Second);
         if (Array.Find(evicted, static silo => silo.EvictedAt is null) is { } stays)

@@ -3,7 +3,7 @@ using CasPaxos.Orleans.Failover;
 namespace CasPaxos.Simulation.Evictions;
 
 /// <summary>One process of <see cref="WeatherRun"/>, which watches others and is watched. Times are in ticks.</summary>
-internal sealed class WeatherSilo(int place, int joinedAt, int phase)
+internal sealed class WeatherSilo(int place, int joinedAt, int phase, TimeSpan trip)
 {
     public const int TicksPerSecond = 4;
 
@@ -15,6 +15,17 @@ internal sealed class WeatherSilo(int place, int joinedAt, int phase)
     /// <summary>Where in a period its timers fire.</summary>
     public int Phase => phase;
 
+    /// <summary>Its round trip to a quorum; zero within a region.</summary>
+    public TimeSpan Trip => trip;
+
+    /// <summary>Since when its thread pool is blocked. It then does nothing but send spare pulses.</summary>
+    public int? BlockedAt { get; set; }
+
+    public bool IsBlocked => BlockedAt is not null;
+
+    /// <summary>When its thread pool has last sent pulses.</summary>
+    public int PulsedAt { get; set; }
+
     public bool IsDead { get; set; }
 
     /// <summary>True if its machine has outlived it, has closed its lifelines, and refuses connections.</summary>
@@ -25,6 +36,16 @@ internal sealed class WeatherSilo(int place, int joinedAt, int phase)
     public DateTime Heartbeat { get; set; }
 
     public int AnsweredRollCalls { get; set; }
+
+    /// <summary>The heartbeat that it is writing: the roll call that it answers, and when a quorum has it.</summary>
+    public (int RollCalls, TimeSpan At)? Beat { get; set; }
+
+    public RollSharing<WeatherSilo, int> Rolls { get; } = new();
+
+    /// <summary>While a look lasts, the next round waits.</summary>
+    public WeatherLook? Look { get; set; }
+
+    public bool IsRoundDue { get; set; }
 
     /// <summary>The old connections from the silos that it watches.</summary>
     public Dictionary<WeatherSilo, OldConnection> Watched { get; } = [];

@@ -6,6 +6,8 @@ internal static class EvictionMutants
     private const string Rules = "evictions/EvictionRules.cs";
     private const string Facts = "evictions/EvictionCase.cs";
     private const string Watch = "evictions/Suspicion.cs";
+    private const string Rolls = "evictions/RollSharing.cs";
+    private const string Pulses = "evictions/PulseRules.cs";
     private const string Reach = "evictions/Reachability.cs";
     private const string Limits = "evictions/ReachRules.cs";
     private const string Witnesses = "evictions/WitnessRules.cs";
@@ -104,6 +106,33 @@ internal static class EvictionMutants
             "eviction-calls-no-roll",
             "A silent suspect is not asked for heartbeats.",
             new Patch(Watch, "NeedsRollCall => ", "NeedsRollCall => false; private bool Unused => ")),
+        new(
+            "eviction-shares-an-old-call",
+            "After a slow roll call, an observer skips its own although nobody else has called.",
+            new Patch(Rolls, " || found.Equals(_earlier!.Call)", "")),
+        new(
+            "eviction-shares-no-call",
+            "All observers call the roll in each round, however long their conflicts take.",
+            new Patch(Rolls, "took > SlowAfter", "false"))
+        {
+            From = 90,
+        },
+        new(
+            "eviction-after-a-slow-look",
+            "The time of a slow look counts, although the suspect was not asked meanwhile.",
+            new Patch(Watch, "Observed.Silence - Unasked", "Observed.Silence")),
+        new(
+            "eviction-of-the-blocked",
+            "A silo whose thread pool is blocked sends no spare pulses.",
+            new Patch(Pulses, "age >= SpareAfter", "false")),
+        new(
+            "eviction-misses-a-block",
+            "Spare pulses begin at once, so nobody calls the blocked silo.",
+            new Patch(Pulses, "age >= SpareAfter && ", "")),
+        new(
+            "eviction-never-of-the-blocked",
+            "Spare pulses never end.",
+            new Patch(Pulses, " && age <= SpareUntil", "")),
         new(
             "eviction-forgets-suspects",
             "A silent suspect is forgotten unless Orleans votes against it.",

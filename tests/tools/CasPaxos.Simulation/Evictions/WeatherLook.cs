@@ -1,0 +1,103 @@
+using CasPaxos.Orleans.Failover;
+
+namespace CasPaxos.Simulation.Evictions;
+
+/// <summary>
+/// One look of an observer at the heartbeats of its silent suspects, with a real
+/// <see cref="RollSharing{TSilo,TCall}"/>. It takes no time within a region, and may take several rounds between them.
+/// </summary>
+internal sealed class WeatherLook
+{
+    private readonly WeatherCluster _cluster;
+    private readonly WeatherSilo _observer;
+    private readonly WeatherSilo[] _silent;
+    private readonly IEnumerator<TimeSpan> _waits;
+    private readonly TimeSpan _deadline;
+
+    /// <summary>When the present wait ends. A round trip is shorter than a tick.</summary>
+    private TimeSpan _time;
+
+    public WeatherLook(WeatherCluster cluster, WeatherSilo observer, WeatherSilo[] silent)
+    {
+        (_cluster, _observer, _silent) = (cluster, observer, silent);
+        (_time, _deadline) = (cluster.Clock, cluster.Clock + WatchTime.GapMax);
+        _waits = Run().GetEnumerator();
+    }
+
+    /// <summary>Returns true if the look is over.</summary>
+    public bool Step()
+    {
+        if (_cluster.Clock > _deadline || !_cluster.HasQuorum(_observer))
+        {
+            Fail();
+            return true;
+        }
+
+        while (_time <= _cluster.Clock)
+        {
+            if (!_waits.MoveNext())
+            {
+                return true;
+            }
+
+            _time += _waits.Current;
+        }
+
+        return false;
+    }
+
+    public void Fail()
+    {
+        _waits.Dispose();
+        _observer.Rolls.OnFailure();
+        Array.ForEach(_silent, silo => _observer.Suspects[silo] = _observer.Suspects[silo].AfterFailure());
+    }
+
+    private IEnumerable<TimeSpan> Run()
+    {
+        var needsRollCall = Array.Exists(_silent, silo => _observer.Suspects[silo].NeedsRollCall);
+        foreach (var wait in needsRollCall ? CallRoll() : [])
+        {
+            yield return wait;
+        }
+
+        var heartbeats = Array.ConvertAll(_silent, static silo => silo.Heartbeat);
+        yield return _observer.Trip;
+        foreach (var (silo, heartbeat) in _silent.Zip(heartbeats))
+        {
+            _observer.Suspects[silo] = _observer.Suspects[silo].AfterLook(_cluster.Clock, heartbeat);
+        }
+    }
+
+    private IEnumerable<TimeSpan> CallRoll()
+    {
+        var (rolls, register) = (_observer.Rolls, _cluster.RollRegister);
+        if (rolls.MayShare(_silent))
+        {
+            yield return _observer.Trip;
+            if (rolls.TryShare(register.Version, _silent))
+            {
+                yield break;
+            }
+        }
+
+        var began = _time;
+        try
+        {
+            foreach (var wait in register.Call(_observer.Trip))
+            {
+                yield return wait;
+            }
+        }
+        finally
+        {
+            rolls.OnCalled(_time - began);
+        }
+
+        if (rolls.IsSlow)
+        {
+            yield return _observer.Trip;
+            rolls.OnRead(register.Version, _silent);
+        }
+    }
+}
