@@ -35,8 +35,6 @@ internal sealed class ProcessContext(IRegisterClient registers, TaskScheduler sc
     public static bool IsTransient(Exception failure) => failure is not (ArgumentException or FormatException
         or UnauthorizedAccessException or InvalidOperationException or OperationCanceledException);
 
-    public static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
-
     /// <summary>True if its work runs on the thread pool.</summary>
     public bool UsesThreadPool => scheduler == TaskScheduler.Default;
 

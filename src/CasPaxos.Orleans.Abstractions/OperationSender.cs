@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
+using static CasPaxos.TimeSpans;
 
 namespace CasPaxos.Orleans;
 
@@ -309,8 +310,4 @@ internal sealed class OperationSender(
         TaskScheduler.Default);
 
     private TimeSpan Left() => timeout - time.GetElapsedTime(_began);
-
-    private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
-
-    private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 }

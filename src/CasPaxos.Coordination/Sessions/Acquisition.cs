@@ -63,7 +63,7 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
 
     private TimeSpan FindLimit()
     {
-        var heardAt = Math.Max(Volatile.Read(ref _answeredAt), ProcessContext.Min(_queue.GrantedAt, _deadline).Ticks);
+        var heardAt = Math.Max(Volatile.Read(ref _answeredAt), TimeSpans.Min(_queue.GrantedAt, _deadline).Ticks);
         return _process.Now < _deadline ? _deadline
             : _queue.IsBusy ? _deadline + ProcessContext.CleanUpTime
             : TimeSpan.FromTicks(heardAt) + AnswerTime + MeasureStalls() - new TimeSpan(_stallsAtAnswer);

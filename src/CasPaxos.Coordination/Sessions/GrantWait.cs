@@ -12,7 +12,7 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
     private readonly ProcessContext _process = context.Process;
     private readonly Claim _claim = attempt.Claim;
     private readonly TimeSpan _checkInterval =
-        ProcessContext.Min(attempt.Claim.Session.Record.Margin / 2, TimeSpan.FromSeconds(1));
+        TimeSpans.Min(attempt.Claim.Session.Record.Margin / 2, TimeSpan.FromSeconds(1));
 
     private TimeSpan _changedAt = context.Process.Now;
     private bool _hasFoundDead;
@@ -35,7 +35,7 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
             }
 
             var ahead = entries.TakeWhile(entry => entry.Id != _claim.Id).ToList();
-            if (_process.Now >= ProcessContext.Min(check, deadline))
+            if (_process.Now >= TimeSpans.Min(check, deadline))
             {
                 var hasEvicted = await TryEvictAsync(ahead);
                 (_hasFoundDead, queue.IsBusy) = (_hasFoundDead || hasEvicted == true, hasEvicted is not null);
@@ -48,7 +48,7 @@ internal sealed class GrantWait(LockContext context, LocalQueue queue, Attempt a
                 check = _process.Now + (hasEvicted == true ? ProcessContext.RetryDelay / 10 : _checkInterval);
             }
 
-            if (await NextAsync(ahead.Count, entries.Count, ProcessContext.Min(check, deadline), stop) is { } next)
+            if (await NextAsync(ahead.Count, entries.Count, TimeSpans.Min(check, deadline), stop) is { } next)
             {
                 (attempt.State, entries, _changedAt) = (next, LockQueue.Read(next), _process.Now);
             }

@@ -23,7 +23,7 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(terms.Duration, CoordinationOptions.DurationMin, "duration");
         ArgumentOutOfRangeException.ThrowIfGreaterThan(terms.Duration, CoordinationOptions.DurationMax, "duration");
-        var waiting = terms with { Lock = name, Duration = ProcessContext.Min(terms.Duration, waitingDuration) };
+        var waiting = terms with { Lock = name, Duration = TimeSpans.Min(terms.Duration, waitingDuration) };
         var (session, isGranted, endsAt) = (default(Session), false, TimeSpan.Zero);
         try
         {

@@ -64,7 +64,7 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
             lock (gate)
             {
                 seen = place.Changed.Count;
-                until = _successor == place ? ProcessContext.Min(until, process.Now + Linger) : until;
+                until = _successor == place ? TimeSpans.Min(until, process.Now + Linger) : until;
                 if ((place.Node?.List is null && _successor != place)
                     || process.Now >= until || stop.IsCancellationRequested)
                 {

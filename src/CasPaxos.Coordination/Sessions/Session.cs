@@ -218,7 +218,7 @@ internal sealed class Session(ProcessContext process, string id, SessionRecord r
         try
         {
             TimeSpan? timeout =
-                _etag.IsAbsent ? null : ProcessContext.Min(record.Duration / 2, TimeSpan.FromSeconds(5));
+                _etag.IsAbsent ? null : TimeSpans.Min(record.Duration / 2, TimeSpan.FromSeconds(5));
             var outcome = await process.ExecuteAsync(_key, beat, CancellationToken.None, timeout);
             var (current, refusal) = process.AnswerOrThrow(_key, outcome);
             return TakeAnswer(current, refusal is null, sentAt);

@@ -188,7 +188,7 @@ internal sealed class SessionObserver(ProcessContext process)
                 sighting = (beat, process.Now);
             }
 
-            _sightings[key] = sighting = (beat, ProcessContext.Min(sighting.Since, process.Now - noted));
+            _sightings[key] = sighting = (beat, TimeSpans.Min(sighting.Since, process.Now - noted));
             return process.Now - sighting.Since;
         }
     }

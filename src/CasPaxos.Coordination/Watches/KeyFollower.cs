@@ -55,7 +55,7 @@ internal sealed class KeyFollower(WatchHub hub, RegisterKey key) : Follower(hub,
             if (isNew && Ahead is var ahead && ahead.Contains(slot))
             {
                 var due = Hub.Process.Now + (configuration.IsAcceptQuorum(ahead) ? default : Patience);
-                (_dueIfBehind, _misses) = (wasBehind ? ProcessContext.Min(_dueIfBehind, due) : due, 0);
+                (_dueIfBehind, _misses) = (wasBehind ? TimeSpans.Min(_dueIfBehind, due) : due, 0);
                 _rescheduled.Raise();
             }
         }
@@ -141,7 +141,7 @@ internal sealed class KeyFollower(WatchHub hub, RegisterKey key) : Follower(hub,
     {
         lock (Gate)
         {
-            wait = (Ahead.Count > 0 ? ProcessContext.Min(_due, _dueIfBehind) : _due) - Hub.Process.Now;
+            wait = (Ahead.Count > 0 ? TimeSpans.Min(_due, _dueIfBehind) : _due) - Hub.Process.Now;
             if (wait > TimeSpan.Zero)
             {
                 return false;

@@ -123,7 +123,7 @@ internal sealed class PrefixWatch(WatchHub hub, string prefix)
                 var page = await hub.Process.Registers.ListAsync(query, stop);
 
                 // A pause of this process or a slow slot says nothing about the size of the prefix.
-                _listingTime += ProcessContext.Min(hub.Process.Now - began, ProcessContext.RetryDelay);
+                _listingTime += TimeSpans.Min(hub.Process.Now - began, ProcessContext.RetryDelay);
                 return page;
             }
             catch (Exception failure) when (ProcessContext.IsTransient(failure))

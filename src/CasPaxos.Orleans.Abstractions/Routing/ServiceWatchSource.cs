@@ -17,9 +17,9 @@ internal sealed class ServiceWatchSource(
     public override bool HasNotices => true;
 
     /// <summary>A short wait finds a dead silo soon. With many targets, a longer one limits the idle traffic.</summary>
-    private TimeSpan Wait => ProcessContext.Min(
+    private TimeSpan Wait => TimeSpans.Min(
         TimeSpan.FromMilliseconds(400 + (5L * Volatile.Read(ref _targets))),
-        ProcessContext.Min(WatchRequest.WaitMax, options.Timeout));
+        TimeSpans.Min(WatchRequest.WaitMax, options.Timeout));
 
     public override async Task<ChosenState?> ReadAsync(
         RegisterKey key, bool mayWrite, CancellationToken cancellationToken) =>

@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Orleans.Zones;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -152,8 +153,7 @@ public static class CasPaxosClusterExtensions
         services.AddOptions<CasPaxosClusteringOptions>().PostConfigure<IOptions<CasPaxosClusterOptions>>(
             static (clustering, cluster) =>
             {
-                var zone = cluster.Value.Zone; // Empty if Kubernetes has found no label.
-                clustering.Zone = string.IsNullOrWhiteSpace(zone) ? clustering.Zone : zone;
+                clustering.Zone = ZoneName.Of(cluster.Value.Zone) ?? clustering.Zone;
                 clustering.PlaceGrainsInCallerZone |= cluster.Value.PlaceGrainsInCallerZone;
             });
         DefaultDirectory.AddTo(services);

@@ -70,7 +70,7 @@ internal sealed partial class SessionReaper : ILifecycleParticipant<ISiloLifecyc
         var process = _coordinator.Hub.Process;
         var began = process.Now;
         await work();
-        await process.PauseAsync(ProcessContext.Min(5 * (process.Now - began), SweepInterval), stop);
+        await process.PauseAsync(TimeSpans.Min(5 * (process.Now - began), SweepInterval), stop);
     }
 
     [LoggerMessage(8001, LogLevel.Debug, "Sessions and locks could not be checked. This is repeated. {Reason}")]

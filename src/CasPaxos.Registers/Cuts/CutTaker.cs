@@ -1,5 +1,6 @@
 using CasPaxos.Cuts;
 using CasPaxos.Partitions;
+using static CasPaxos.TimeSpans;
 
 namespace CasPaxos.Registers.Cuts;
 
@@ -151,10 +152,6 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
             grace: TimeSpan.Zero);
         _trip = Max(_trip, registers.Time.GetElapsedTime(began));
     }
-
-    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
-
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     /// <summary>Makes the stores stand still together, and adds those that did to the counted ones.</summary>
     /// <returns>The moment.</returns>
