@@ -148,16 +148,17 @@ internal static partial class Connections
         return settings;
     }
 
+    /// <summary>It ends first, so that an error shows whether a lock or a slow disk was the cause.</summary>
+    public static TimeSpan LockTimeoutOf(PostgresAcceptorOptions options) => options.StatementTimeout * 0.75;
+
     /// <summary>The session settings of an acceptor.</summary>
     public static IReadOnlyList<(string Name, string Value)> Session(PostgresAcceptorOptions options)
     {
         var statement = (long)options.StatementTimeout.TotalMilliseconds;
-
-        // The lock timeout is shorter, so that an error shows whether a lock or a slow disk was the cause.
         return
         [
             ("statement_timeout", $"{statement}"),
-            ("lock_timeout", $"{Math.Max(1, statement * 3 / 4)}"),
+            ("lock_timeout", $"{Math.Max(1, (long)LockTimeoutOf(options).TotalMilliseconds)}"),
             ("synchronous_commit", "on"),
             ("default_transaction_isolation", "read committed"),
 

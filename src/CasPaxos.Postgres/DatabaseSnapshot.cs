@@ -17,7 +17,7 @@ namespace CasPaxos.Postgres;
 internal sealed class DatabaseSnapshot : IStoreSnapshot
 {
     /// <summary>How long a silo with default settings waits for a lock.</summary>
-    private static readonly TimeSpan WriterPatience = TimeSpan.FromMilliseconds(750);
+    private static readonly TimeSpan WriterPatienceMax = TimeSpan.FromMilliseconds(750);
 
     private const string Columns = "key, accepted_counter, accepted_proposer, value";
 
@@ -42,7 +42,7 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
     private readonly string _place;
     private readonly Guid _incarnation;
     private readonly long _epoch;
-    private readonly TimeSpan _limitMax;
+    private readonly TimeSpan _writerPatience;
     private readonly Hold _hold;
     private NpgsqlConnection? _guard;
     private NpgsqlConnection? _reader;
@@ -55,9 +55,8 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
     {
         (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
 
-        // A writer may wait while the guard is requested, and while it is held. Its lock timeout must cover both.
         // The command has a longer timeout than the silos, so their patience limits the hold too.
-        _limitMax = TimeSpan.FromMilliseconds(Math.Min(options.StatementTimeout.TotalMilliseconds * 0.3, 600));
+        _writerPatience = TimeSpans.Min(Connections.LockTimeoutOf(options), WriterPatienceMax);
     }
 
     /// <summary>Makes the set for the snapshots that this process takes of a database.</summary>
@@ -97,8 +96,10 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
             throw Refuse("it has had this hold before.");
         }
 
-        var most = limit < _limitMax ? limit : _limitMax;
-        var wait = most < WriterPatience / 2 ? most : WriterPatience - most;
+        // A writer may wait while the guard is requested, and while it is held. Its lock timeout must cover both. The
+        // hold may take most of it, because it lasts two round trips, and the request waits only for a commit.
+        var most = TimeSpans.Min(limit, _writerPatience * 0.8);
+        var wait = TimeSpans.Min(most, _writerPatience - most);
         _holding = await _guard.BeginTransactionAsync(IsolationLevel.ReadCommitted);
         await ExecuteAsync(_guard, string.Create(CultureInfo.InvariantCulture, $$"""
             SET LOCAL lock_timeout = {{Milliseconds(wait)}};

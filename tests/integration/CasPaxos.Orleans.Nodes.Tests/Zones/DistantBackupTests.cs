@@ -7,15 +7,15 @@ using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Zones;
 
-/// <summary>The limit of a hold follows the distance (rule 31).</summary>
+/// <summary>The limit of a hold follows the distance, with default settings (rule 31).</summary>
 public sealed class DistantBackupTests(ITestOutputHelper output)
 {
     [SkippableTheory]
     [Trait("Category", "Slow")]
-    [InlineData(DatabaseProduct.MariaDb, 170, 1)]
-    [InlineData(DatabaseProduct.Postgres, 50, 1)]
-    [InlineData(DatabaseProduct.Postgres, 170, 3)]
-    public async Task A_backup_holds_a_distant_database_beside_a_writer(DatabaseProduct product, int trip, int seconds)
+    [InlineData(DatabaseProduct.MariaDb, 170)]
+    [InlineData(DatabaseProduct.Postgres, 50)]
+    [InlineData(DatabaseProduct.Postgres, 190)]
+    public async Task A_backup_holds_a_distant_database_beside_a_writer(DatabaseProduct product, int trip)
     {
         Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
         await using var scope = new TestScope();
@@ -37,13 +37,7 @@ public sealed class DistantBackupTests(ITestOutputHelper output)
         await using var cut = await taking;
         output.WriteLine($"The cut took {began.Elapsed}.");
 
-        ISlotStore[] StoresAt(int port) =>
-        [
-            DatabaseStores.Of(
-                server.ConnectionStringAt("127.0.0.1", port),
-                0,
-                new() { StatementTimeout = TimeSpan.FromSeconds(seconds) }),
-        ];
+        ISlotStore[] StoresAt(int port) => [DatabaseStores.Of(server.ConnectionStringAt("127.0.0.1", port), 0, new())];
 
         async Task<RegisterClient> OpenAsync(int port)
         {
