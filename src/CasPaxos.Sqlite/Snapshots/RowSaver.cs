@@ -13,6 +13,9 @@ internal sealed class RowSaver : IDisposable
     /// <summary>What a waiting row needs in memory besides its value and its key.</summary>
     private const int RowBytes = 256;
 
+    /// <summary>A wait counts in such steps, so a pause of the whole process uses up only one.</summary>
+    private static readonly TimeSpan WaitStep = TimeSpan.FromMilliseconds(100);
+
     private readonly Queue<Job> _waiting = []; // Also the lock for _bytes and _end.
     private readonly SavedRows _saved;
     private readonly long _waitingBytesMax;
@@ -39,14 +42,26 @@ internal sealed class RowSaver : IDisposable
         }
     }
 
+    /// <summary>How long the store's writer waits for room. Providers give up on a silent quorum after 5 s.</summary>
+    public TimeSpan WaitMax { get; init; } = TimeSpan.FromSeconds(3);
+
     /// <summary>Saves a row, unless its key has one already. Its value must never change.</summary>
+    /// <exception cref="StoreException">The file has taken no row in time. All further reads fail.</exception>
     public void Add(RegisterKey key, AcceptorRow? row)
     {
         lock (_waiting)
         {
-            while (_bytes >= _waitingBytesMax && _end is null)
+            for (var waited = TimeSpan.Zero; _bytes >= _waitingBytesMax && _end is null;)
             {
-                Monitor.Wait(_waiting);
+                if (waited >= WaitMax)
+                {
+                    var reason = FormattableString.Invariant(
+                        $"its scratch file has taken no row for {WaitMax.TotalSeconds} s, while writes were waiting.");
+                    End($"its snapshot has ended: {reason}");
+                    throw new StoreException($"{reason} Repeat the backup when the disk is less busy.");
+                }
+
+                waited += Monitor.Wait(_waiting, WaitStep) ? TimeSpan.Zero : WaitStep;
             }
 
             Enqueue(new Job(

@@ -6,8 +6,8 @@ using CasPaxos.Sqlite.Storage;
 namespace CasPaxos.Sqlite.Tests.SlowDisks;
 
 /// <summary>
-/// Saves rows while the saver's thread hangs in a read, until the file is full. Each later read must show the first row
-/// of every key, or fail (rule 33).
+/// Saves rows while the saver's thread hangs in a read, until the file is full or the writer gives up waiting. Each
+/// later read must show the first row of every key, or fail (rule 33).
 /// </summary>
 internal sealed class SaverRun(RowSaver saver, Random random)
 {
@@ -22,7 +22,7 @@ internal sealed class SaverRun(RowSaver saver, Random random)
         try
         {
             var saved = new SavedRows(Path.Combine(folder.FullName, "registers.db"), random.Next(100_000, 200_000));
-            using var saver = new RowSaver(saved, waitingBytesMax: long.MaxValue, failed: static _ => { });
+            using var saver = new RowSaver(saved, waitingBytesMax: 60_000, static _ => { }) { WaitMax = default };
             return Task.Run(new SaverRun(saver, random).RunAsync).GetAwaiter().GetResult();
         }
         finally
@@ -37,7 +37,7 @@ internal sealed class SaverRun(RowSaver saver, Random random)
         {
             using var disk = new SemaphoreSlim(0);
             var hanging = saver.ReadAsync(_ => disk.Wait(Timeout.Infinite));
-            for (var rows = random.Next(30); rows > 0; rows--)
+            for (var rows = reads > 3 && random.Next(5) == 0 ? 100 : random.Next(30); rows > 0; rows--)
             {
                 Add();
             }
@@ -53,7 +53,8 @@ internal sealed class SaverRun(RowSaver saver, Random random)
                     return (violation, reads);
                 }
             }
-            catch (StoreException failure) when (failure.Message.Contains("can spare only", StringComparison.Ordinal))
+            catch (StoreException failure) when (failure.Message.Contains("can spare only", StringComparison.Ordinal)
+                || failure.Message.Contains("has taken no row", StringComparison.Ordinal))
             {
                 return (null, reads);
             }
@@ -69,7 +70,14 @@ internal sealed class SaverRun(RowSaver saver, Random random)
         var (key, ballot) = (AnyKey(), new Ballot(++_counter, default));
         var row = random.Next(5) == 0 ? null : new AcceptorRow(ballot, ballot, new byte[random.Next(1500)]);
         _first.TryAdd(key, row?.Accepted.Counter ?? 0);
-        saver.Add(key, row);
+        try
+        {
+            saver.Add(key, row);
+        }
+        catch (StoreException)
+        {
+            // The writer changes the row all the same.
+        }
     }
 
     private string? FindViolation(CutPage page, RegisterKey? after) => _first

@@ -77,6 +77,10 @@ public sealed class SlowDiskSimulationTests
             "A snapshot is read although a row could not be saved.",
             new Patch(Saver, "End($\"its snapshot has ended: {failure.Message}\");", "")),
         new(
+            "saver-outlasts-late-row",
+            "A snapshot is read although the writer has given up waiting with a row.",
+            new Patch(Saver, "End($\"its snapshot has ended: {reason}\");", "")),
+        new(
             "saver-hides-further-rows",
             "A page of saved rows that ends early counts as complete.",
             new Patch("savers/SavedRows.cs", "Complete: false", "Complete: true")),

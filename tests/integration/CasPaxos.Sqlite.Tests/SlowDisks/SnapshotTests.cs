@@ -44,7 +44,7 @@ public sealed class SnapshotTests
     public async Task Rows_wait_for_a_hanging_read_until_they_fill_their_memory()
     {
         await using var stores = await TestStores.CreateAsync(inMemory: true);
-        using var saver = new RowSaver(new SavedRows(stores.Options[0].Path, long.MaxValue), 100_000, _ => { });
+        using var saver = NewSaver(stores, waitMax: TimeSpan.FromHours(1));
         using var disk = new SemaphoreSlim(0);
         var row = new AcceptorRow(B(1), B(1), new byte[10_000]);
         var (hanging, added) = (saver.ReadAsync(_ => disk.Wait(TimeSpan.FromMinutes(1))), 0);
@@ -66,6 +66,23 @@ public sealed class SnapshotTests
         Assert.True(await hanging);
         Assert.Equal(10, whileHanging);
         Assert.NotNull(await saver.ReadAsync(static saved => saved.Find(new(KeyOf(29)))));
+    }
+
+    [Fact]
+    public async Task A_file_that_hangs_for_good_ends_the_snapshot_and_frees_the_writer()
+    {
+        await using var stores = await TestStores.CreateAsync(inMemory: true);
+        using var saver = NewSaver(stores, waitMax: TimeSpan.FromSeconds(0.2));
+        using var disk = new SemaphoreSlim(0);
+        var row = new AcceptorRow(B(1), B(1), new byte[200_000]);
+        _ = saver.ReadAsync(_ => disk.Wait(TimeSpan.FromMinutes(1)));
+        saver.Add(new(KeyOf(0)), row);
+
+        var failure = Record.Exception(() => saver.Add(new(KeyOf(1)), row));
+        disk.Release();
+
+        Assert.Contains("no row for 0.2 s", Assert.IsType<StoreException>(failure).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<StoreException>(() => saver.ReadAsync(static saved => saved.Find(new(KeyOf(0)))));
     }
 
     [Fact]
@@ -98,6 +115,9 @@ public sealed class SnapshotTests
         Assert.False(await snapshot.ReleaseAsync());
         await Eventually.HoldsAsync(() => Task.FromResult(SavedRows.ListFiles(stores.Options[0].Path) is []));
     }
+
+    private static RowSaver NewSaver(TestStores stores, TimeSpan waitMax) =>
+        new(new SavedRows(stores.Options[0].Path, long.MaxValue), 100_000, static _ => { }) { WaitMax = waitMax };
 
     private static async Task<FileSnapshot> TakeAsync(Store store, SqliteAcceptorOptions options)
     {
