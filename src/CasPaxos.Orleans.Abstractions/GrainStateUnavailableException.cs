@@ -12,4 +12,14 @@ public sealed class GrainStateUnavailableException : OrleansException
         : base(message)
     {
     }
+
+    /// <summary>The stack trace; null for an activation that was refused in an overload.</summary>
+    /// <remarks>
+    /// Orleans logs each failed activation four times. With stack traces, a refusal would take more CPU time than an
+    /// answer, and the silo would soon do nothing else.
+    /// </remarks>
+    public override string? StackTrace => IsOverload ? null : base.StackTrace;
+
+    [Id(0)]
+    internal bool IsOverload { get; init; }
 }

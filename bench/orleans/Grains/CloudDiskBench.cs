@@ -99,7 +99,11 @@ internal sealed class CloudDiskBench(Application[] applications, int stored, Tim
         if (only == Part.Overload)
         {
             await CacheATenthAsync();
-            await new ColdOverloadBench(UpdateAsync, turn).RunAsync(applications);
+            foreach (var application in applications)
+            {
+                await new ColdOverloadBench(UpdateAsync).RunAsync(application);
+            }
+
             return 0;
         }
 

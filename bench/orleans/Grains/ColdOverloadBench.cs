@@ -5,47 +5,42 @@ namespace CasPaxos.Bench;
 
 /// <summary>Offers three times the calls that cold disks can serve, and then a third of what they can.</summary>
 /// <param name="call">Activates and writes a stored grain.</param>
-/// <param name="turn">How long the capacity is measured.</param>
-internal sealed class ColdOverloadBench(Func<Application, Task> call, TimeSpan turn)
+internal sealed class ColdOverloadBench(Func<Application, Task> call)
 {
     private const int Rounds = 3;
-    private const double OverloadSeconds = 50;
+    private const double OverloadSeconds = 45;
 
-    /// <summary>A call that takes longer is not normal.</summary>
-    private const double SlowSeconds = 1;
+    /// <summary>A shorter time would miss the checkpoints and other background work that the calls cause.</summary>
+    private const double CapacitySeconds = 30;
 
     /// <summary>Orleans' response timeout has then ended all calls of the overload.</summary>
     private const double AfterSeconds = 32;
 
-    /// <summary>The systems run at the same time. Each has its own disks, and these must be what limits it.</summary>
-    public async Task RunAsync(Application[] applications)
+    public async Task RunAsync(Application application)
     {
+        var full = await Measurement.OfAsync(64, TimeSpan.FromSeconds(CapacitySeconds), (_, _) => call(application));
+        var (capacity, longest) = (full.OpsPerSecond, full.Latency(100)!.Value / 1000);
         Console.WriteLine(
-            "| system | capacity, calls a second | answered, % | in the last 20 s, % | first answer, s | normal, s |");
-        Console.WriteLine("| --- | --- | --- | --- | --- | --- |");
-        await Task.WhenAll(applications.Select(async application =>
+            $"\n{application.Name} can serve {capacity:N0} calls a second. The longest takes {longest:N1} s then.");
+        Console.WriteLine("| round | answered, % of that | in the last 15 s, % | their median, s | normal after, s |");
+        Console.WriteLine("| --- | --- | --- | --- | --- |");
+        List<double[]> rounds = [];
+        while (rounds.Count < Rounds)
         {
-            List<double[]> rounds = [];
-            while (rounds.Count < Rounds)
-            {
-                rounds.Add(await MeasureAsync(application));
-                Print($"{application.Name}, round {rounds.Count}", rounds[^1]);
-            }
+            rounds.Add(await MeasureAsync(application, capacity, longest));
+            Print($"{rounds.Count}", rounds[^1]);
+        }
 
-            Print(
-                $"{application.Name}, median",
-                rounds[0].Select((_, i) => rounds.Select(round => round[i]).Order().ElementAt(Rounds / 2)));
-        }));
+        Print("median", rounds[0].Select((_, i) => rounds.Select(round => round[i]).Order().ElementAt(Rounds / 2)));
     }
 
     private static void Print(string title, IEnumerable<double> figures) =>
         Console.WriteLine($"| {title} | {string.Join(" | ", figures.Select(static figure => $"{figure:N1}"))} |");
 
-    private async Task<double[]> MeasureAsync(Application application)
+    /// <summary>A call is normal if it is answered, and takes no longer than the longest one at the capacity.</summary>
+    private async Task<double[]> MeasureAsync(Application application, double capacity, double longest)
     {
-        var closed = new Measurement();
-        await closed.RunAsync(64, turn, (_, _) => call(application));
-        var (capacity, clock) = (closed.OpsPerSecond, Stopwatch.StartNew());
+        var clock = Stopwatch.StartNew();
         var calls = new ConcurrentQueue<(double Start, double End, bool IsAnswered)>();
         async Task CallAsync()
         {
@@ -60,11 +55,17 @@ internal sealed class ColdOverloadBench(Func<Application, Task> call, TimeSpan t
         await new Measurement().RunAtRateAsync((int)(capacity / 3), TimeSpan.FromSeconds(AfterSeconds), CallAsync);
         await overload;
 
-        var answers = calls.Where(static one => one.IsAnswered).Select(static one => one.End).ToList();
-        double ShareOfLast(double seconds) =>
-            100 * answers.Count(end => end <= OverloadSeconds && end > OverloadSeconds - seconds) / seconds / capacity;
-        var disturbed = calls.Where(static one => !one.IsAnswered || one.End - one.Start > SlowSeconds)
+        List<double> AnswersOfLast(double seconds) =>
+        [
+            .. from one in calls
+               where one.IsAnswered && one.End <= OverloadSeconds && one.End > OverloadSeconds - seconds
+               select one.End - one.Start,
+        ];
+        double ShareOfLast(double seconds) => 100 * AnswersOfLast(seconds).Count / seconds / capacity;
+        var late = AnswersOfLast(15);
+        var disturbed = calls.Where(one => !one.IsAnswered || one.End - one.Start > longest)
             .Select(static one => one.Start - OverloadSeconds).Append(0).Max();
-        return [capacity, ShareOfLast(OverloadSeconds), ShareOfLast(20), answers.DefaultIfEmpty().Min(), disturbed];
+        var median = late.Order().ElementAtOrDefault(late.Count / 2);
+        return [ShareOfLast(OverloadSeconds), ShareOfLast(15), median, disturbed];
     }
 }

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Proposers;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
@@ -44,7 +45,10 @@ internal sealed record StateCall(
         new($"The state '{StateName}' of grain {Grain} cannot be {Verb}: {refused.Message}", refused);
 
     public Exception Unavailable(Outcome.Unavailable failure) => CancelledOr(new GrainStateUnavailableException(
-        $"The state '{StateName}' of grain {Grain} cannot be {Verb} now. Nothing was changed. {failure.Reason}"));
+        $"The state '{StateName}' of grain {Grain} cannot be {Verb} now. Nothing was changed. {failure.Reason}")
+    {
+        IsOverload = failure.Reason.StartsWith(Deadline.Overload, StringComparison.Ordinal),
+    });
 
     /// <summary>Reports a cancellation if the caller has cancelled. The failure is its inner exception.</summary>
     public Exception CancelledOr(OrleansException failure) => CancellationToken.IsCancellationRequested

@@ -18,7 +18,8 @@ internal sealed class Deadline : IDisposable
     /// <summary>As long as Orleans waits for the answer to a call, and ADO.NET for that of a command.</summary>
     public static readonly TimeSpan BusyMax = TimeSpan.FromSeconds(30);
 
-    private const string Overload =
+    /// <summary>The reason of an activation that is refused early.</summary>
+    public const string Overload =
         "The service is overloaded: more grains are activated than its replicas can serve, so the writes of active " +
         "grains and newer calls go first. Try again later, or see 'caspaxos status' for a slow disk.";
 

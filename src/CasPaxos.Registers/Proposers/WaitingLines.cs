@@ -19,7 +19,8 @@ internal enum Work
 
 /// <summary>
 /// The attempts that wait for an <see cref="Admission"/>, and their order (rule 24). Sessions go first, and then
-/// attempts whose operations may be in doubt. The others are served in order until the queue stands.
+/// attempts whose operations may be in doubt. The others are served in order until the queue stands. In an overload
+/// that lasts, the newest go first (adaptive LIFO): as many are answered, but at once, also when the load has fallen.
 /// </summary>
 /// <remarks>Not safe for concurrent use.</remarks>
 /// <param name="time">The clock.</param>
@@ -55,7 +56,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     /// </summary>
     private readonly LinkedList<Place> _preferred = new();
 
-    /// <summary>Activations that have given way. They are served whenever the queue does not stand.</summary>
+    /// <summary>Activations that have given way. They are served when the others leave room.</summary>
     private readonly LinkedList<Place> _late = new();
 
     private long _movedAt; // When the queue was last seen not to stand.
@@ -89,8 +90,9 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     {
         Review();
         var line = _sessions.Count > 0 ? _sessions : _again.Count > 0 ? _again : TakeTurn();
-        var place = line.First!.Value;
-        line.RemoveFirst();
+        var isNewestFirst = _isOverloaded && line == _ordinary && line.First!.Value.Work == Work.Activation;
+        var place = (isNewestFirst ? line.Last : line.First)!.Value;
+        line.Remove(place.Node!);
         place.Node = null;
         return place;
     }
@@ -117,7 +119,8 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         var backlog = _ordinary.Count + _late.Count;
         if (!_stands)
         {
-            (_movedAt, _backlogMin, _isOverloaded) = (now, int.MaxValue, false);
+            // The last surplus of an overload is refused too, because it would keep new calls waiting for seconds.
+            (_movedAt, _backlogMin, _isOverloaded) = (now, int.MaxValue, _isOverloaded && _late.Count > 0);
             return;
         }
 
@@ -128,7 +131,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
 
     private LinkedList<Place> TakeTurn()
     {
-        var rest = _late.Count > 0 && !_stands ? _late : _ordinary;
+        var rest = _late.Count > 0 && (_isOverloaded ? _ordinary.Count == 0 : !_stands) ? _late : _ordinary;
         var others = _preferred.Count > 0 && (!_wasPreferred || rest.Count == 0) ? _preferred : rest;
         if (_writes.First is { } write && (others.First is not { } other || Precedes(write.Value, other.Value)))
         {

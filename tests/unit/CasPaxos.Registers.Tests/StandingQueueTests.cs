@@ -41,15 +41,34 @@ public sealed class StandingQueueTests
     }
 
     [Fact]
-    public async Task Calls_are_normal_again_ten_seconds_after_the_load_has_fallen()
+    public async Task Calls_are_normal_again_as_soon_as_the_load_has_fallen()
     {
         await RunAsync(seconds: 25, perStep: 3);
-        await RunAsync(seconds: 10, perStep: 0);
+        var before = _calls.Count;
 
-        var call = Activate();
-        await RunAsync(seconds: 3, perStep: 0);
+        for (var i = 0; i < 10; i++)
+        {
+            Activate();
+            await RunAsync(seconds: 2, perStep: 0);
+        }
 
-        Assert.IsType<Outcome.Applied>(call.Task.IsCompleted ? await call.Task : null);
+        Assert.All(_calls[before..], static call => Assert.InRange(call.Ended - call.Began ?? 30, 0, 1));
+        Assert.All(_calls[before..], static call => Assert.IsType<Outcome.Applied>(call.Task.Result));
+    }
+
+    [Fact]
+    public async Task A_burst_after_an_overload_fails_no_call()
+    {
+        await RunAsync(seconds: 25, perStep: 3);
+        await RunAsync(seconds: 12, perStep: 0);
+        var before = _calls.Count;
+
+        await RunAsync(seconds: 1, perStep: 15);
+        await RunAsync(seconds: 15, perStep: 0);
+
+        Assert.All(
+            _calls[before..],
+            static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
     }
 
     [Fact]
