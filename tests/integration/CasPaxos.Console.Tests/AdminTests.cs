@@ -1,9 +1,8 @@
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 #pragma warning disable ORLEANSEXP005
 
@@ -13,11 +12,11 @@ namespace CasPaxos.Console.Tests;
 public sealed class AdminTests : IAsyncLifetime, IDisposable
 {
     private readonly TestScope _scope = new();
-    private IHost _silo = null!;
+    private TestSilo _silo = null!;
 
-    private CasPaxosAdmin Admin => _silo.Services.GetRequiredService<CasPaxosAdmin>();
+    private CasPaxosAdmin Admin => _silo.Get<CasPaxosAdmin>();
 
-    private IGrainFactory Grains => _silo.Services.GetRequiredService<IGrainFactory>();
+    private IGrainFactory Grains => _silo.Client;
 
     [Fact]
     public async Task Previews_and_refusals_change_nothing()
@@ -85,7 +84,7 @@ public sealed class AdminTests : IAsyncLifetime, IDisposable
         var (person, notebook) = (Grains.GetGrain<IPersonGrain>("ada"), Grains.GetGrain<INotebookGrain>("ada"));
         var empty = await BackUpAsync();
         await Task.WhenAll(person.StoreAsync("text"), person.PayAsync("text"), notebook.AddAsync("text"));
-        var written = await _silo.Services.GetRequiredService<IRegisterClient>().ListAllAsync(new ListQuery(""))
+        var written = await _silo.Get<IRegisterClient>().ListAllAsync(new ListQuery(""))
             .Select(static one => one.Key.Text).Where(static key => key.Contains("person") || key.Contains("notebook"))
             .Where(static key => !key.StartsWith("directory/", StringComparison.Ordinal)).ToListAsync();
         GrainId[] ids = [person.GetGrainId(), notebook.GetGrainId()];
@@ -105,7 +104,7 @@ public sealed class AdminTests : IAsyncLifetime, IDisposable
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         await Tag("ada").SetAsync("right");
         var backup = await BackUpAsync();
-        var key = (await _silo.Services.GetRequiredService<IRegisterClient>().ListAsync(new ListQuery("grains/")))
+        var key = (await _silo.Get<IRegisterClient>().ListAsync(new ListQuery("grains/")))
             .Registers.Single().Key.Text;
         await using var postgres = await PostgresTestCluster.StartAsync();
         await using var cluster = await PostgresCluster.OpenAsync(postgres.ConnectionStrings);
@@ -119,19 +118,14 @@ public sealed class AdminTests : IAsyncLifetime, IDisposable
         Assert.Single((await direct.PreviewForgetAsync(Tag("ada").GetGrainId())).Deleted);
     }
 
-    public async Task InitializeAsync() => _silo = await new HostBuilder().UseOrleans(builder => builder
-        .UseCasPaxosLocalhostCluster(_scope.PathOf("data"), _scope.NextPort(), gatewayPort: 0)
+    public async Task InitializeAsync() => _silo = await _scope.StartSiloAsync(static silo => silo
         .AddCasPaxosGrainStorage(
             "archive", options => (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(30)))
-        .AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage().UseTransactions()).StartAsync();
+        .AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage().UseTransactions());
 
-    public Task DisposeAsync() => _silo.StopAsync();
+    public Task DisposeAsync() => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        _silo.Dispose();
-        _scope.Dispose();
-    }
+    public void Dispose() => _scope.Dispose();
 
     private static async Task FailsAsync(AdminFailure expected, string text, Task work)
     {

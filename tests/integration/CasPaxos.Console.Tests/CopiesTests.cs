@@ -1,8 +1,7 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace CasPaxos.Console.Tests;
 
@@ -18,16 +17,15 @@ public sealed class CopiesTests : IDisposable
     {
         var (place, keys) = (_scope.PathOf("place"), _scope.PathOf("keys"));
         await File.WriteAllTextAsync(keys, $"{Guid.NewGuid():n}{Guid.NewGuid():n}");
-        using var silo = await new HostBuilder().UseOrleans(silo => silo
-            .UseCasPaxosLocalhostCluster(_scope.PathOf("data"), _scope.NextPort(), gatewayPort: 0)
+        var silo = await _scope.StartSiloAsync(silo => silo
             .Configure<CasPaxosOptions>(options =>
             {
                 (options.ContinuousBackup, options.ContinuousBackupKeyFile) = (place, keys);
                 options.ContinuousBackupInterval = TimeSpan.FromSeconds(1);
                 options.BackupDirectory = Directory.CreateDirectory(_scope.PathOf("scheduled")).FullName;
-            })).StartAsync();
-        var admin = silo.Services.GetRequiredService<CasPaxosAdmin>();
-        var ada = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<ILazyGrain>("ada");
+            }));
+        var admin = silo.Get<CasPaxosAdmin>();
+        var ada = silo.Client.GetGrain<ILazyGrain>("ada");
         var (id, other) = (ada.GetGrainId(), GrainId.Create("lazy", "bob"));
         await ada.SetAsync("first", writes: true);
         var backup = await BackUpAsync();
@@ -52,7 +50,6 @@ public sealed class CopiesTests : IDisposable
         await ada.SetAsync("again", writes: true);
         var afterwards = await admin.UndoAsync(later, new() { Grain = id, DryRun = true });
         Assert.Equal((1, 0), (afterwards.Restored.Count, afterwards.Warnings.Count));
-        await silo.StopAsync();
 
         // Returns a moment of the backup at which the grain was as it is now.
         async Task<BackupSource> BackUpAsync()

@@ -5,7 +5,6 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing;
 using Orleans.Journaling;
 using Orleans.Transactions.Abstractions;
@@ -14,7 +13,8 @@ using Orleans.Transactions.Abstractions;
 
 namespace CasPaxos.Console.Tests;
 
-public sealed class ForgetTests : IDisposable
+[Collection(nameof(SharedApplication))]
+public sealed class ForgetTests(SharedApplication shared) : IDisposable
 {
     private const string Secret = "Lovelace Street 12";
 
@@ -30,9 +30,8 @@ public sealed class ForgetTests : IDisposable
 
     private async Task ForgetAndPurgeAsync(bool dataEnds)
     {
-        using var silo = await StartAsync(dataEnds);
-        var grains = silo.Services.GetRequiredService<IGrainFactory>();
-        var forgetter = silo.Services.GetRequiredService<IGrainForgetter>();
+        var silo = await StartAsync(dataEnds);
+        var (grains, forgetter) = (silo.Client, silo.Get<IGrainForgetter>());
         string[] keys = ["a ü%", "a ü%/b", "a ü%b"];
         var (people, shelves) = (Array.ConvertAll(keys, key => grains.GetGrain<IPersonGrain>(key)),
             Array.ConvertAll(keys, key => grains.GetGrain<INotebookGrain>(key)));
@@ -62,16 +61,13 @@ public sealed class ForgetTests : IDisposable
         await people[0].StoreAsync("again");
         await people[0].PayAsync("again");
         Assert.Equal(before, await people[0].DescribeAsync());
-        await silo.StopAsync();
     }
 
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task The_command_shows_a_preview_never_guesses_a_grain_and_says_that_databases_are_not_purged()
     {
-        await using var app = await OperatedApplication.StartAsync(silo => silo
-            .AddCasPaxosGrainStorageAsDefault().AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage()
-            .UseCasPaxosReminders());
+        var app = await shared.GetAsync();
         var (ledger, shelf) = (app.Client.GetGrain<ILedgerGrain>("ada"), app.Client.GetGrain<IShelfGrain>(16));
         await Task.WhenAll(ledger.BookAsync(Secret, 2_000_000), shelf.AddAsync());
 
@@ -117,13 +113,14 @@ public sealed class ForgetTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    private Task<IHost> StartAsync(bool dataEnds) => new HostBuilder().UseOrleans(builder => builder
-        .UseCasPaxosLocalhostCluster(_scope.PathOf(), _scope.NextPort(), gatewayPort: 0)
-        .AddCasPaxosGrainStorage("archive", options =>
-            (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(dataEnds ? 30 : 0)))
-        .Configure<CasPaxosOptions>(options => options.Compress = false)
-        .AddCasPaxosLogConsistencyProviderAsDefault(options => options.KeepEvents = dataEnds ? 10 : null)
-        .AddCasPaxosJournalStorage().UseTransactions()).StartAsync();
+    private Task<TestSilo> StartAsync(bool dataEnds) => _scope.StartSiloAsync(
+        silo => silo
+            .AddCasPaxosGrainStorage("archive", options =>
+                (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(dataEnds ? 30 : 0)))
+            .Configure<CasPaxosOptions>(options => options.Compress = false)
+            .AddCasPaxosLogConsistencyProviderAsDefault(options => options.KeepEvents = dataEnds ? 10 : null)
+            .AddCasPaxosJournalStorage().UseTransactions(),
+        _scope.PathOf());
 }
 
 public interface IPersonGrain : IGrainWithStringKey

@@ -4,14 +4,15 @@ using CasPaxos.Testing;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>Command lines that an operator's script repeats for any key.</summary>
-public sealed class GrainScriptTests
+[Collection(nameof(SharedApplication))]
+public sealed class GrainScriptTests(SharedApplication shared)
 {
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task String_keys_with_digits_need_no_option_and_a_repeated_purge_is_told_from_a_misspelt_one()
     {
         using var folder = new TemporaryFolder("caspaxos-script-");
-        await using var app = await OperatedApplication.StartAsync(silo => silo.AddCasPaxosGrainStorageAsDefault());
+        var app = await shared.GetAsync();
 
         // Both keys could be integers, so only the silo can know that they are strings.
         var (order, twin) = (app.Client.GetGrain<IParcelGrain>("42"), app.Client.GetGrain<IParcelGrain>("2A"));

@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>The console, undo and forget find the same grain for the same text, and leave its neighbour.</summary>
-public sealed class GrainSelectionTests : IDisposable
+[Collection(nameof(SharedApplication))]
+public sealed class GrainSelectionTests(SharedApplication shared) : IDisposable
 {
     private const string Order = "3f2504e0-4f89-41d3-9a0c-0305e82c3301";
 
@@ -13,7 +14,7 @@ public sealed class GrainSelectionTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Each_kind_of_name_leads_to_its_grain()
     {
-        await using var app = await OperatedApplication.StartAsync(silo => silo.AddCasPaxosGrainStorageAsDefault());
+        var app = await shared.GetAsync();
         var box = app.Client.GetGrain<IBoxGrain<string>>("ada").GetGrainId();
         var longKey = new string('k', 1100);
         Row[] rows =

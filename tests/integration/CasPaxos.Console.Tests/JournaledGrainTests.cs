@@ -7,13 +7,13 @@ using Orleans.Journaling;
 
 namespace CasPaxos.Console.Tests;
 
-public sealed class JournaledGrainTests
+[Collection(nameof(SharedApplication))]
+public sealed class JournaledGrainTests(SharedApplication shared)
 {
     [SkippableFact]
     public async Task The_page_of_grains_finds_and_pages_grains_with_events_and_with_durable_state()
     {
-        await using var app = await OperatedApplication.StartAsync(
-            static silo => silo.AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage());
+        var app = await shared.GetAsync();
         await Task.WhenAll(
             Enumerable.Range(0, 51).Select(i => app.Client.GetGrain<IDiaryGrain>($"{i:D2}").NoteAsync()));
         await app.Client.GetGrain<IDiaryGrain>("a <b>/c").NoteAsync();

@@ -1,6 +1,7 @@
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -86,8 +87,7 @@ public sealed class LostDataTests(GuestSilo silo) : IClassFixture<GuestSilo>
     {
         using var build = silo.Build(configure);
         var ofBackup = await ListAsync(new() { Backup = silo.Backup });
-        Assert.Equal(
-            ofBackup, await ListAsync(new() { Cluster = silo.Running.Services.GetRequiredService<IRegisterClient>() }));
+        Assert.Equal(ofBackup, await ListAsync(new() { Cluster = silo.Running.Get<IRegisterClient>() }));
         return ofBackup;
 
         async Task<string> ListAsync(RehearsalOptions options) => string.Join(
@@ -121,39 +121,35 @@ public sealed class GuestSilo : IAsyncLifetime, IDisposable
 {
     private readonly TestScope _scope = new();
 
-    public IHost Running { get; private set; } = null!;
+    public TestSilo Running { get; private set; } = null!;
 
     public string Backup => _scope.PathOf("backup");
 
     public static void AddProviders(ISiloBuilder silo) =>
         silo.UseCasPaxosDurableJobs().AddCasPaxosStreams("news", options => options.Queues = 2);
 
-    public IHost Build(Action<ISiloBuilder> configure, string data = "unused") =>
-        new HostBuilder().UseOrleans(silo =>
-            configure(silo.UseCasPaxosLocalhostCluster(_scope.PathOf(data), _scope.NextPort(), gatewayPort: 0)))
+    /// <summary>Returns a silo that is only rehearsed, and never started.</summary>
+    public IHost Build(Action<ISiloBuilder> configure) =>
+        new HostBuilder().UseOrleans(silo => configure(silo.UseCasPaxosLocalhostCluster(_scope.PathOf("unused"))))
             .Build();
 
     public async Task InitializeAsync()
     {
-        await (Running = Build(AddProviders, "data")).StartAsync();
-        await Running.Services.GetRequiredService<IGrainFactory>().GetGrain<IGuestGrain>(10).StoreAsync();
+        Running = await _scope.StartSiloAsync(AddProviders);
+        await Running.Client.GetGrain<IGuestGrain>(10).StoreAsync();
 
         // The silo records the kinds of keys in the background.
         await Eventually.HoldsAsync(async () =>
         {
             File.Delete(Backup);
-            await Running.Services.GetRequiredService<CasPaxosAdmin>().BackupAsync(Backup);
+            await Running.Get<CasPaxosAdmin>().BackupAsync(Backup);
             return File.ReadLines(Backup).First().Contains("grainKeys", StringComparison.Ordinal);
         });
     }
 
-    public Task DisposeAsync() => Running.StopAsync();
+    public Task DisposeAsync() => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        Running.Dispose();
-        _scope.Dispose();
-    }
+    public void Dispose() => _scope.Dispose();
 }
 
 public interface IGuestGrain : IGrainWithIntegerKey

@@ -1,52 +1,34 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using CasPaxos.Orleans;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
+
+#pragma warning disable ORLEANSEXP005
 
 namespace CasPaxos.Console.Tests;
 
 /// <summary>A silo on PostgreSQL with the console, and an operator who has signed in.</summary>
-internal sealed class OperatedApplication(TestScope scope, PostgresTestCluster postgres, WebApplication app)
-    : IAsyncDisposable
+internal sealed class OperatedApplication(
+    TestScope scope, PostgresTestCluster postgres, TestSilo silo, HttpClient browser) : IAsyncDisposable
 {
-    private const string Admin = "a-token-of-an-admin-that-is-only-a-test";
+    public PostgresTestCluster Postgres => postgres;
 
-    public HttpClient Browser { get; } =
-        scope.AddClient(new HttpClient { BaseAddress = new($"{app.Urls.Single()}/console/") });
+    public TestSilo Silo => silo;
 
-    public IServiceProvider Services => app.Services;
+    public HttpClient Browser => browser;
 
-    public IClusterClient Client => Services.GetRequiredService<IClusterClient>();
+    public IServiceProvider Services => silo.Services;
+
+    public IClusterClient Client => silo.Client;
 
     public static async Task<OperatedApplication> StartAsync(Action<ISiloBuilder> configure)
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         var scope = new TestScope();
         var postgres = scope.AddServer(await PostgresTestCluster.StartAsync());
-        var builder = WebApplication.CreateSlimBuilder(["--urls=http://127.0.0.1:0"]);
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo => configure(silo
-            .UseLocalhostClustering(scope.NextPort(), scope.NextPort())
-            .Configure<SiloMessagingOptions>(messages => messages.ResponseTimeout = TimeSpan.FromMinutes(3))
-            .AddCasPaxos(options =>
-            {
-                postgres.ConnectionStrings.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one }));
-                options.Timeout = TimeSpan.FromMinutes(1);
-                options.Access.Add(
-                    new() { Name = "ada", Token = Admin, Rights = AccessRights.Write | AccessRights.Admin });
-            })));
-        var app = scope.AddSilo(builder.Build(), static app => app.StopAsync());
-        app.MapCasPaxosConsole();
-        await app.StartAsync();
-        var started = new OperatedApplication(scope, postgres, app);
-        using var form = new FormUrlEncodedContent([new("token", Admin)]);
-        (await started.Browser.PostAsync("sign-in?next=registers", form)).EnsureSuccessStatusCode();
-        return started;
+        var cluster = await scope.StartClusterAsync(
+            new() { Store = new TestStore.Postgres(postgres), HasConsole = true, Configure = configure });
+        return new(scope, postgres, cluster.Silo, await cluster.Silo.SignInAsync());
     }
 
     /// <summary>Returns the address of the first link or form of a page that leads to another page.</summary>
@@ -75,3 +57,23 @@ internal sealed class OperatedApplication(TestScope scope, PostgresTestCluster p
 
     public ValueTask DisposeAsync() => scope.DisposeAsync();
 }
+
+/// <summary>
+/// One application for the tests that inject no fault and touch only their own grains. The first of them starts it.
+/// </summary>
+public sealed class SharedApplication : IAsyncLifetime
+{
+    private Task<OperatedApplication>? _started;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() =>
+        _started is { IsCompletedSuccessfully: true } ? _started.Result.DisposeAsync().AsTask() : Task.CompletedTask;
+
+    internal Task<OperatedApplication> GetAsync() => _started ??= OperatedApplication.StartAsync(static silo => silo
+        .AddCasPaxosGrainStorageAsDefault().AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage()
+        .UseCasPaxosReminders());
+}
+
+[CollectionDefinition(nameof(SharedApplication))]
+public sealed class SharedApplicationCollection : ICollectionFixture<SharedApplication>;

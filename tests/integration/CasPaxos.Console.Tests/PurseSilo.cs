@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Concurrency;
 using Orleans.Configuration;
 using Orleans.Serialization;
@@ -22,7 +22,7 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
 
     private readonly TestScope _scope = new();
     private readonly ConcurrentDictionary<(string Method, GrainId Target), Held> _holds = [];
-    private IHost _silo = null!;
+    private TestSilo _silo = null!;
 
     public IServiceProvider Services => _silo.Services;
 
@@ -34,9 +34,9 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
     /// <summary>True while the application's own serializer cannot read, as if it could not get its keys.</summary>
     public bool LacksKeys { get; set; }
 
-    public async Task InitializeAsync() => _silo = await new HostBuilder().UseOrleans(silo =>
+    public async Task InitializeAsync() => _silo = await _scope.StartSiloAsync(silo =>
     {
-        silo.UseCasPaxosLocalhostCluster(_scope.PathOf("data"), _scope.NextPort(), gatewayPort: 0).UseTransactions()
+        silo.UseTransactions()
             .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Ample)
             .Configure<TransactionalStateOptions>(static options =>
                 options.LockTimeout = options.LockAcquireTimeout = options.PrepareTimeout = Ample)
@@ -66,15 +66,11 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
         silo.Services.AddOptions<CasPaxosGrainStorageOptions>("system").Configure<IServiceProvider>(
             static (options, services) => options.GrainStorageSerializer =
                 ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(services));
-    }).StartAsync();
+    });
 
-    public Task DisposeAsync() => _silo.StopAsync();
+    public Task DisposeAsync() => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        _silo.Dispose();
-        _scope.Dispose();
-    }
+    public void Dispose() => _scope.Dispose();
 
     public IPurseGrain NewPurse(Type grain, int keyLength = 0) => Services.GetRequiredService<IGrainFactory>()
         .GetGrain<IPurseGrain>($"{Guid.NewGuid():N}{new string('k', keyLength)}", grain.FullName);

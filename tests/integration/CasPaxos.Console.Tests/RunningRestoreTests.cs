@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.DurableJobs;
 using Orleans.Providers;
 using Orleans.Providers.Streams.Common;
@@ -84,17 +84,16 @@ public sealed class RunningRestoreTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    private static Task PublishAsync(IHost silo, string text) => Task.WhenAll(Enumerable.Range(0, Crates).Select(
-        i => silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider("events")
-            .GetStream<string>("crates", $"{i}").OnNextAsync(text)));
+    private static Task PublishAsync(TestSilo silo, string text) => Task.WhenAll(Enumerable.Range(0, Crates).Select(
+        i => silo.Client.GetStreamProvider("events").GetStream<string>("crates", $"{i}").OnNextAsync(text)));
 
     private async Task RestoreAsync(int queues, bool isContinuous)
     {
         await FillAsync();
         var reports = new CrateReports(RunsJobs: true);
-        using var silo = await StartAsync("new", queues, reports);
-        var (admin, registers) = (Get<CasPaxosAdmin>(), Get<IRegisterClient>());
-        await Get<IGrainView<CrateDb>>().CatchUpAsync();
+        var silo = await StartAsync(queues, reports);
+        var (admin, registers) = (silo.Get<CasPaxosAdmin>(), silo.Get<IRegisterClient>());
+        await silo.Get<IGrainView<CrateDb>>().CatchUpAsync();
         await Eventually.HoldsAsync(async () =>
             (await registers.ListAsync(new ListQuery(ReservedKeys.Logs))).Registers.Count > queues
             && ListBackups().DistinctBy(Path.GetDirectoryName).Count() == 2);
@@ -111,58 +110,49 @@ public sealed class RunningRestoreTests : IDisposable
         await Eventually.ReachedAsync(
             () => Task.FromResult(string.Join(", ", expected.Except(reports.Seen.Keys))), static rest => rest is "");
         Assert.Equal(expected.Order(), reports.Seen.Keys.Order());
-        await Get<IGrainView<CrateDb>>().CatchUpAsync();
-        await using (var view = await Get<IGrainView<CrateDb>>().OpenAsync())
+        await silo.Get<IGrainView<CrateDb>>().CatchUpAsync();
+        await using (var view = await silo.Get<IGrainView<CrateDb>>().OpenAsync())
         {
             Assert.Equal(Crates, await view.Set<CrateRow>().CountAsync());
         }
-
-        await silo.StopAsync();
-
-        T Get<T>()
-            where T : notnull => silo.Services.GetRequiredService<T>();
     }
 
     /// <summary>Leaves backups with states, undelivered events, and a job that has not run.</summary>
     private async Task FillAsync()
     {
-        using var silo = await StartAsync("old", queues: 4, new(RunsJobs: false));
-        var grains = silo.Services.GetRequiredService<IGrainFactory>();
+        await using var silo = await StartAsync(queues: 4, new(RunsJobs: false));
+        var grains = silo.Client;
         await ((IControllable)silo.Services.GetRequiredKeyedService<IStreamProvider>("events"))
             .ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
         await Task.WhenAll(
             Enumerable.Range(0, Crates).Select(i => grains.GetGrain<ICrateGrain>($"{i}").SetAsync($"owner {i}")));
         await PublishAsync(silo, "old");
         await grains.GetGrain<ICrateGrain>("0").ScheduleAsync(TimeSpan.FromSeconds(1));
-        await silo.Services.GetRequiredService<CasPaxosAdmin>().BackupAsync(_scope.PathOf("backup"));
+        await silo.Get<CasPaxosAdmin>().BackupAsync(_scope.PathOf("backup"));
 
         // The next file may have been cut before.
         var files = ListBackups().Length;
         await Eventually.HoldsAsync(() => Task.FromResult(ListBackups().Length >= files + 2));
-        await silo.StopAsync();
     }
 
     private string[] ListBackups() => Directory.GetFiles(
         Directory.CreateDirectory(_scope.PathOf("place")).FullName, "*.gz", SearchOption.AllDirectories);
 
-    private Task<IHost> StartAsync(string name, int queues, CrateReports reports) => new HostBuilder()
+    private Task<TestSilo> StartAsync(int queues, CrateReports reports) => _scope.StartSiloAsync(silo => silo
         .ConfigureServices(services => services.AddSingleton(reports).Configure<CasPaxosOptions>(options =>
         {
             (options.ContinuousBackup, options.BackupDirectory) = (_scope.PathOf("place"), _scope.PathOf("daily"));
             options.ContinuousBackupInterval = TimeSpan.FromSeconds(1);
         }))
-        .UseOrleans(silo => silo
-            .UseCasPaxosLocalhostCluster(_scope.PathOf(name), _scope.NextPort(), gatewayPort: 0)
-            .AddCasPaxosGrainStorageAsDefault(options => options.ExpireAfter = TimeSpan.FromDays(30))
-            .AddCasPaxosLogConsistencyProviderAsDefault().UseCasPaxosDurableJobs().UseTransactions()
-            .Configure<DurableJobsOptions>(options =>
-            {
-                options.ShardDuration = TimeSpan.FromDays(36_500); // So that the test never meets its end.
-                options.ShardCheckInterval = TimeSpan.FromHours(1);
-                options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
-            })
-            .AddCasPaxosStreams("events", options => options.Queues = queues)
-            .AddCasPaxosView<CrateDb>("crates", version: 1, map => map.State<ICrateGrain, List<string>, CrateRow>(
-                "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])))
-        .StartAsync();
+        .AddCasPaxosGrainStorageAsDefault(options => options.ExpireAfter = TimeSpan.FromDays(30))
+        .AddCasPaxosLogConsistencyProviderAsDefault().UseCasPaxosDurableJobs().UseTransactions()
+        .Configure<DurableJobsOptions>(options =>
+        {
+            options.ShardDuration = TimeSpan.FromDays(36_500); // So that the test never meets its end.
+            options.ShardCheckInterval = TimeSpan.FromHours(1);
+            options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
+        })
+        .AddCasPaxosStreams("events", options => options.Queues = queues)
+        .AddCasPaxosView<CrateDb>("crates", version: 1, map => map.State<ICrateGrain, List<string>, CrateRow>(
+            "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])));
 }

@@ -54,7 +54,6 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
         await own.UndoAsync(new(own.Place) { At = at }, b);
 
         Assert.Equal([9], await b.ReadAsync());
-        await own.DisposeAsync();
 
         Task AwaitMomentAfterAsync(DateTimeOffset time) => Eventually.HoldsAsync(() => Task.FromResult(
             Directory.Exists(own.Place) && Directory.EnumerateFiles(own.Place, "*.gz", SearchOption.AllDirectories).Any(

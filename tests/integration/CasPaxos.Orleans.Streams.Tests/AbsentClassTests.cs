@@ -23,7 +23,7 @@ public sealed class AbsentClassTests
     private const int Absent = 4847;
     private const string Reader = "numberreader";
 
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamId.Create(NumberReaderGrain.Namespace, $"{Guid.NewGuid():N}");
     private readonly GrainId _chore = GrainId.Create("chore", $"{Guid.NewGuid():N}");
     private Action<ISiloBuilder> _add = static _ => { };

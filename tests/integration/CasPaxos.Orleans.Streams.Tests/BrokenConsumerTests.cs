@@ -10,7 +10,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>What consumers that throw, hang or cannot activate cost the other streams of their queue.</summary>
 public sealed class BrokenConsumerTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly string _test = $"{Guid.NewGuid():N}"[..8];
     private readonly StreamId _healthy = StreamCluster.NewStream(NumberReaderGrain.Namespace);
     private readonly TaskCompletionSource _repair = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -64,7 +64,7 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
     public async Task Beside_an_older_silo_outgoing_filters_may_add_to_internal_calls_but_not_refuse_them()
     {
         var (older, stream, inbox) = (new OlderSilo(), NewStream(), new Inbox<int>());
-        await using var silo = await new SingleSilo(new SharedStore())
+        await using var silo = await new SingleSilo(new TestStore.Memory())
         {
             Silo = builder => builder
                 .AddOutgoingGrainCallFilter(static call => Filtered.IsOfOrleans(call) ? call.Invoke()
@@ -86,7 +86,7 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
     [Fact]
     public async Task A_subscriber_that_is_a_filter_does_not_see_the_wait_for_its_turn()
     {
-        await using var silo = await new SingleSilo(new SharedStore()).StartAsync();
+        await using var silo = await new SingleSilo(new TestStore.Memory()).StartAsync();
 
         var call = silo.Client.GetGrain<IRefusingGrain>(0).AsReference<ISubscriberTurn>().WaitAsync();
 

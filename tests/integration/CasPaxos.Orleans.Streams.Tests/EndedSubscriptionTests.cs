@@ -8,7 +8,7 @@ public sealed class EndedSubscriptionTests
         var (id, inbox) = (StreamCluster.NewStream(), new Inbox<int>());
         var (held, removed, returned) = (NewSignal(), NewSignal(), NewSignal());
         var isHolding = false;
-        await using var silo = await new SingleSilo(new SharedStore())
+        await using var silo = await new SingleSilo(new TestStore.Memory())
         {
             Silo = builder => builder.AddOutgoingGrainCallFilter(async context =>
             {

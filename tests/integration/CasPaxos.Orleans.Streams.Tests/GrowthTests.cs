@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>A provider of one queue restarts with more. Its test stream then moves to the last queue.</summary>
 public sealed class GrowthTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly StreamId _moving = Enumerable.Range(0, 1000)
         .Select(static _ => NewStream(NumberReaderGrain.Namespace))
         .First(static stream => EventRecord.QueueOf(stream, 4) == 3);

@@ -11,7 +11,7 @@ public sealed class ImportedRequestTests
     [InlineData(true)]
     public async Task A_move_is_dropped_when_an_import_replaces_the_queue(bool replacesList)
     {
-        var (store, stream, imported) = (new SharedStore(), StreamCluster.NewStream(), new TaskCompletionSource());
+        var (store, stream, imported) = (new TestStore.Memory(), StreamCluster.NewStream(), new TaskCompletionSource());
         await using var silo = await new SingleSilo(store).StartAsync();
         var (inbox, calls) = (new Inbox<int>(), 0);
         inbox.Handle = _ => Interlocked.Increment(ref calls) == 1 ? imported.Task : Task.CompletedTask;
@@ -31,7 +31,7 @@ public sealed class ImportedRequestTests
 
         Assert.Equal([0, 1, 100, 101, 102], (await inbox.WaitForAsync(102)).Where(IsKept).Distinct());
         await silo.WaitForLogAsync(4892);
-        Assert.DoesNotContain(4891, silo.Logged.Keys);
+        Assert.DoesNotContain(4891, silo.Logged.Ids);
 
         static bool IsKept(int number) => number is not (2 or 3);
     }

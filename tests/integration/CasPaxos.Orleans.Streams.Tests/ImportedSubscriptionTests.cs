@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>An import replaces first the queue, and then the stored subscriptions, while a silo runs.</summary>
 public sealed class ImportedSubscriptionTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamCluster.NewStream();
     private readonly Inbox<int> _inbox = new();
 

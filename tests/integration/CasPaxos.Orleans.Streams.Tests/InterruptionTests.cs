@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>Streams through outages, imports and deployments.</summary>
 public sealed class InterruptionTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamCluster.NewStream(NumberReaderGrain.Namespace);
 
     private Inbox<int> Inbox => NumberReaderGrain.InboxOf(_stream);
@@ -56,7 +56,7 @@ public sealed class InterruptionTests
 
         Assert.Equal(Enumerable.Range(100, 10), (await Inbox.WaitForAsync(109)).Where(IsNew).Distinct());
         Assert.True(Inbox.TokenOf(100).Newer(Inbox.TokenOf(7)));
-        Assert.Contains(4855, silo.Logged.Keys);
+        Assert.Contains(4855, silo.Logged.Ids);
     }
 
     [Fact, Trait("Category", "Slow")]
@@ -138,12 +138,12 @@ public sealed class InterruptionTests
         await green.WaitForLogAsync(4856);
         await blue.PublishAsync(_stream, 1, 4);
         await blue.DrainAsync();
-        Assert.DoesNotContain(4857, green.Logged.Keys);
+        Assert.DoesNotContain(4857, green.Logged.Ids);
 
         await end(blue);
         await green.PublishAsync(_stream, 5, 2);
 
         Assert.Equal(Enumerable.Range(0, 7), await Inbox.WaitForAsync(6));
-        Assert.Contains(4857, green.Logged.Keys);
+        Assert.Contains(4857, green.Logged.Ids);
     }
 }

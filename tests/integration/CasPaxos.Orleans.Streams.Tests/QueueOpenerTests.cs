@@ -13,7 +13,7 @@ public sealed class QueueOpenerTests
 
     private static readonly QueueName First = new(new ProviderName("s", "p"), 0);
 
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
 
     [Fact]
     public async Task A_split_fences_a_writer_that_has_taken_over_just_before_the_growth()

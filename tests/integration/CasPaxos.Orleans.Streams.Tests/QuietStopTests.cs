@@ -11,7 +11,7 @@ public sealed class QuietStopTests
     [Fact]
     public async Task A_stop_logs_no_error_after_an_import_has_replaced_the_subscriptions()
     {
-        var (store, stream) = (new SharedStore(), StreamCluster.NewStream());
+        var (store, stream) = (new TestStore.Memory(), StreamCluster.NewStream());
         using var log = new ErrorLog();
         await using var silo = await new SingleSilo(store)
         {

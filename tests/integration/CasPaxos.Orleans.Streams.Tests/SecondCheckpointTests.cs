@@ -5,7 +5,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 
 public sealed class SecondCheckpointTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
 
     [Fact]
     public async Task It_no_longer_counts_when_a_silo_of_the_last_release_has_had_the_queue()

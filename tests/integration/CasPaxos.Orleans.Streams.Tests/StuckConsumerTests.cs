@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Providers;
 using Orleans.Streams;
 using Orleans.Streams.Core;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
@@ -46,7 +45,7 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
     [Trait("Category", "Slow")]
     public async Task A_report_that_an_import_has_brought_back_leaves_the_list_of_an_idle_queue()
     {
-        var host = cluster.Cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<StreamHost>(StuckCluster.Plain);
+        var host = cluster.Silo.Services.GetRequiredKeyedService<StreamHost>(StuckCluster.Plain);
         var log = host.Logs.GetLog(StuckName.Of(new(host.Provider, 0), "orders/ada", Guid.NewGuid()).Log);
 
         await log.CreateAsync(StoredStuck.Describe("former", "orders/ada", "ada", 0, DateTimeOffset.UtcNow, "mended"));
@@ -77,7 +76,7 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
         var (admin, key) = (cluster.AdminOf(StuckCluster.Plain), stream.StreamId.GetKeyAsString());
         await stream.OnNextAsync(0);
         await FrailGrain.Inbox.WaitForAsync(0);
-        await cluster.Cluster.Client.GetGrain<IFrailGrain>(key).BreakAsync();
+        await cluster.Silo.Client.GetGrain<IFrailGrain>(key).BreakAsync();
         await Task.WhenAll([.. Enumerable.Range(1, 5).Select(number => stream.OnNextAsync(number))]);
         var stuck = await FindAsync(admin, stream, "The database is gone.");
 
@@ -102,38 +101,29 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
 }
 
 /// <summary>A silo that retries often and does not give up, and finds stuck consumers at once.</summary>
-public sealed class StuckCluster : IAsyncLifetime
+public sealed class StuckCluster : IAsyncLifetime, IDisposable
 {
     public const string Plain = "plain";
     public const string Combined = "combined";
 
-    private CasPaxosTestNodes _nodes = null!;
+    private readonly TestScope _scope = new();
 
-    public InProcessTestCluster Cluster { get; private set; } = null!;
-
-    private IServiceProvider Silo => Cluster.Silos[0].ServiceProvider;
+    public TestSilo Silo { get; private set; } = null!;
 
     public async Task InitializeAsync()
     {
-        var builder = new InProcessTestClusterBuilder(1);
-        builder.Options.ConfigureFileLogging = false;
-        _nodes = await builder.UseCasPaxosClusterAsync();
-        builder.ConfigureSilo(static (_, silo) => Add(Add(silo, Plain, 1), Combined, 4));
-        Cluster = builder.Build();
-        await Cluster.DeployAsync();
-        Silo.GetServices<IOutgoingGrainCallFilter>().OfType<ConsumerFilter>().Single().Patience = TimeSpan.Zero;
+        Silo = await _scope.StartSiloAsync(static silo => Add(Add(silo, Plain, 1), Combined, 4));
+        Silo.Services.GetServices<IOutgoingGrainCallFilter>().OfType<ConsumerFilter>().Single().Patience = default;
     }
 
-    public async Task DisposeAsync()
-    {
-        await Cluster.DisposeAsync();
-        await _nodes.DisposeAsync();
-    }
+    public Task DisposeAsync() => Task.CompletedTask;
 
-    public StreamAdmin AdminOf(string provider) => Silo.GetRequiredKeyedService<StreamAdmin>(provider);
+    public void Dispose() => _scope.Dispose();
+
+    public StreamAdmin AdminOf(string provider) => Silo.Services.GetRequiredKeyedService<StreamAdmin>(provider);
 
     public IAsyncStream<int> NewStream(string provider, string space) =>
-        Silo.GetRequiredService<IClusterClient>().GetStreamProvider(provider).GetStream<int>(space, Guid.NewGuid());
+        Silo.Client.GetStreamProvider(provider).GetStream<int>(space, Guid.NewGuid());
 
     private static ISiloBuilder Add(ISiloBuilder silo, string provider, int batches) =>
         silo.AddCasPaxosStreams(provider, static streams => streams.Queues = 1, orleans =>

@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>Subscriptions that are stored, but of which Orleans' agent does not learn by itself.</summary>
 public sealed class UnknownSubscriberTests
 {
-    private readonly SharedStore _store = new();
+    private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamCluster.NewStream();
     private readonly Inbox<int> _inbox = new();
 

@@ -7,7 +7,7 @@ public sealed class WaitingClusterTests
     [Fact, Trait("Category", "Slow")]
     public async Task The_first_cluster_keeps_the_subscription_of_a_client_of_the_waiting_one()
     {
-        var (store, stream, inbox) = (new SharedStore(), StreamCluster.NewStream(), new Inbox<int>());
+        var (store, stream, inbox) = (new TestStore.Memory(), StreamCluster.NewStream(), new Inbox<int>());
         await using var logs = new LogClient(store.Connect());
         await using var blue = await new SingleSilo(store)
         {

@@ -12,6 +12,8 @@ public class RecordingLogger : ILogger, ILoggerProvider
 
     public IEnumerable<string> Messages => _events.Select(static one => one.Message);
 
+    public void Clear() => _events.Clear();
+
     public ILogger CreateLogger(string categoryName) => this;
 
     public IDisposable? BeginScope<TState>(TState state)
