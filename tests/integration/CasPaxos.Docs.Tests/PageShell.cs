@@ -93,6 +93,15 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
         return (process.ExitCode, await File.ReadAllTextAsync(log));
     }
 
+    /// <summary>Runs commands that may build a program. They must end with 0 within ten minutes.</summary>
+    /// <returns>The output.</returns>
+    public async Task<string> SucceedAsync(string text)
+    {
+        var (exitCode, printed) = await RunAsync(text, TimeSpan.FromMinutes(10));
+        Assert.True(exitCode == 0, $"{text}\n{printed}");
+        return printed;
+    }
+
     /// <summary>Starts commands that run until Ctrl-C, and waits until they have printed a text.</summary>
     public async Task<string> StartAsync(string text, string until)
     {

@@ -22,7 +22,7 @@ public sealed class RegionsPageTests(ITestOutputHelper output)
             .Replace("SiloPort=1111", $"SiloPort={silo}").Replace("GatewayPort=3000", $"GatewayPort={gateway}"))
             .ToList();
         Assert.Equal(2, blocks.Count);
-        await RunAsync(shell, """
+        await shell.SucceedAsync("""
             dotnet nuget add source ~/caspaxos-feed && dotnet tool install --global CasPaxos.Client
             export PATH="$PATH:$HOME/.dotnet/tools"
             dotnet new worker -o Tills --no-restore && cd Tills && rm Worker.cs
@@ -32,21 +32,14 @@ public sealed class RegionsPageTests(ITestOutputHelper output)
             Path.Combine(shell.Folder.FullName, "Tills", "Program.cs"),
             Manual.Today.Programs.Single(program => program.Name == $"{Page} 1").Text);
 
-        await RunAsync(shell, blocks[0]);
+        await shell.SucceedAsync(blocks[0]);
         var status = $"caspaxos status --nodes http://127.0.0.1:{node}0 --secret-file client-secret";
         await Eventually.ReachedAsync(
             async () => (await shell.RunAsync($"{status} --cluster-id default --service-id default")).Printed,
             shown => shown.Split(' ').Count(word => word == "Active") == 3);
-        var printed = await RunAsync(shell, blocks[1]);
+        var printed = await shell.SucceedAsync(blocks[1]);
 
         output.WriteLine(printed);
         Assert.Matches("(?s)sale 1 in west.*sale 1 in east.*sale 2 in east.*sale 2 in (middle|east)", printed);
-    }
-
-    private static async Task<string> RunAsync(PageShell shell, string commands)
-    {
-        var (exitCode, printed) = await shell.RunAsync(commands, TimeSpan.FromMinutes(10));
-        Assert.True(exitCode == 0, $"{commands}\n{printed}");
-        return printed;
     }
 }

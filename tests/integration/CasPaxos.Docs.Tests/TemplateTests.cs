@@ -128,8 +128,8 @@ public sealed class TemplateTests
 
     private static async Task<string> RunAsync(PageShell shell, string commands)
     {
-        var (exitCode, printed) = await shell.RunAsync(commands, TimeSpan.FromMinutes(10));
-        Assert.True(exitCode == 0 && !printed.Contains(": warning "), $"{commands}\n{printed}");
+        var printed = await shell.SucceedAsync(commands);
+        Assert.False(printed.Contains(": warning "), $"{commands}\n{printed}");
         return printed;
     }
 }
