@@ -39,12 +39,6 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     /// <summary>After so many writes, another attempt gets a turn. Busy grains must not shut out all others.</summary>
     private const int WritesInARowMax = 3;
 
-    /// <summary>
-    /// A burst leaves the ordinary line <see cref="LateAfter"/> after its end. So the queue stands for this long only
-    /// if more has kept arriving for at least as long again.
-    /// </summary>
-    private static readonly TimeSpan OverloadedAfter = (2 * LateAfter) - StandsAfter;
-
     private readonly LinkedList<Place> _sessions = new();
     private readonly LinkedList<Place> _again = new();
     private readonly LinkedList<Place> _writes = new();
@@ -59,10 +53,9 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     /// <summary>Activations that have given way. They are served when the others leave room.</summary>
     private readonly LinkedList<Place> _late = new();
 
-    private long _movedAt; // When the queue was last seen not to stand.
-    private int _backlogMin; // Since then.
+    private readonly OverloadRule _overload = new();
+    private readonly long _began = time.GetTimestamp();
     private bool _stands;
-    private bool _isOverloaded;
     private bool _wasPreferred;
     private int _writesInARow;
 
@@ -90,10 +83,15 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     {
         Review();
         var line = _sessions.Count > 0 ? _sessions : _again.Count > 0 ? _again : TakeTurn();
-        var isNewestFirst = _isOverloaded && line == _ordinary && line.First!.Value.Work == Work.Activation;
+        var isNewestFirst = _overload.IsOverloaded && line == _ordinary && line.First!.Value.Work == Work.Activation;
         var place = (isNewestFirst ? line.Last : line.First)!.Value;
         line.Remove(place.Node!);
         place.Node = null;
+        if (line == _ordinary || line == _late)
+        {
+            _overload.OnServed();
+        }
+
         return place;
     }
 
@@ -101,7 +99,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     public bool IsHopeless(Place place)
     {
         Review();
-        return place.Node?.List == _late && _isOverloaded;
+        return place.Node?.List == _late && _overload.IsOverloaded;
     }
 
     /// <summary>Lets late activations give way, and finds out whether the queue stands.</summary>
@@ -116,22 +114,13 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         }
 
         _stands = _ordinary.First is { } oldest && time.GetElapsedTime(oldest.Value.Since, now) >= StandsAfter;
-        var backlog = _ordinary.Count + _late.Count;
-        if (!_stands)
-        {
-            // The last surplus of an overload is refused too, because it would keep new calls waiting for seconds.
-            (_movedAt, _backlogMin, _isOverloaded) = (now, int.MaxValue, _isOverloaded && _late.Count > 0);
-            return;
-        }
-
-        // The calls of one burst keep the queue standing if each activates further grains. But it does not grow then.
-        _backlogMin = Math.Min(_backlogMin, backlog);
-        _isOverloaded |= time.GetElapsedTime(_movedAt, now) >= OverloadedAfter && backlog > 1.5 * _backlogMin;
+        _overload.Review(time.GetElapsedTime(_began, now), _stands || _late.Count > 0, _ordinary.Count + _late.Count);
     }
 
     private LinkedList<Place> TakeTurn()
     {
-        var rest = _late.Count > 0 && (_isOverloaded ? _ordinary.Count == 0 : !_stands) ? _late : _ordinary;
+        var hasRoom = _overload.IsOverloaded ? _ordinary.Count == 0 : !_stands;
+        var rest = _late.Count > 0 && hasRoom ? _late : _ordinary;
         var others = _preferred.Count > 0 && (!_wasPreferred || rest.Count == 0) ? _preferred : rest;
         if (_writes.First is { } write && (others.First is not { } other || Precedes(write.Value, other.Value)))
         {

@@ -57,6 +57,34 @@ public sealed class StandingQueueTests
     }
 
     [Fact]
+    public async Task An_overload_that_arrives_in_waves_is_refused_early_too()
+    {
+        for (var wave = 0; wave < 5; wave++)
+        {
+            await RunAsync(seconds: 1, perStep: 30);
+            await RunAsync(seconds: 9, perStep: 0);
+        }
+
+        var later = _calls.FindAll(static call => call.Began is >= 20 and < 40);
+        Assert.All(later, static call => Assert.InRange(call.Ended - call.Began ?? 30, 0, 18));
+    }
+
+    [Fact]
+    public async Task A_mild_surge_that_ends_in_time_fails_no_call()
+    {
+        for (var i = 0; i < 15; i++)
+        {
+            Activate();
+            await RunAsync(seconds: 2, perStep: 1);
+        }
+
+        await RunAsync(seconds: 10, perStep: 1);
+        await RunAsync(seconds: 10, perStep: 0);
+
+        Assert.All(_calls, static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
+    }
+
+    [Fact]
     public async Task A_burst_after_an_overload_fails_no_call()
     {
         await RunAsync(seconds: 25, perStep: 3);

@@ -1,0 +1,42 @@
+namespace CasPaxos.Registers.Proposers;
+
+/// <summary>
+/// Tells a lasting overload from a burst, and from a surge that can still be served (rule 24). It does not ask for a
+/// steady load, because Orleans' placement sends most activations to one silo for seconds, and then to another.
+/// </summary>
+/// <remarks>It has no clock, and is not safe for concurrent use.</remarks>
+internal sealed class OverloadRule
+{
+    /// <summary>The queue must have been behind for so long.</summary>
+    private static readonly TimeSpan BehindMin = TimeSpan.FromSeconds(14);
+
+    /// <summary>With a shorter backlog, a call can still activate a further grain within Orleans' 30 s.</summary>
+    private static readonly TimeSpan BacklogMax = Deadline.BusyMax - WaitingLines.LateAfter;
+
+    private TimeSpan _keptUpAt;
+    private int _backlogMin = int.MaxValue; // Since then.
+    private long _served; // Since then.
+
+    /// <summary>Once it is true, it stays so until the queue has caught up.</summary>
+    public bool IsOverloaded { get; private set; }
+
+    /// <summary>An attempt of the backlog has got its turn.</summary>
+    public void OnServed() => _served++;
+
+    /// <param name="now">The time.</param>
+    /// <param name="isBehind">True while the queue stands, or an activation is late.</param>
+    /// <param name="backlog">The number of attempts that wait.</param>
+    public void Review(TimeSpan now, bool isBehind, int backlog)
+    {
+        if (!isBehind)
+        {
+            (_keptUpAt, _backlogMin, _served, IsOverloaded) = (now, int.MaxValue, 0, false);
+            return;
+        }
+
+        // The calls of one burst keep the queue behind if each activates further grains. But it does not grow then.
+        _backlogMin = Math.Min(_backlogMin, backlog);
+        var behind = now - _keptUpAt;
+        IsOverloaded |= behind >= BehindMin && backlog > 1.5 * _backlogMin && backlog > _served * (BacklogMax / behind);
+    }
+}
