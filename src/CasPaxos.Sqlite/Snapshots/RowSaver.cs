@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Acceptors;
 using CasPaxos.Sqlite.Storage;
 
@@ -46,7 +47,7 @@ internal sealed class RowSaver : IDisposable
     public TimeSpan WaitMax { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>Saves a row, unless its key has one already. Its value must never change.</summary>
-    /// <exception cref="StoreException">The file has taken no row in time. All further reads fail.</exception>
+    /// <exception cref="StoreException">There is no room in time. All further reads fail.</exception>
     public void Add(RegisterKey key, AcceptorRow? row)
     {
         lock (_waiting)
@@ -56,12 +57,14 @@ internal sealed class RowSaver : IDisposable
                 if (waited >= WaitMax)
                 {
                     var reason = FormattableString.Invariant(
-                        $"its scratch file has taken no row for {WaitMax.TotalSeconds} s, while writes were waiting.");
+                        $"a write has waited for {WaitMax.TotalSeconds} s for its scratch file.");
                     End($"its snapshot has ended: {reason}");
                     throw new StoreException($"{reason} Repeat the backup when the disk is less busy.");
                 }
 
-                waited += Monitor.Wait(_waiting, WaitStep) ? TimeSpan.Zero : WaitStep;
+                var began = Stopwatch.GetTimestamp();
+                Monitor.Wait(_waiting, WaitStep);
+                waited += TimeSpans.Min(Stopwatch.GetElapsedTime(began), WaitStep);
             }
 
             Enqueue(new Job(

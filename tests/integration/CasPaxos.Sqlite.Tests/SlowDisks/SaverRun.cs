@@ -54,7 +54,7 @@ internal sealed class SaverRun(RowSaver saver, Random random)
                 }
             }
             catch (StoreException failure) when (failure.Message.Contains("can spare only", StringComparison.Ordinal)
-                || failure.Message.Contains("has taken no row", StringComparison.Ordinal))
+                || failure.Message.Contains("a write has waited", StringComparison.Ordinal))
             {
                 return (null, reads);
             }

@@ -81,7 +81,7 @@ public sealed class SnapshotTests
         var failure = Record.Exception(() => saver.Add(new(KeyOf(1)), row));
         disk.Release();
 
-        Assert.Contains("no row for 0.2 s", Assert.IsType<StoreException>(failure).Message, StringComparison.Ordinal);
+        Assert.Contains("waited for 0.2 s", Assert.IsType<StoreException>(failure).Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<StoreException>(() => saver.ReadAsync(static saved => saved.Find(new(KeyOf(0)))));
     }
 
