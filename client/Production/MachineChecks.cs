@@ -50,11 +50,19 @@ internal static class MachineChecks
                 "'caspaxos cluster replace'.");
         }
 
+        // Only a note, because the names are valid, and scripts rely on the exit code.
+        var alike = zones.Select(static zone => zone.Key).OfType<string>()
+            .GroupBy(static name => name, StringComparer.OrdinalIgnoreCase).Where(static same => same.Count() > 1)
+            .SelectMany(static same => same.Select(static name => $"'{name}'"));
+        var note = ClusterFacts.Join(" and ", alike) is { } spellings
+            ? $"{spellings} count as different zones. If they are one, spell it alike and check again."
+            : null;
         return FindUnseen(status, "zones") ?? (zones.Contains(null)
             ? Finding.Unknown(
                 $"These slots name no zone: {string.Join(", ", zones[null])}.",
                 "Set CasPaxos:Cluster:Zone on each node.")
-            : Finding.Pass($"The cluster survives the loss of any one of its {zones.Count} zones."));
+            : Finding.Pass($"The cluster survives the loss of any one of its {zones.Count} zones.")
+                with { Note = note });
     }
 
     public static Finding Spare(ClusterFacts facts)

@@ -113,6 +113,13 @@ public sealed class ProductionCheckTests
         Assert.Equal("Spare Fail", Judge(good with { Overview = good.Overview! with { Heals = false } }));
     }
 
+    [Fact]
+    public void Zones_that_differ_only_in_case_get_a_note()
+    {
+        Assert.Contains("'a' and 'A' count as different zones", MachineChecks.Zones(Facts(Good, "aAb")).Note);
+        Assert.Null(MachineChecks.Zones(Facts(Good, "abc")).Note);
+    }
+
     [Theory]
     [InlineData("abcabc", "")]
     [InlineData("abcdde", "Zones Fail")]
