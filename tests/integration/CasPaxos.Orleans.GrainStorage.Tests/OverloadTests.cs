@@ -4,7 +4,7 @@ using static CasPaxos.Orleans.GrainStorage.Tests.Storages;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
-/// <summary>Orleans formats the exception of each failed activation several times, so a refusal must be cheap.</summary>
+/// <summary>Orleans formats the exception of a failed activation several times, so a refusal must be cheap.</summary>
 public sealed class OverloadTests
 {
     [Theory]
