@@ -40,6 +40,9 @@ internal sealed class Spool : IDisposable
         _reader = new StoreReaders(store.OpenSession, most: 1, waitingMax: LoadedMax);
     }
 
+    /// <summary>Returns false while the copying must leave gaps at the disk for others.</summary>
+    public Func<bool> MayReadAhead { get; init; } = static () => true;
+
     /// <summary>The time since a scan has last found rows here.</summary>
     public TimeSpan Idle => Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt));
 
@@ -131,7 +134,7 @@ internal sealed class Spool : IDisposable
         for (long offset = 0, end = new FileInfo(_store.Path).Length; offset < end && HasRoom; offset += ChunkBytes)
         {
             awaitTurn();
-            if (offset % (ChunksAhead * ChunkBytes) == 0)
+            if (offset % (ChunksAhead * ChunkBytes) == 0 && MayReadAhead())
             {
                 ahead.Wait();
                 ahead = ReadAheadAsync(offset + (ChunksAhead * ChunkBytes), discarded);

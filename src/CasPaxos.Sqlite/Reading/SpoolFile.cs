@@ -18,7 +18,8 @@ internal sealed class SpoolFile(FileStream file, SpoolPlan plan) : IDisposable
     private const int IdAt = 2 * sizeof(ushort);
     private const int BallotsAt = IdAt + sizeof(long);
 
-    private const int SyncBytes = 1024 * 1024;
+    /// <summary>One request of a network disk. The reads and commits of users wait behind each sync.</summary>
+    private const int SyncBytes = 256 * 1024;
 
     private readonly Microsoft.Win32.SafeHandles.SafeFileHandle _handle = file.SafeFileHandle;
     private readonly Bucket[] _buckets = [.. Enumerable.Range(0, plan.Buckets).Select(static _ => new Bucket())];

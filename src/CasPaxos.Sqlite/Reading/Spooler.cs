@@ -100,7 +100,7 @@ internal sealed class Spooler(Store store, int memory) : IDisposable
     {
         try
         {
-            using var spool = new Spool(store, memory);
+            using var spool = new Spool(store, memory) { MayReadAhead = () => !turns.IsSpread };
             _ready = await spool.FillAsync(range, () => turns.Wait(stop)) ? spool : null;
             _filling = null;
             turns.End();

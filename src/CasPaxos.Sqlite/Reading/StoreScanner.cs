@@ -70,11 +70,12 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 
         for (request = request with { MayBeSparse = false }; ; stop.ThrowIfCancellationRequested())
         {
-            var isCold = store.Prefetcher.IsNeeded;
+            // Beside a spread spool, a page has one short step, so that users wait behind few scattered reads.
+            var (isCold, isShort) = (store.Prefetcher.IsNeeded, store.Spooler.FindTurns(request)?.IsSpread == true);
             var next = request with
             {
                 After = rows.Count > 0 ? rows[^1].Key : request.After,
-                Limit = Math.Min(request.Limit - rows.Count, isCold ? StepRows : int.MaxValue),
+                Limit = Math.Min(request.Limit - rows.Count, isShort ? WaitingRows : isCold ? StepRows : int.MaxValue),
             };
             var step = await RecentScan.ReadAsync(store.Recent, next, isCold ? ReadColdAsync : ReadPlainAsync);
             if (rows.Count == 0 && !isCold && !store.Prefetcher.IsNeeded)
@@ -91,7 +92,7 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
 
             var (spent, turns) = (Stopwatch.GetElapsedTime(began), store.Spooler.FindTurns(request));
             if (step.Complete || rows.Count == request.Limit || Math.Max(bytes, read) >= ScanRequest.ValueBytesMax
-                || spent >= (time ?? pageTime))
+                || spent >= (time ?? pageTime) || isShort)
             {
                 await (turns is null || step.Complete ? Task.CompletedTask : FillSpoolAsync(turns, spent, time));
 

@@ -99,6 +99,9 @@ internal sealed class Store : IDisposable
     /// <summary>The path of the file.</summary>
     public string Path { get; }
 
+    /// <inheritdoc cref="StoreLog.IsShortening"/>
+    public bool IsCheckpointing => _log.IsShortening;
+
     /// <summary>The random id of this opening. If a copy of the file serves, its openings have other ids.</summary>
     public Guid Opening { get; } = Guid.NewGuid();
 

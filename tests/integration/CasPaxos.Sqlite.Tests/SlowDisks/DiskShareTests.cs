@@ -58,4 +58,20 @@ public sealed class DiskShareTests
         turns.End();
         await turn;
     }
+
+    [Fact]
+    public async Task A_turn_is_spread_only_while_the_job_rests_between_its_pages()
+    {
+        var turns = new SpoolTurns(idleMax: TimeSpan.Zero);
+        turns.End(); // So that no turn is awaited.
+        await turns.GiveAsync(TimeSpan.FromMilliseconds(1));
+        Assert.False(turns.IsSpread);
+
+        await Task.Delay(TimeSpan.FromMilliseconds(20));
+        await turns.GiveAsync(TimeSpan.FromHours(1));
+        Assert.True(turns.IsSpread);
+
+        await turns.GiveAsync(TimeSpan.FromHours(1));
+        Assert.False(turns.IsSpread);
+    }
 }
