@@ -49,6 +49,9 @@ internal sealed class Measurement(IReadOnlyDictionary<string, string[]>? process
     public double? Latency(double percentile) =>
         _latencies.TotalCount == 0 ? null : _latencies.GetValueAtPercentile(percentile) / 1000.0;
 
+    /// <summary>Adds the latency of an operation that has succeeded. Safe for concurrent use.</summary>
+    public void Record(TimeSpan latency) => _latencies.RecordValue((long)latency.TotalMicroseconds);
+
     /// <summary>Runs workers that each perform one operation after the other.</summary>
     /// <param name="workers">The number of concurrent operations.</param>
     /// <param name="duration">The measured time. A fifth of this time is added before it to warm up.</param>
@@ -67,7 +70,7 @@ internal sealed class Measurement(IReadOnlyDictionary<string, string[]>? process
                 var began = Stopwatch.GetTimestamp();
                 if (await SucceedsAsync(() => operation(worker, random)) && Volatile.Read(ref isMeasured))
                 {
-                    _latencies.RecordValue((long)Stopwatch.GetElapsedTime(began).TotalMicroseconds);
+                    Record(Stopwatch.GetElapsedTime(began));
                 }
             }
         })).ToArray();
@@ -95,7 +98,7 @@ internal sealed class Measurement(IReadOnlyDictionary<string, string[]>? process
         {
             if (await SucceedsAsync(operation))
             {
-                _latencies.RecordValue((long)Stopwatch.GetElapsedTime(due).TotalMicroseconds);
+                Record(Stopwatch.GetElapsedTime(due));
             }
         }
 

@@ -68,8 +68,10 @@ internal static class UpkeepBench
             Directory.Move(unfinished, filled);
         }
 
-        Console.WriteLine("| work | median, ms: without; with | p99, ms | ratio | worst p99 | longest | a second |");
-        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
+        Console.WriteLine(
+            "| work | median, ms: without; with | p99, ms | ratio | p99 between checkpoints | ratio | worst p99 | " +
+            "longest | a second |");
+        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- | --- | --- |");
         var failed = 0;
         foreach (var work in parsed.GetValue(Only)!)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
@@ -111,7 +112,7 @@ internal sealed class UpkeepRun(Upkeep work, int states, int slowness)
 
     private async Task CompareAsync(string title, Func<CancellationToken, Task> job)
     {
-        var (before, usual, busy) = (await FindProgressAsync(), new List<Measurement>(), new List<Measurement>());
+        var (before, usual, busy) = (await FindProgressAsync(), new List<Period>(), new List<Period>());
         while (busy.Count < Runs)
         {
             usual.Add(await UseAsync());
@@ -142,20 +143,27 @@ internal sealed class UpkeepRun(Upkeep work, int states, int slowness)
         }
     }
 
-    private async Task<Measurement> UseAsync()
+    private async Task<Period> UseAsync()
     {
-        var (users, calls) = (new Measurement(), 0);
-        await users.RunAtRateAsync(Rate, Window, () =>
+        var (users, calls) = (new Period(new(), new()), 0);
+        await users.All.RunAtRateAsync(Rate, Window, async () =>
         {
             var key = ColdCluster.KeyOf(_live[Random.Shared.Next(_live.Length)]);
-            return Operations.AppliedAsync(calls++ % 2 == 0
+            var (began, wasCalm) = (Stopwatch.GetTimestamp(), IsCalm());
+            await Operations.AppliedAsync(calls++ % 2 == 0
                 ? _cluster.Client.GetAsync(key)
                 : _cluster.Client.PutAsync(key, new byte[ColdCluster.ValueBytes]));
+            if (wasCalm && IsCalm())
+            {
+                users.Calm.Record(Stopwatch.GetElapsedTime(began));
+            }
         });
         return users;
+
+        bool IsCalm() => !_cluster.Stores.Any(static store => store.IsCheckpointing);
     }
 
-    private async Task<Measurement> UseBesideAsync(Func<CancellationToken, Task> job)
+    private async Task<Period> UseBesideAsync(Func<CancellationToken, Task> job)
     {
         using var end = new CancellationTokenSource();
         var working = Task.Run(() => job(end.Token));
@@ -178,19 +186,29 @@ internal sealed class UpkeepRun(Upkeep work, int states, int slowness)
         return users;
     }
 
-    private void Print(string title, List<Measurement> usual, List<Measurement> busy, double progress, string unit)
+    private void Print(string title, List<Period> usual, List<Period> busy, double progress, string unit)
     {
         var (median, last) = (Runs / 2, Runs - 1);
-        _failures.AddRange(usual.Concat(busy).Select(static one => one.Failure).OfType<string>());
+        var (all, calm) = (Select(static one => one.All), Select(static one => one.Calm));
+        _failures.AddRange(usual.Concat(busy).Select(static one => one.All.Failure).OfType<string>());
         Console.WriteLine(
-            $"| {title} | {Both(50, median)} | {Both(99, median)} | " +
-            $"{Find(busy, 99, median) / Find(usual, 99, median):N2} | {Both(99, last)} | {Both(100, last)} | " +
-            $"{progress / (Runs * Window.TotalSeconds):N0} {unit} |");
+            $"| {title} | {Both(all, 50, median)} | {Compare(all)} | {Compare(calm)} | {Both(all, 99, last)} | " +
+            $"{Both(all, 100, last)} | {progress / (Runs * Window.TotalSeconds):N0} {unit} |");
 
-        string Both(int percentile, int rank) =>
-            $"{Find(usual, percentile, rank):N0}; {Find(busy, percentile, rank):N0}";
+        List<Measurement>[] Select(Converter<Period, Measurement> part) =>
+            [usual.ConvertAll(part), busy.ConvertAll(part)];
+
+        string Compare(List<Measurement>[] sides) =>
+            $"{Both(sides, 99, median)} | {Find(sides[1], 99, median) / Find(sides[0], 99, median):N2}";
+
+        static string Both(List<Measurement>[] sides, int percentile, int rank) =>
+            string.Join("; ", sides.Select(runs => $"{Find(runs, percentile, rank):N0}"));
 
         static double? Find(List<Measurement> runs, int percentile, int rank) =>
             runs.Select(one => one.Latency(percentile)).Order().ElementAt(rank);
     }
+
+    /// <param name="All">All calls of a period.</param>
+    /// <param name="Calm">Those that met no checkpoint. Checkpoints hide smaller delays from the p99.</param>
+    private sealed record Period(Measurement All, Measurement Calm);
 }
