@@ -10,8 +10,8 @@ internal sealed class OverloadRule
     /// <summary>The queue must have been behind for so long.</summary>
     private static readonly TimeSpan BehindMin = TimeSpan.FromSeconds(14);
 
-    /// <summary>With a shorter backlog, a call can still activate a further grain within Orleans' 30 s.</summary>
-    private static readonly TimeSpan BacklogMax = Deadline.BusyMax - WaitingLines.LateAfter;
+    /// <summary>A database that serves its callers in order would still answer all of a shorter backlog.</summary>
+    private static readonly TimeSpan BacklogMax = Deadline.BusyMax;
 
     private TimeSpan _keptUpAt;
     private int _backlogMin = int.MaxValue; // Since then.
@@ -24,11 +24,12 @@ internal sealed class OverloadRule
     public void OnServed() => _served++;
 
     /// <param name="now">The time.</param>
-    /// <param name="isBehind">True while the queue stands, or an activation is late.</param>
+    /// <param name="stands">True while the ordinary line stands.</param>
+    /// <param name="hasLate">True while an activation is late. Without a quorum, calls end before that.</param>
     /// <param name="backlog">The number of attempts that wait.</param>
-    public void Review(TimeSpan now, bool isBehind, int backlog)
+    public void Review(TimeSpan now, bool stands, bool hasLate, int backlog)
     {
-        if (!isBehind)
+        if (!stands && !hasLate)
         {
             (_keptUpAt, _backlogMin, _served, IsOverloaded) = (now, int.MaxValue, 0, false);
             return;
@@ -37,6 +38,7 @@ internal sealed class OverloadRule
         // The calls of one burst keep the queue behind if each activates further grains. But it does not grow then.
         _backlogMin = Math.Min(_backlogMin, backlog);
         var behind = now - _keptUpAt;
-        IsOverloaded |= behind >= BehindMin && backlog > 1.5 * _backlogMin && backlog > _served * (BacklogMax / behind);
+        IsOverloaded |= hasLate && behind >= BehindMin && backlog > 1.5 * _backlogMin
+            && backlog > _served * (BacklogMax / behind);
     }
 }

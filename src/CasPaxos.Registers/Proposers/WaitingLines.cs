@@ -114,7 +114,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         }
 
         _stands = _ordinary.First is { } oldest && time.GetElapsedTime(oldest.Value.Since, now) >= StandsAfter;
-        _overload.Review(time.GetElapsedTime(_began, now), _stands || _late.Count > 0, _ordinary.Count + _late.Count);
+        _overload.Review(time.GetElapsedTime(_began, now), _stands, _late.Count > 0, _ordinary.Count + _late.Count);
     }
 
     private LinkedList<Place> TakeTurn()

@@ -10,7 +10,7 @@ namespace CasPaxos.Sqlite.Reading;
 /// <param name="idleMax">After so long without a turn, the scan counts as abandoned.</param>
 internal sealed class SpoolTurns(TimeSpan idleMax)
 {
-    /// <summary>Shorter gaps between turns are only the pages themselves. A periodic job gets a tenth.</summary>
+    /// <summary>Shorter gaps between turns are no rests. A periodic job gets a tenth.</summary>
     private const double StretchMin = 2, StretchMax = 10;
 
     /// <summary>A piece of work that took longer has waited for others.</summary>
@@ -26,15 +26,18 @@ internal sealed class SpoolTurns(TimeSpan idleMax)
     public bool IsSpread => _turn.Stretch > 1;
 
     /// <summary>Gives the spool a time, and waits for so long.</summary>
-    public async Task GiveAsync(TimeSpan time)
+    /// <param name="time">For how long the spool may work.</param>
+    /// <param name="page">How long the scan has just read, which was no rest; null for a scan that never rests.</param>
+    public async Task GiveAsync(TimeSpan time, TimeSpan? page = null)
     {
         lock (_gate)
         {
             var (now, before) = (Stopwatch.GetTimestamp(), _turn);
-            var cycle = _given.Time > TimeSpan.Zero ? Stopwatch.GetElapsedTime(_given.At, now) / _given.Time : 1;
-            var next = new Turn(now, time, cycle < StretchMin ? 1 : Math.Min(cycle, StretchMax));
-            _given = (now, time);
-            if (before.Left < next.Left || next.Stretch < before.Stretch)
+            var next = new Turn(now, time, page is null ? 1 : FindStretch(now, page.Value));
+            _given = page is null ? _given : (now, time);
+
+            // Of two scans, the one that gives more work has its way.
+            if (before.Left / before.Stretch < time || next.Stretch < before.Stretch)
             {
                 _turn = next;
                 before.Next.SetResult();
@@ -64,6 +67,12 @@ internal sealed class SpoolTurns(TimeSpan idleMax)
 
     /// <summary>Call it when the spool needs no further turns.</summary>
     public void End() => _end.TrySetResult();
+
+    private double FindStretch(long now, TimeSpan page) =>
+        _given.Time > TimeSpan.Zero
+        && (Stopwatch.GetElapsedTime(_given.At, now) - page) / _given.Time is >= StretchMin and var cycle
+            ? Math.Min(cycle, StretchMax)
+            : 1;
 
     /// <param name="Began">Its beginning.</param>
     /// <param name="Time">For how long the spool may work.</param>

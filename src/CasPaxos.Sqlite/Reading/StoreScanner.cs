@@ -71,7 +71,8 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
         for (request = request with { MayBeSparse = false }; ; stop.ThrowIfCancellationRequested())
         {
             // Beside a spread spool, a page has one short step, so that users wait behind few scattered reads.
-            var (isCold, isShort) = (store.Prefetcher.IsNeeded, store.Spooler.FindTurns(request)?.IsSpread == true);
+            var isCold = store.Prefetcher.IsNeeded;
+            var isShort = isCold && store.Spooler.FindTurns(request)?.IsSpread == true;
             var next = request with
             {
                 After = rows.Count > 0 ? rows[^1].Key : request.After,
@@ -119,7 +120,7 @@ internal sealed class StoreScanner(Store store, TimeSpan pageTime)
         var left = (time < pageTime ? time.Value : pageTime) - spent;
         var turn = new TimeSpan(Math.Min(SpoolShare * spent.Ticks, Math.Max(left.Ticks, spent.Ticks)));
         store.Prefetcher.Debt.Add(turn);
-        return turns.GiveAsync(turn) is var given && turn <= left ? given : Task.CompletedTask;
+        return turns.GiveAsync(turn, spent) is var given && turn <= left ? given : Task.CompletedTask;
     }
 
     private (List<RegisterKey> Keys, int Examined) ListLarge(StoreSession session, ScanRequest step) =>

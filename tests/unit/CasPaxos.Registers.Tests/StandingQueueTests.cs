@@ -70,6 +70,30 @@ public sealed class StandingQueueTests
     }
 
     [Fact]
+    public async Task A_second_burst_that_can_be_served_in_time_fails_no_call()
+    {
+        await RunAsync(seconds: 1, perStep: 16);
+        await RunAsync(seconds: 14, perStep: 0);
+        await RunAsync(seconds: 1, perStep: 24);
+        await RunAsync(seconds: 26, perStep: 0);
+
+        Assert.All(_calls, static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_queue_that_grows_unserved_is_an_overload_only_once_an_activation_is_late(bool hasLate)
+    {
+        var rule = new OverloadRule();
+
+        rule.Review(TimeSpan.FromSeconds(2), stands: true, hasLate: false, backlog: 20);
+        rule.Review(TimeSpan.FromSeconds(15), stands: true, hasLate, backlog: 50);
+
+        Assert.Equal(hasLate, rule.IsOverloaded);
+    }
+
+    [Fact]
     public async Task A_mild_surge_that_ends_in_time_fails_no_call()
     {
         for (var i = 0; i < 15; i++)

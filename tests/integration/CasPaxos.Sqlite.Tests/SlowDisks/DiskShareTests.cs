@@ -64,14 +64,21 @@ public sealed class DiskShareTests
     {
         var turns = new SpoolTurns(idleMax: TimeSpan.Zero);
         turns.End(); // So that no turn is awaited.
-        await turns.GiveAsync(TimeSpan.FromMilliseconds(1));
-        Assert.False(turns.IsSpread);
+        var (brief, hour) = (TimeSpan.FromTicks(1), TimeSpan.FromHours(1));
+        await turns.GiveAsync(brief, page: TimeSpan.Zero);
 
-        await Task.Delay(TimeSpan.FromMilliseconds(20));
-        await turns.GiveAsync(TimeSpan.FromHours(1));
+        await Task.Delay(20);
+        await turns.GiveAsync(brief, page: hour);
+        Assert.False(turns.IsSpread); // The gap was that of its own page.
+
+        await Task.Delay(20);
+        await turns.GiveAsync(hour, page: TimeSpan.Zero);
         Assert.True(turns.IsSpread);
 
-        await turns.GiveAsync(TimeSpan.FromHours(1));
-        Assert.False(turns.IsSpread);
+        await turns.GiveAsync(hour);
+        await turns.GiveAsync(brief, page: TimeSpan.Zero);
+        await Task.Delay(20);
+        await turns.GiveAsync(brief, page: TimeSpan.Zero);
+        Assert.False(turns.IsSpread); // A scan that never rests keeps its turn beside one that does.
     }
 }
