@@ -11,7 +11,10 @@ internal sealed class ColdOverloadBench(Func<Application, Task> call)
     private const double OverloadSeconds = 45;
 
     /// <summary>A shorter time would miss the checkpoints and other background work that the calls cause.</summary>
-    private const double CapacitySeconds = 30;
+    private const double CapacitySeconds = 60;
+
+    /// <summary>A call that takes longer is not normal. Beside a checkpoint, one takes up to half as long.</summary>
+    private const double SlowSeconds = 2;
 
     /// <summary>Orleans' response timeout has then ended all calls of the overload.</summary>
     private const double AfterSeconds = 32;
@@ -19,15 +22,14 @@ internal sealed class ColdOverloadBench(Func<Application, Task> call)
     public async Task RunAsync(Application application)
     {
         var full = await Measurement.OfAsync(64, TimeSpan.FromSeconds(CapacitySeconds), (_, _) => call(application));
-        var (capacity, longest) = (full.OpsPerSecond, full.Latency(100)!.Value / 1000);
-        Console.WriteLine(
-            $"\n{application.Name} can serve {capacity:N0} calls a second. The longest takes {longest:N1} s then.");
+        var capacity = full.OpsPerSecond;
+        Console.WriteLine($"\n{application.Name} can serve {capacity:N0} calls a second.");
         Console.WriteLine("| round | answered, % of that | in the last 15 s, % | their median, s | normal after, s |");
         Console.WriteLine("| --- | --- | --- | --- | --- |");
         List<double[]> rounds = [];
         while (rounds.Count < Rounds)
         {
-            rounds.Add(await MeasureAsync(application, capacity, longest));
+            rounds.Add(await MeasureAsync(application, capacity));
             Print($"{rounds.Count}", rounds[^1]);
         }
 
@@ -37,8 +39,7 @@ internal sealed class ColdOverloadBench(Func<Application, Task> call)
     private static void Print(string title, IEnumerable<double> figures) =>
         Console.WriteLine($"| {title} | {string.Join(" | ", figures.Select(static figure => $"{figure:N1}"))} |");
 
-    /// <summary>A call is normal if it is answered, and takes no longer than the longest one at the capacity.</summary>
-    private async Task<double[]> MeasureAsync(Application application, double capacity, double longest)
+    private async Task<double[]> MeasureAsync(Application application, double capacity)
     {
         var clock = Stopwatch.StartNew();
         var calls = new ConcurrentQueue<(double Start, double End, bool IsAnswered)>();
@@ -63,7 +64,7 @@ internal sealed class ColdOverloadBench(Func<Application, Task> call)
         ];
         double ShareOfLast(double seconds) => 100 * AnswersOfLast(seconds).Count / seconds / capacity;
         var late = AnswersOfLast(15);
-        var disturbed = calls.Where(one => !one.IsAnswered || one.End - one.Start > longest)
+        var disturbed = calls.Where(static one => !one.IsAnswered || one.End - one.Start > SlowSeconds)
             .Select(static one => one.Start - OverloadSeconds).Append(0).Max();
         var median = late.Order().ElementAtOrDefault(late.Count / 2);
         return [ShareOfLast(OverloadSeconds), ShareOfLast(15), median, disturbed];
